@@ -1,4 +1,4 @@
-//! Checks a history: loads it, runs the judges, and explains the violations they find.
+//! Checks a history: loads it, runs each group of checks, and explains the violations they find.
 
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Seek};
@@ -142,8 +142,8 @@ fn judge(
     };
     let mut found = Found::default();
     let mut places = Places::of_acknowledged(&store, &mut found);
-    pages::witness(&store, &mut places, &mut found);
-    inboxes::witness(&store, &mut places, &mut found);
+    pages::record_places(&store, &mut places, &mut found);
+    inboxes::record_places(&store, &mut places, &mut found);
     places.settle(&store, &mut found);
     go_on()?;
     dropped::judge(&mut store, &places, &mut found);

@@ -14,13 +14,13 @@ pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Found) {
     let Some(kept) = store.retain_messages else {
         for skip in &store.skips {
             found.add(Rule::Lost, &skip.lines, || {
-                let claim = claim(store, skip);
+                let claim = describe_skip(store, skip);
                 format!("{claim}, but the cluster must keep all messages.")
             });
         }
         return;
     };
-    let log = Log::new(store, places, kept);
+    let log = LogBounds::new(store, places, kept);
     for skip in &store.skips {
         log.judge(store, skip, found);
     }
@@ -35,7 +35,7 @@ pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Found) {
     }
 }
 
-fn claim(store: &Store, skip: &Skip) -> String {
+fn describe_skip(store: &Store, skip: &Skip) -> String {
     let end = match skip.room {
         Some(room) => format!(
             "seq {} of room {}",
@@ -48,16 +48,16 @@ fn claim(store: &Store, skip: &Skip) -> String {
 
 /// What the history reveals about the number of messages in a part of the log. Where sends with an
 /// unknown outcome leave a doubt, it assumes the most messages, so it raises no false alarm.
-struct Log<'a> {
+struct LogBounds<'a> {
     places: &'a Places,
     kept: u64,
     /// The number of sends to each room that did not fail.
     sent: Vec<u64>,
-    /// Ranks of events in order, each with the most entries that can have been committed by then.
+    /// The ranks of events (their positions in time order), each with the most entries that can be committed by then.
     committed: Vec<(u32, u64)>,
 }
 
-impl<'a> Log<'a> {
+impl<'a> LogBounds<'a> {
     fn new(store: &Store, places: &'a Places, kept: u64) -> Self {
         let mut sent = vec![0; store.rooms.len()];
         let mut committed = Vec::new();
@@ -73,13 +73,13 @@ impl<'a> Log<'a> {
             .filter(|read| read.consistency.is_fresh());
         committed.extend(fresh.map(|read| (store.clock.rank(read.invoke), read.applied_index)));
         committed.sort_unstable();
-        // A bound holds for all earlier events, too.
+        // The commit index never falls, so an upper bound at one event also holds for all earlier events.
         let mut least = u64::MAX;
         for (_, most) in committed.iter_mut().rev() {
             least = least.min(*most);
             *most = least;
         }
-        Log {
+        LogBounds {
             places,
             kept,
             sent,
@@ -91,7 +91,7 @@ impl<'a> Log<'a> {
         let [invoke, complete] = skip.lines;
         if skip.applied_index.is_none() && !(1..skip.through).contains(&skip.after) {
             return found.add(Rule::NotAPrefix, &skip.lines, || {
-                let (claim, after) = (claim(store, skip), skip.after);
+                let (claim, after) = (describe_skip(store, skip), skip.after);
                 format!("{claim}. That is no reason to refuse a read after {after}.")
             });
         }
@@ -101,29 +101,29 @@ impl<'a> Log<'a> {
             self.committed.get(next).map_or(u64::MAX, |(_, most)| *most)
         });
         let (index, line) = match skip.room {
-            // The room does not have that message yet, so none is newer.
-            Some(room) if skip.through > self.most_seq(room, applied) => (applied, NONE),
+            // The room cannot have reached the skipped seq at this applied index, so no message is newer.
+            Some(room) if skip.through > self.max_seq_at(room, applied) => (applied, NONE),
             Some(room) => self.last_acknowledged(room, skip.through),
             None => (skip.through, NONE),
         };
-        let newer = self.most_between(index, applied);
+        let newer = self.max_count_between(index, applied);
         if newer < self.kept {
             found.add(Rule::Lost, &[line, invoke, complete], || {
-                let (claim, kept) = (claim(store, skip), self.kept);
+                let (claim, kept) = (describe_skip(store, skip), self.kept);
                 format!("{claim}. The cluster must keep {kept}, and has at most {newer} left.")
             });
         }
     }
 
-    /// Lets an empty page begin after all messages of its room, if they may be dropped.
+    /// Moves an empty page's `after` past all messages of its room, if the cluster may have dropped them.
     fn move_empty_page(&self, read: &mut Read) {
         if self.may_drop(&[read.room], read.applied_index, read.applied_index) {
-            read.after = self.most_seq(read.room, read.applied_index);
+            read.after = self.max_seq_at(read.room, read.applied_index);
         }
     }
 
-    /// Lets an inbox begin with its first message whose log index is known, if those before it may
-    /// be dropped.
+    /// Moves an inbox's `after` to just before its first message with a known log index, if the cluster may have
+    /// dropped the earlier messages.
     fn move_inbox(&self, inbox: &mut Inbox, shown: &[InboxValue], rooms: &[u32]) {
         let first = (0..).zip(shown).find_map(|(unknown, value)| {
             let slot = self.places.rooms[value.room as usize].slot(value.seq)?;
@@ -144,7 +144,7 @@ impl<'a> Log<'a> {
             let seq = self.places.rooms[room as usize].applied_at(through);
             self.last_acknowledged(room, seq).0
         });
-        self.most_between(newest.max().unwrap_or(0), applied) >= self.kept
+        self.max_count_between(newest.max().unwrap_or(0), applied) >= self.kept
     }
 
     /// The log index and the line of a room's last acknowledged message up to a seq.
@@ -155,16 +155,16 @@ impl<'a> Log<'a> {
     }
 
     /// The highest seq that a room can have at a log index.
-    fn most_seq(&self, number: u32, index: u64) -> u64 {
+    fn max_seq_at(&self, number: u32, index: u64) -> u64 {
         let room = &self.places.rooms[number as usize];
         let next = room.first_applied(room.applied_at(index), u64::MAX);
         next.map_or(self.sent[number as usize], |(seq, _)| seq - 1)
     }
 
     /// The most messages that the log can have above the index `after` and up to `through`.
-    fn most_between(&self, after: u64, through: u64) -> u64 {
+    fn max_count_between(&self, after: u64, through: u64) -> u64 {
         let of_rooms = (0..).zip(&self.places.rooms).map(|(number, room)| {
-            let last = self.most_seq(number, through);
+            let last = self.max_seq_at(number, through);
             last.saturating_sub(room.applied_at(after))
         });
         of_rooms.sum::<u64>().min(through.saturating_sub(after))

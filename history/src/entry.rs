@@ -24,7 +24,7 @@ pub(crate) struct Value {
     pub(crate) id: Id,
 }
 
-/// A line without texts. The values of its page are in a separate pool.
+/// A parsed line of a history, with hashes in place of ids. The messages of a page are kept in a separate pool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) index: Option<u64>,
@@ -68,7 +68,7 @@ pub(crate) enum EntryEvent {
 pub(crate) struct PageRequest {
     /// True for a read of a room, false for an inbox.
     pub(crate) is_read: bool,
-    /// The room or the user.
+    /// The room for a read, or the user for an inbox.
     pub(crate) room_or_user: u64,
     pub(crate) after: u64,
     pub(crate) limit: u32,
@@ -82,14 +82,14 @@ pub(crate) enum Outcome {
     Sent {
         seq: u64,
         log_index: u64,
-        /// 0 if it is unknown.
+        /// The replica that acknowledged the send; 0 if the replica is unknown.
         replica: u64,
     },
-    /// A page. Its values are the last `values` ones of the pool.
+    /// A read or an inbox returned a page of `values` messages, which the parser appended to the shared pool.
     Page {
         values: usize,
         applied_index: u64,
-        /// 0 in a read of a room.
+        /// The log index up to which an inbox has been read; 0 for a read of a room.
         cursor: u64,
     },
     /// A read failed because the messages up to this seq or cursor are dropped.
@@ -102,10 +102,10 @@ pub(crate) enum Outcome {
 
 /// Parses any line, given without its line end, and adds its values to `pool`.
 pub(crate) fn any_line(line: &[u8], pool: &mut Vec<Value>) -> Result<Entry, LineError> {
-    parse_whole_line(line).map(|(line, extras)| without_texts(line, &extras, pool))
+    parse_whole_line(line).map(|(line, extras)| compact_entry(line, &extras, pool))
 }
 
-fn without_texts(line: Line, extras: &Extras, pool: &mut Vec<Value>) -> Entry {
+fn compact_entry(line: Line, extras: &Extras, pool: &mut Vec<Value>) -> Entry {
     let event = match line.event {
         Event::Invoke { process, op } => match op {
             Op::Send { room, id } => EntryEvent::Send {

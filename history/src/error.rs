@@ -42,7 +42,7 @@ pub enum HistoryError {
         path: PathBuf,
         /// The largest permitted size, in bytes.
         most: u64,
-        /// The kind of input that this limit applies to.
+        /// The kind of input that the size limit applies to, such as "a history".
         of: &'static str,
     },
     /// The file is compressed.
@@ -143,7 +143,7 @@ pub enum Conflict {
     TooMany {
         /// The limit.
         most: usize,
-        /// The items that it limits.
+        /// The kind of item that the limit applies to, such as "lines".
         of: &'static str,
     },
     /// The indexes of the lines have a gap.
@@ -183,7 +183,7 @@ pub enum Conflict {
     /// An id was sent twice.
     #[error("its id was sent before, in line {line}")]
     IdSentBefore {
-        /// The line that sent it first.
+        /// The number of the line that first sent the id.
         line: u32,
     },
     /// The answer belongs to another kind of operation.

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 
-use crate::found::Raw;
+use crate::found::Finding;
 use crate::limits::MAX_LINE_BYTES;
 use crate::line::{Event, Extras, Line, parse_whole_line};
 use crate::mistake::Mistake;
@@ -10,7 +10,7 @@ use crate::op::{Completion, EventType, Op};
 use crate::store::{NONE, Owner, Store};
 use crate::verdict::{Excerpt, Violation};
 
-/// The most lines of faults that an excerpt shows in full. More would bury the operations.
+/// The most fault lines that an excerpt shows in full. More would make the operations hard to find.
 const MAX_FAULTS: usize = 3;
 
 /// Begins the line of an explanation that names the usual cause.
@@ -23,7 +23,7 @@ const SHOWN_VALUES: usize = 3;
 pub(crate) fn explain(
     store: &Store,
     source: &mut (impl Read + Seek),
-    found: impl Iterator<Item = (Raw, Option<Mistake>)>,
+    found: impl Iterator<Item = (Finding, Option<Mistake>)>,
 ) -> io::Result<Vec<Violation>> {
     let mut violations = Vec::new();
     for (raw, mistake) in found {
@@ -60,8 +60,8 @@ fn fault_before(store: &Store, lines: &[u32]) -> Option<u32> {
     store.faults_begun_before(*lines.first()?).next_back()
 }
 
-/// Returns the lines of the faults between the first and the last of `lines`, which are in order. Of many, it
-/// returns two: the last fault, and the last restart or else the first fault.
+/// Returns the fault lines between the first and the last of `lines`, which are in order. If there are more than
+/// [`MAX_FAULTS`], returns only the last fault, and the last restart or else the first fault.
 fn faults_between(store: &Store, lines: &[u32]) -> Vec<u32> {
     let (Some(&first), Some(&last)) = (lines.first(), lines.last()) else {
         return Vec::new();

@@ -68,7 +68,7 @@ pub enum ExportError {
     Write(io::Error),
 }
 
-/// The lists of an export's reads would take this many bytes.
+/// The error for an export whose reads are too large, with the bytes that their lists would take.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "its reads would take {} GiB, and the limit is {} GiB. Each read repeats all messages of its \
@@ -226,12 +226,12 @@ struct Room {
     list: Vec<String>,
     /// For each message of `list`, the bytes that the list takes in JSON up to and including it.
     ends: Vec<u64>,
-    /// The messages above a gap.
+    /// Messages by seq that cannot join `list` yet, because an earlier seq is still unknown.
     above: HashMap<u64, String>,
 }
 
 impl Room {
-    /// Records that an answer showed a message at a seq. If answers disagree, the first one counts.
+    /// Records that an answer showed a message at a seq. If answers disagree, the first one is kept.
     fn add(&mut self, seq: u64, id: &str) {
         if seq > self.list.len() as u64 {
             self.above.entry(seq).or_insert_with(|| id.to_owned());

@@ -46,8 +46,7 @@ struct Fields {
     consistency: Option<Consistency>,
     replica: Option<u64>,
     min_index: Option<u64>,
-    /// The number of values, and whether they name their rooms; the latter is unknown if there are
-    /// none.
+    /// The number of messages on the page, and whether each has a room, as in an inbox (`None` for an empty page).
     values: Option<(usize, Option<bool>)>,
     applied_index: Option<u64>,
     cursor: Option<u64>,
@@ -56,7 +55,7 @@ struct Fields {
 }
 
 /// Sets a field. A line that repeats a field is not plain.
-fn once<T>(field: &mut Option<T>, value: T) -> Option<()> {
+fn set_once<T>(field: &mut Option<T>, value: T) -> Option<()> {
     match field.replace(value) {
         None => Some(()),
         Some(_) => None,
@@ -71,26 +70,26 @@ impl<'a> Scan<'a> {
             let key = self.text()?;
             self.eat(b':')?;
             match key {
-                b"index" => once(&mut fields.index, self.number()?)?,
-                b"process" => once(&mut fields.process, self.number()?)?,
-                b"type" => once(&mut fields.kind, self.name()?)?,
-                b"f" => once(&mut fields.f, self.name()?)?,
-                b"time_ns" => once(&mut fields.time_ns, self.number()?)?,
-                b"room" => once(&mut fields.room, self.number()?)?,
-                b"user" => once(&mut fields.user, self.number()?)?,
-                b"value" => once(&mut fields.value, id_of(self.text()?))?,
-                b"seq" => once(&mut fields.seq, self.number()?)?,
-                b"log_index" => once(&mut fields.log_index, self.number()?)?,
-                b"term" => once(&mut fields.term, self.number()?)?,
-                b"after" => once(&mut fields.after, self.number()?)?,
-                b"limit" => once(&mut fields.limit, self.number()?)?,
-                b"consistency" => once(&mut fields.consistency, self.name()?)?,
-                b"replica" => once(&mut fields.replica, self.number()?)?,
-                b"min_index" => once(&mut fields.min_index, self.number()?)?,
-                b"values" => once(&mut fields.values, self.values(pool)?)?,
-                b"applied_index" => once(&mut fields.applied_index, self.number()?)?,
-                b"cursor" => once(&mut fields.cursor, self.number()?)?,
-                b"detail" => once(&mut fields.detail, self.text().map(drop)?)?,
+                b"index" => set_once(&mut fields.index, self.number()?)?,
+                b"process" => set_once(&mut fields.process, self.number()?)?,
+                b"type" => set_once(&mut fields.kind, self.name()?)?,
+                b"f" => set_once(&mut fields.f, self.name()?)?,
+                b"time_ns" => set_once(&mut fields.time_ns, self.number()?)?,
+                b"room" => set_once(&mut fields.room, self.number()?)?,
+                b"user" => set_once(&mut fields.user, self.number()?)?,
+                b"value" => set_once(&mut fields.value, id_of(self.text()?))?,
+                b"seq" => set_once(&mut fields.seq, self.number()?)?,
+                b"log_index" => set_once(&mut fields.log_index, self.number()?)?,
+                b"term" => set_once(&mut fields.term, self.number()?)?,
+                b"after" => set_once(&mut fields.after, self.number()?)?,
+                b"limit" => set_once(&mut fields.limit, self.number()?)?,
+                b"consistency" => set_once(&mut fields.consistency, self.name()?)?,
+                b"replica" => set_once(&mut fields.replica, self.number()?)?,
+                b"min_index" => set_once(&mut fields.min_index, self.number()?)?,
+                b"values" => set_once(&mut fields.values, self.values(pool)?)?,
+                b"applied_index" => set_once(&mut fields.applied_index, self.number()?)?,
+                b"cursor" => set_once(&mut fields.cursor, self.number()?)?,
+                b"detail" => set_once(&mut fields.detail, self.text().map(drop)?)?,
                 _ => return None,
             }
             match self.next()? {

@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Faults after which a new process may answer for the replica. It may have applied less than the
-/// old one had.
+/// The kinds of faults after which a new process may answer for the replica. The new process may have applied fewer
+/// entries than the old one.
 pub const RESTARTS: [&str; 5] = ["kill", "start", "restart", "crash", "stop"];
 
 /// Lines of these kinds end a fault and do not count as faults.

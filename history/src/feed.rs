@@ -45,7 +45,7 @@ pub(crate) enum End {
     Stopped,
 }
 
-/// Reads all lines and passes them to `to`, until `to` returns false.
+/// Parses all lines and passes them to the callback `to` in batches. Stops early if the callback returns false.
 pub(crate) fn feed(
     mut from: impl Read,
     stop: Option<&AtomicBool>,

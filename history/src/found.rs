@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, HashSet};
 use crate::rule::Rule;
 use crate::store::{NONE, Store};
 
-/// The number of violations of each rule that are kept, to choose the first ones from. All are
-/// counted.
+/// The most violations of one rule that are kept as candidates for an explanation. Further ones are only counted.
 const KEPT: u64 = 1000;
 
 /// A violation that is not explained yet.
 #[derive(Debug)]
-pub(crate) struct Raw {
+pub(crate) struct Finding {
     pub(crate) rule: Rule,
     pub(crate) why: String,
     /// The lines of the operations that contradict each other.
@@ -21,9 +20,9 @@ pub(crate) struct Raw {
 #[derive(Debug, Default)]
 pub(crate) struct Found {
     pub(crate) counts: BTreeMap<Rule, u64>,
-    kept: Vec<Raw>,
+    kept: Vec<Finding>,
     added_once: HashSet<(Rule, u32)>,
-    /// Reads that are known to be wrong. What follows from such a read is not reported as well.
+    /// Reads that are already reported as wrong. Further violations that follow from such a read are not reported.
     pub(crate) wrong_reads: HashSet<u32>,
 }
 
@@ -34,7 +33,7 @@ impl Found {
         let count = self.counts.entry(rule).or_default();
         *count += 1;
         if *count <= KEPT {
-            self.kept.push(Raw {
+            self.kept.push(Finding {
                 rule,
                 why: why(),
                 lines: lines.iter().copied().filter(|&line| line != NONE).collect(),
@@ -59,9 +58,9 @@ impl Found {
         self.counts.is_empty()
     }
 
-    /// Returns the `many` violations that show first, each with all lines of its operations in
-    /// order. The first of each rule goes before later ones of other rules: it may explain them.
-    pub(crate) fn first(self, many: usize, store: &Store) -> Vec<Raw> {
+    /// Returns the `many` earliest violations, each with all lines of its operations in order. The first violation of
+    /// each rule takes priority over repeated violations of other rules, because it may explain them.
+    pub(crate) fn first(self, many: usize, store: &Store) -> Vec<Finding> {
         let mut kept = self.kept;
         for raw in &mut kept {
             let mut lines: Vec<u32> = raw
@@ -73,8 +72,8 @@ impl Found {
             lines.dedup();
             raw.lines = lines;
         }
-        // The sort is stable: of violations that show with the same line, the rule that was judged
-        // first explains the most.
+        // The sort is stable: among violations that end at the same line, the one whose rule was checked first stays
+        // first, because it explains the most.
         kept.sort_by_key(|raw| raw.lines.last().map(|&line| store.clock.rank(line)));
         let mut others = many.saturating_sub(self.counts.len());
         let mut rules = HashSet::new();

@@ -8,8 +8,8 @@ use crate::places::{Places, Slot};
 use crate::rule::Rule;
 use crate::store::{Inbox, NONE, Store};
 
-/// Records the places that inboxes show.
-pub(crate) fn witness(store: &Store, places: &mut Places, found: &mut Found) {
+/// Records the room and seq at which each inbox shows each message.
+pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Found) {
     for inbox in &store.inboxes {
         for value in store.shown_in_inbox(inbox) {
             let lines = (inbox.invoke, inbox.complete);
@@ -21,20 +21,20 @@ pub(crate) fn witness(store: &Store, places: &mut Places, found: &mut Found) {
 /// The first and last seq that an inbox shows of each room.
 pub(crate) type Sections = HashMap<u32, (u64, u64)>;
 
-/// Checks every inbox against the places of the messages.
+/// Checks every inbox against the known seqs and log indexes of the messages.
 pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
     let mut sections = Sections::new();
     for inbox in &store.inboxes {
-        claims(store, inbox, found);
-        order(store, places, inbox, found);
+        check_cursor_and_length(store, inbox, found);
+        check_log_order(store, places, inbox, found);
         if sections_of(store, inbox, found, &mut sections) {
-            completeness(store, places, inbox, found, &sections);
+            check_completeness(store, places, inbox, found, &sections);
         }
     }
 }
 
 /// Checks the inbox's cursor and length.
-fn claims(store: &Store, inbox: &Inbox, found: &mut Found) {
+fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Found) {
     let user = store.users[inbox.user as usize].name;
     let Inbox {
         after,
@@ -64,7 +64,7 @@ fn claims(store: &Store, inbox: &Inbox, found: &mut Found) {
 }
 
 /// Checks the order of the log indexes, as far as they are known.
-fn order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Found) {
+fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Found) {
     let user = store.users[inbox.user as usize].name;
     let mut last: Option<(u64, u32)> = None;
     for value in store.shown_in_inbox(inbox) {
@@ -112,8 +112,8 @@ fn order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Found) {
     }
 }
 
-/// Finds the section of each room that the inbox shows. Returns false, and reports the violation,
-/// if one has a gap or the user is not a member.
+/// Collects the range of seqs that the inbox shows of each room. Returns false, and reports the violation, if a range
+/// has a gap or the user is not a member of the room.
 fn sections_of(store: &Store, inbox: &Inbox, found: &mut Found, to: &mut Sections) -> bool {
     to.clear();
     let user = &store.users[inbox.user as usize];
@@ -153,7 +153,7 @@ fn sections_of(store: &Store, inbox: &Inbox, found: &mut Found, to: &mut Section
 }
 
 /// Checks that no acknowledged message is missing.
-fn completeness(
+fn check_completeness(
     store: &Store,
     places: &Places,
     inbox: &Inbox,
@@ -194,7 +194,7 @@ fn completeness(
     }
 }
 
-/// Returns the place at which a page shows a message, if the message belongs there.
+/// Returns the slot at `seq` of a room, if that slot holds `message`.
 fn slot_of(places: &Places, room: u32, seq: u64, message: u32) -> Option<&Slot> {
     let slot = places.rooms[room as usize].slot(seq)?;
     (slot.message == message && message != NONE).then_some(slot)

@@ -58,9 +58,9 @@ pub enum Event {
     Digest {
         /// The replica.
         replica: u64,
-        /// The applied index that the digest belongs to.
+        /// The replica's applied index when it computed the digest.
         log_index: u64,
-        /// The digest.
+        /// The digest: a hash of the replica's state, which must be equal on all replicas at this log index.
         value: String,
     },
 }
@@ -98,7 +98,7 @@ struct Fields<'a> {
     dropped_through: Option<u64>,
 }
 
-/// What a line says beyond its [`Event`].
+/// The fields of a line that its [`Event`] does not hold.
 pub(crate) struct Extras {
     /// The replica that gave an outcome; 0 if it is unknown.
     pub(crate) replica: u64,
@@ -147,7 +147,7 @@ impl From<Whole> for u64 {
     }
 }
 
-/// Floating-point numbers below this are exact: 2^53.
+/// 2^53: an `f64` represents every whole number below this bound exactly.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
 impl<'de> Deserialize<'de> for Whole {
@@ -260,8 +260,8 @@ fn event(fields: Fields<'_>) -> Result<Event, LineError> {
     })
 }
 
-/// Whether a last line without a line end is the beginning of a line, as a crash of the recorder
-/// leaves it. Any other unreadable last line is an error.
+/// Whether a last line without a line end was cut off by a crash of the recorder. Any other unreadable last line is an
+/// error.
 pub(crate) fn is_torn(line: &[u8]) -> bool {
     let whole = serde_json::from_slice::<IgnoredAny>(line);
     // A file system may have extended the file with zeros before it wrote the data.

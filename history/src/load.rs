@@ -22,9 +22,9 @@ struct Process {
 #[derive(Debug)]
 enum State {
     Idle,
-    /// A send is open: its number and the message's id.
+    /// The process has a send open: the send's index in [`Store::sends`], and the message's id.
     Send(u32, Id),
-    /// A read or an inbox is open, since this line.
+    /// The process has a read or an inbox open: the request, and the line that invoked it.
     Page(PageRequest, u32),
     /// The outcome of the last operation is unknown, so the process has ended.
     Gone,
@@ -102,11 +102,11 @@ impl Loader {
         let owner = match entry.event {
             EntryEvent::Send { process, room, id } => {
                 let room = self.room(room);
-                self.idle(process, entry.time_ns)?;
+                self.check_idle(process, entry.time_ns)?;
                 Owner::Send(self.send(process, room, id, line)?)
             }
             EntryEvent::Page { process, request } => {
-                self.idle(process, entry.time_ns)?;
+                self.check_idle(process, entry.time_ns)?;
                 self.open(process, State::Page(request, line));
                 // Reads and inboxes are stored when they are answered.
                 Owner::Nothing
@@ -154,7 +154,7 @@ impl Loader {
         Ok(())
     }
 
-    /// Adds a remark on the file.
+    /// Adds a note about the file to the verdict, such as that its last line is torn.
     pub(crate) fn note(&mut self, text: String) {
         self.store.notes.push(text);
     }
@@ -210,7 +210,7 @@ impl Loader {
     }
 
     /// Checks that a process may begin an operation.
-    fn idle(&mut self, process: u64, time_ns: u64) -> Result<(), Conflict> {
+    fn check_idle(&mut self, process: u64, time_ns: u64) -> Result<(), Conflict> {
         let known = self.processes.entry(process).or_insert(Process {
             time_ns,
             state: State::Idle,
@@ -293,7 +293,7 @@ impl Loader {
                 if id.is_some_and(|id| id != sent) {
                     return Err(Conflict::WrongId);
                 }
-                self.sent(send, line, room, outcome)
+                self.complete_send(send, line, room, outcome)
             }
             State::Page(request, invoke) => {
                 let open = if request.is_read {
@@ -312,12 +312,12 @@ impl Loader {
                         room: request.room_or_user,
                     });
                 }
-                self.page(&request, invoke, line, outcome, values)
+                self.complete_page(&request, invoke, line, outcome, values)
             }
         }
     }
 
-    fn sent(
+    fn complete_send(
         &mut self,
         number: u32,
         line: u32,
@@ -355,7 +355,7 @@ impl Loader {
         Ok(Owner::Send(number))
     }
 
-    fn page(
+    fn complete_page(
         &mut self,
         request: &PageRequest,
         invoke: u32,

@@ -1,18 +1,18 @@
 //! Guesses which mistake of a Raft implementation is behind the violations of a history.
 //!
-//! One mistake breaks many rules. So the guess starts from the first violation of the most telling rule, and holds for
-//! the others too. Only a loss and a wrong refusal can have a cause of their own. A guess never changes a verdict.
+//! One mistake breaks many rules. So the first violation of the most informative rule decides the guess for all
+//! violations. Only a loss and a wrong refusal can have a cause of their own. A guess never changes a verdict.
 
 use std::collections::{BTreeMap, HashSet};
 
-use crate::found::Raw;
+use crate::found::Finding;
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::{Ending, Owner, Read, Send, Store};
 
-/// A message that was acknowledged so shortly before a fault may not have reached the followers, in nanoseconds.
+/// A message acknowledged within this many nanoseconds before a fault may not have reached the followers.
 const JUST_BEFORE_NS: u64 = 250_000_000;
-/// How many acknowledgements before a fault show which replica led then.
+/// The number of acknowledgements just before a fault that are examined to find the leader at that time.
 const LAST_ACKNOWLEDGEMENTS: usize = 10;
 
 /// A usual mistake in an implementation of Raft.
@@ -22,7 +22,7 @@ pub(crate) enum Mistake {
     FollowerReads,
     NewLeaderReads,
     ReadBeforeApply,
-    /// One of the four above. The history does not show who led.
+    /// One of the four kinds of stale read above; the history does not show which, because the leader is unknown.
     UnconfirmedRead,
     EarlyAcknowledgement,
     OutdatedLeader,
@@ -81,7 +81,7 @@ impl Mistake {
     }
 }
 
-/// Returns how much a violation of the rule tells about its cause, 0 for most. None if it points to no part of Raft.
+/// Ranks a rule by how much its violation reveals about the cause; 0 reveals most. None if it points to no part of Raft.
 fn rank(rule: Rule) -> Option<u8> {
     match rule {
         Rule::Lost | Rule::Duplicate => Some(0),
@@ -98,21 +98,21 @@ fn rank(rule: Rule) -> Option<u8> {
     }
 }
 
-/// Returns the usual cause of each violation. They are in the order in which they show.
-pub(crate) fn guess(store: &Store, places: &Places, found: &[Raw]) -> Vec<Option<Mistake>> {
-    let last_fault = |raw: &Raw| store.faults_begun_before(*raw.lines.last()?).next_back();
+/// Returns the usual cause of each violation in `found`, which is sorted by time.
+pub(crate) fn guess(store: &Store, places: &Places, found: &[Finding]) -> Vec<Option<Mistake>> {
+    let last_fault = |raw: &Finding| store.faults_begun_before(*raw.lines.last()?).next_back();
     let telling = found.iter().filter_map(|raw| Some((rank(raw.rule)?, raw)));
-    // After the same fault, a message that has moved tells more than one that is missing: it shows a skipped entry.
+    // After the same fault, prefer a message whose seq changed to a missing one: a changed seq reveals a skipped entry.
     let first = telling.min_by_key(|(rank, raw)| {
         let fault = last_fault(raw).map(|line| store.clock.rank(line));
         (*rank, fault, raw.rule != Rule::Duplicate)
     });
-    let own = |raw: &Raw| Evidence { store, places, raw }.mistake();
+    let own = |raw: &Finding| Evidence { store, places, raw }.mistake();
     let main = first.and_then(|(_, raw)| own(raw));
     // An earlier duplicate does not explain why a majority forgets its log in a restart.
     let first_loss = found.iter().find(|raw| raw.rule == Rule::Lost);
     let forgets = first_loss.and_then(own) == Some(Mistake::NotStored);
-    let of = |raw: &Raw| match raw.rule {
+    let of = |raw: &Finding| match raw.rule {
         Rule::FailedAppeared => Some(Mistake::WrongRefusal),
         Rule::Lost if forgets => Some(Mistake::NotStored),
         rule => rank(rule).and(main),
@@ -120,31 +120,31 @@ pub(crate) fn guess(store: &Store, places: &Places, found: &[Raw]) -> Vec<Option
     found.iter().map(of).collect()
 }
 
-/// A violation in its history.
+/// A violation together with the history in which it was found.
 struct Evidence<'a> {
     store: &'a Store,
     places: &'a Places,
-    raw: &'a Raw,
+    raw: &'a Finding,
 }
 
 impl Evidence<'_> {
     fn mistake(&self) -> Option<Mistake> {
         match self.raw.rule {
-            // The message may have been dropped too early, which is no matter of Raft.
+            // The cluster may have dropped the message too early, which is not a mistake in Raft.
             Rule::Lost if self.store.retain_messages.is_some() => None,
-            Rule::Lost | Rule::OrderConflict | Rule::RealTimeOrder => self.of_loss(),
-            Rule::Duplicate => self.of_duplicate(),
+            Rule::Lost | Rule::OrderConflict | Rule::RealTimeOrder => self.cause_of_loss(),
+            Rule::Duplicate => self.cause_of_duplicate(),
             Rule::FailedAppeared => Some(Mistake::WrongRefusal),
-            Rule::StaleRead | Rule::BackwardsRead => self.of_old_read(),
-            Rule::AppliedIndex => self.of_old_read().or(Some(Mistake::WrongIndex)),
+            Rule::StaleRead | Rule::BackwardsRead => self.cause_of_old_read(),
+            Rule::AppliedIndex => self.cause_of_old_read().or(Some(Mistake::WrongIndex)),
             Rule::FutureRead | Rule::PageShort => Some(Mistake::WrongIndex),
             Rule::Digest => Some(Mistake::Diverged),
             _ => None,
         }
     }
 
-    /// An acknowledged message is gone, or another one has its place.
-    fn of_loss(&self) -> Option<Mistake> {
+    /// Guesses why an acknowledged message is gone, or why another message has its seq.
+    fn cause_of_loss(&self) -> Option<Mistake> {
         let lost = self
             .acknowledged()
             .min_by_key(|send| self.at(send.complete))?;
@@ -157,7 +157,7 @@ impl Evidence<'_> {
                 .iter()
                 .filter(|read| read.consistency.is_fresh())
         };
-        // A log loses only its end. If later messages stay, the entry is still in it.
+        // A Raft log loses only a suffix. If later messages survive, the entry is still in the log, so the states diverged.
         let mut afterwards = fresh().filter(|read| self.store.clock.before(last, read.invoke));
         if afterwards.any(|read| self.store.shown(read).iter().any(is_later)) {
             return Some(Mistake::Diverged);
@@ -193,15 +193,16 @@ impl Evidence<'_> {
             .collect()
     }
 
-    /// A message has two seqs.
-    fn of_duplicate(&self) -> Option<Mistake> {
+    /// Guesses why a message appears at two seqs.
+    fn cause_of_duplicate(&self) -> Option<Mistake> {
         let send = self.sends().next()?;
         let first = u64::from(self.places.seq_of[send.message as usize]);
         let (second, page) = self.reads().find_map(|read| {
             let other = self.seqs(read, send.message).find(|seq| *seq != first)?;
             Some((other, read))
         })?;
-        // The message may have moved without being doubled: down if an earlier one is missing, or up if an extra one precedes it.
+        // The message may only have changed its seq: to a lower one if an earlier message is missing, or to a higher
+        // one if an extra message precedes it.
         let room = self.room_as_shown(page);
         let has_moved = if second < first {
             room.get(&first) != Some(&send.message)
@@ -212,7 +213,7 @@ impl Evidence<'_> {
         if has_moved {
             return Some(Mistake::Diverged);
         }
-        // A replay repeats old messages. A repeated write needs no restart.
+        // A replay of the log repeats old messages after a restart. A write that is applied twice needs no restart.
         let first_shown = self.places.rooms[send.room as usize].slot(first)?.line;
         let has_restarted = |since| !self.restarted(since, page.complete).is_empty();
         // The restart may come before any client has seen the message, and either copy may then be read first. A replay
@@ -227,7 +228,7 @@ impl Evidence<'_> {
         })
     }
 
-    /// Returns the message at each seq of a page's room, as the process that answered it shows them.
+    /// Returns the message at each seq of `page`'s room, according to the same replica's reads with no restart in between.
     fn room_as_shown(&self, page: &Read) -> BTreeMap<u64, u32> {
         let store = self.store;
         let replica = store.replicas[page.replica as usize];
@@ -238,7 +239,7 @@ impl Evidence<'_> {
             .filter(|read| (read.replica, read.room) == (page.replica, page.room))
             .filter(|read| !restarts_between(page, read) && !restarts_between(read, page))
             .collect();
-        // A snapshot can repair a running process, so the read that is nearest to the page counts.
+        // A snapshot can repair a running replica, so prefer the read that is nearest in time to the page.
         reads.sort_by_key(|read| self.at(read.complete).abs_diff(self.at(page.complete)));
         let mut room = BTreeMap::new();
         for (seq, message) in reads.into_iter().flat_map(|read| self.numbered(read)) {
@@ -247,8 +248,8 @@ impl Evidence<'_> {
         room
     }
 
-    /// A linearizable read lacks what an earlier answer has shown.
-    fn of_old_read(&self) -> Option<Mistake> {
+    /// Guesses why a linearizable or lease read lacks what an earlier answer has shown.
+    fn cause_of_old_read(&self) -> Option<Mistake> {
         let store = self.store;
         let read = self.reads().max_by_key(|read| self.at(read.invoke))?;
         if !read.consistency.is_fresh() {

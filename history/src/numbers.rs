@@ -1,4 +1,4 @@
-//! Small numbers for the names in a history, and limits on large ones.
+//! Dense indexes for the ids of rooms, users and replicas, and upper bounds on the numbers in a history.
 
 use std::collections::HashMap;
 use std::hash::Hasher;
@@ -7,12 +7,12 @@ use crate::entry::{EntryEvent, Outcome, Value};
 use crate::error::{Conflict, LineError};
 use crate::store::MAX_OPERATIONS;
 
-/// Numbers names from 0 on, in the order of their first mention.
+/// Assigns indexes 0, 1, 2, … to the ids of rooms, users or replicas, in the order of their first mention.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers(HashMap<u64, u32>);
 
 impl Numbers {
-    /// Returns the number of a name, and whether the name is new.
+    /// Returns the index of the id `name`, and whether the id is new.
     pub(crate) fn number(&mut self, name: u64) -> (u32, bool) {
         // There are fewer names than lines, which are counted in 32 bits.
         let next = self.0.len() as u32;

@@ -38,7 +38,7 @@ impl Consistency {
         Consistency::Local,
     ];
 
-    /// The name in a history.
+    /// Returns the consistency's name as a history spells it.
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -77,7 +77,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The name in a history, in the field `f`.
+    /// Returns the kind's name as a history spells it in the field `f`.
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -114,7 +114,7 @@ pub enum EventType {
 }
 
 impl EventType {
-    /// The name in a history, in the field `type`.
+    /// Returns the type's name as a history spells it in the field `type`.
     pub fn name(self) -> &'static str {
         self.into()
     }

@@ -9,12 +9,12 @@ use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::{NONE, Owner, Read, Store};
 
-/// The number of missing messages that are classified as lost or stale. Further ones count as stale
+/// The most missing messages for which the check works out whether they are lost. Further ones are reported as stale
 /// reads, which bounds the time of the check.
 const MAX_TRACED: usize = 1000;
 
-/// Records the places that pages show.
-pub(crate) fn witness(store: &Store, places: &mut Places, found: &mut Found) {
+/// Records the seq at which each page shows each message, and reports the pages that are not contiguous.
+pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Found) {
     for irregular in &store.irregular {
         let read = &store.reads[irregular.read as usize];
         found.wrong_reads.insert(irregular.read);
@@ -38,7 +38,7 @@ struct Missing {
     message: u32,
 }
 
-/// Checks every page against the places of the messages.
+/// Checks every page against the known seqs and log indexes of the messages.
 pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
     let mut missing: Vec<Missing> = Vec::new();
     for (number, read) in (0..).zip(&store.reads) {
@@ -132,7 +132,7 @@ fn report_missing(store: &Store, places: &Places, found: &mut Found, missing: &[
     for Missing { read, seq, message } in missing {
         let (seq, message) = (*seq, *message);
         if places.moved.contains(&message) {
-            // The message is there, at another seq. That is reported already.
+            // The message exists at another seq, which is already reported as a duplicate.
             continue;
         }
         let page = &store.reads[*read as usize];

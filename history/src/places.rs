@@ -1,4 +1,4 @@
-//! Finds out which message is at which place of its room, from acknowledgements and pages.
+//! Finds out which message has which place (a room and a seq), from acknowledgements and pages.
 
 use std::collections::{HashMap, HashSet};
 
@@ -6,12 +6,12 @@ use crate::found::Found;
 use crate::rule::Rule;
 use crate::store::{Ending, NONE, Store};
 
-/// A place in a room.
+/// What is known about one seq of a room.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Slot {
     /// The message, or [`NONE`] while there is no evidence of one.
     pub(crate) message: u32,
-    /// The first line that shows this message here.
+    /// The first line that shows the message at this seq.
     pub(crate) line: u32,
     /// The message's log index if its send was acknowledged, else 0.
     pub(crate) log_index: u64,
@@ -75,7 +75,7 @@ impl Room {
             .find(|(_, slot)| slot.log_index > 0 && slot.log_index <= log_index)
     }
 
-    fn sum_up(&mut self, store: &Store) {
+    fn compute_suffix_minima(&mut self, store: &Store) {
         let count = self.slots.len();
         self.least_index = vec![u64::MAX; count];
         self.first_ack = vec![NONE; count];
@@ -92,7 +92,7 @@ impl Room {
     }
 }
 
-/// Two messages at one place.
+/// Two messages that answers show at the same seq of a room.
 #[derive(Debug)]
 struct Conflict {
     room: u32,
@@ -104,19 +104,19 @@ struct Conflict {
 #[derive(Debug)]
 pub(crate) struct Places {
     pub(crate) rooms: Vec<Room>,
-    /// The seq of each message; 0 while it has no place.
+    /// The seq of each message; 0 until an answer shows its seq.
     pub(crate) seq_of: Vec<u32>,
     /// Whether any page shows the message.
     pub(crate) seen: Vec<bool>,
     /// The messages that have a second seq.
     pub(crate) moved: HashSet<u32>,
-    /// The rooms and seqs at which an answer shows a message that cannot be there. That is reported, and is no gap.
+    /// The rooms and seqs at which an answer shows an impossible message. These are reported already, and not again as gaps.
     pub(crate) misfilled: HashSet<(u32, u64)>,
     conflicts: HashMap<(u32, u64, u32), Conflict>,
 }
 
 impl Places {
-    /// Assigns the places that acknowledgements name.
+    /// Places each acknowledged message at the seq that its acknowledgement names.
     pub(crate) fn of_acknowledged(store: &Store, found: &mut Found) -> Self {
         let rooms = store.sends_to.iter().map(|&sends| Room {
             slots: vec![EMPTY; sends as usize],
@@ -149,7 +149,7 @@ impl Places {
         places
     }
 
-    /// Records that the page with these lines shows a message at a place.
+    /// Records that a page shows a message at a room and seq. `lines` are the page's invocation and answer.
     pub(crate) fn show(
         &mut self,
         store: &Store,
@@ -166,8 +166,7 @@ impl Places {
         }
     }
 
-    /// Records that a line shows a message at a place. Returns false if that contradicts what is
-    /// known.
+    /// Records that a line shows a message at a room and seq. Returns false if that contradicts earlier evidence.
     fn put(
         &mut self,
         store: &Store,
@@ -224,8 +223,8 @@ impl Places {
         true
     }
 
-    /// Reports the places that contradict each other, once all evidence is recorded, and computes
-    /// the summaries of the rooms.
+    /// Reports the seqs that have two messages, and computes each room's `least_index` and `first_ack`. Call it once
+    /// all evidence is recorded.
     pub(crate) fn settle(&mut self, store: &Store, found: &mut Found) {
         let mut conflicts: Vec<Conflict> = self.conflicts.drain().map(|(_, c)| c).collect();
         conflicts.sort_by_key(|conflict| (conflict.room, conflict.seq, conflict.lines));
@@ -260,13 +259,12 @@ impl Places {
             }
         }
         for room in &mut self.rooms {
-            room.sum_up(store);
+            room.compute_suffix_minima(store);
         }
     }
 }
 
-/// Checks that a page of a room may show a message, at whatever place. Otherwise reports the
-/// violation.
+/// Checks that a page of a room may show a message at all, whatever the seq. Otherwise reports the violation.
 fn may_show(
     store: &Store,
     found: &mut Found,

@@ -11,11 +11,11 @@ pub enum Rule {
     /// An acknowledged message is gone: the last read that had to show it does not, or it was dropped
     /// too early.
     Lost,
-    /// A message is at two places.
+    /// A message appears at two seqs, or twice on one page.
     Duplicate,
     /// A seq is missing although a higher one exists.
     Gap,
-    /// Two messages are at one place, or the order of seqs differs from that of log indexes.
+    /// Two messages have the same seq or log index, or the order of seqs differs from that of log indexes.
     OrderConflict,
     /// A message is ordered before one that was acknowledged before it was sent.
     RealTimeOrder,
@@ -23,7 +23,7 @@ pub enum Rule {
     StaleRead,
     /// A read shows a message that was sent after the read ended.
     FutureRead,
-    /// A read shows an older state than a read that it must not fall behind.
+    /// A read shows an older state than an earlier read, although its consistency forbids that.
     BackwardsRead,
     /// A page is not a contiguous section of its room's messages.
     NotAPrefix,
@@ -67,7 +67,7 @@ impl Rule {
         Rule::Digest,
     ];
 
-    /// The name in verdicts.
+    /// Returns the rule's name as a verdict spells it.
     pub fn name(self) -> &'static str {
         self.into()
     }

@@ -29,8 +29,8 @@ pub(crate) trait Source: Read + Seek + Send {}
 
 impl<T: Read + Seek + Send> Source for T {}
 
-/// Opens a file of at most `most` bytes. The error for a larger file says that this is the
-/// limit of `of`.
+/// Opens a file of at most `most` bytes. `of` names the kind of input, such as "a history", in the error for a larger
+/// file.
 pub(crate) fn open(
     path: &Path,
     most: u64,

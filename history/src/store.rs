@@ -1,4 +1,4 @@
-//! A history in memory, without texts, as the judges read it.
+//! A history in memory, in the compact form that the checks read: numbers replace all texts.
 //!
 //! Lines count from 1 and identify events. Rooms, users, replicas and messages have small numbers,
 //! in the order of their first mention.
@@ -80,15 +80,15 @@ pub(crate) enum Ending {
 pub(crate) struct Send {
     pub(crate) message: u32,
     pub(crate) room: u32,
-    /// 0 unless the send was acknowledged.
+    /// The seq that the acknowledgement names; 0 unless the send was acknowledged.
     pub(crate) seq: u64,
-    /// 0 unless the send was acknowledged.
+    /// The log index that the acknowledgement names; 0 unless the send was acknowledged.
     pub(crate) log_index: u64,
     pub(crate) invoke: u32,
-    /// [`NONE`] if the send was open at the end.
+    /// The line of the outcome; [`NONE`] if the send was still open at the end of the history.
     pub(crate) complete: u32,
     pub(crate) ending: Ending,
-    /// The replica that acknowledged it; [`NONE`] without an acknowledgement.
+    /// The replica that acknowledged the send; [`NONE`] without an acknowledgement.
     pub(crate) replica: u32,
 }
 
@@ -100,7 +100,7 @@ pub(crate) struct Read {
     pub(crate) after: u64,
     pub(crate) applied_index: u64,
     pub(crate) min_index: u64,
-    /// The position of its first message in [`Store::values`].
+    /// The position of the page's first message in [`Store::values`].
     pub(crate) values_at: usize,
     /// The number of messages. They have the seqs from `after + 1` on.
     pub(crate) count: u32,
@@ -134,7 +134,7 @@ pub(crate) struct Inbox {
     pub(crate) after: u64,
     pub(crate) cursor: u64,
     pub(crate) applied_index: u64,
-    /// The position of its first message in [`Store::inbox_values`].
+    /// The position of the inbox's first message in [`Store::inbox_values`].
     pub(crate) values_at: usize,
     pub(crate) count: u32,
     pub(crate) limit: u32,
@@ -242,11 +242,11 @@ pub(crate) struct Irregular {
 /// An answer that skips messages because they are dropped: a refusal, or the first page of a room.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Skip {
-    /// None for an inbox. `after` and `through` are log indexes then, and seqs otherwise.
+    /// The room that was read, or none for an inbox. `after` and `through` are seqs for a room, log indexes for an inbox.
     pub(crate) room: Option<u32>,
-    /// Where the client wanted to begin.
+    /// The seq or log index after which the client asked for messages.
     pub(crate) after: u64,
-    /// The end of the dropped messages.
+    /// The seq or log index up to which the answer says that messages are dropped.
     pub(crate) through: u64,
     /// The applied index that the answer names; none for a refusal.
     pub(crate) applied_index: Option<u64>,
@@ -260,14 +260,14 @@ pub(crate) struct Store {
     pub(crate) clock: Clock,
     /// What each line belongs to. Lines count from 1, so the first element is unused.
     pub(crate) owners: Vec<PackedOwner>,
-    /// In the order of the lines that begin them.
+    /// All sends, in the order of the lines that invoke them.
     pub(crate) sends: Vec<Send>,
-    /// In the order of the lines that answer them.
+    /// All answered reads of rooms, in the order of the lines that answer them.
     pub(crate) reads: Vec<Read>,
     pub(crate) values: Vec<u32>,
     pub(crate) inboxes: Vec<Inbox>,
     pub(crate) inbox_values: Vec<InboxValue>,
-    /// The send of each message, or [`NONE`].
+    /// For each message, the index of its send in `sends`; [`NONE`] if it was never sent.
     pub(crate) sent_by: Vec<u32>,
     pub(crate) rooms: Vec<u64>,
     /// The number of messages sent to each room, whatever their outcome.
@@ -280,9 +280,9 @@ pub(crate) struct Store {
     /// How many of the newest messages the cluster must keep; none for all.
     pub(crate) retain_messages: Option<u64>,
     pub(crate) skips: Vec<Skip>,
-    /// By kind and consistency; see `load::COUNTERS`.
+    /// The counts of outcomes for each kind and consistency, in the order of `load::COUNTERS`.
     pub(crate) outcomes: [Outcomes; 7],
-    /// For each block, its first line and the byte at which it begins.
+    /// For each block in which the file was read, its first line and its byte offset.
     pub(crate) offsets: Vec<(u32, u64)>,
     pub(crate) notes: Vec<String>,
 }

@@ -33,8 +33,8 @@ impl Claim {
 
 /// The results of the sweep, apart from violations.
 #[derive(Debug, Default)]
-pub(crate) struct Swept {
-    /// For each send of unknown outcome, the greatest log index that was known before it began.
+pub(crate) struct SweepResult {
+    /// For each send of unknown outcome, the greatest log index that was known before the send began.
     pub(crate) before: HashMap<u32, Claim>,
     pub(crate) staleness: Staleness,
     pub(crate) longest_outage_ns: u64,
@@ -75,7 +75,7 @@ struct Sweep<'a> {
     outage: Outage,
 }
 
-pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Found) -> Swept {
+pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Found) -> SweepResult {
     let replica = Replica {
         starts: 0,
         shown: NOTHING,
@@ -102,7 +102,7 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Found) -> Swept 
             Owner::Read(number) => {
                 let read = &store.reads[number as usize];
                 if line == read.invoke && read.consistency == Consistency::Local {
-                    sweep.staleness(read);
+                    sweep.record_staleness(read);
                 }
                 let page = Page {
                     number,
@@ -141,7 +141,7 @@ pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Found) -> Swept 
         }
     }
     let [messages, log_entries, milliseconds] = sweep.behind;
-    Swept {
+    SweepResult {
         before: sweep.before,
         staleness: Staleness {
             reads: messages.len() as u64,
@@ -169,7 +169,7 @@ impl Sweep<'_> {
         }
         self.outage.began(now);
         match send.ending {
-            Ending::Acknowledged => self.acknowledged(send),
+            Ending::Acknowledged => self.check_acknowledged_send(send),
             Ending::Failed => {}
             Ending::Unknown => {
                 let claims = [self.sent, self.read, self.digest];
@@ -179,8 +179,8 @@ impl Sweep<'_> {
         }
     }
 
-    /// A send that will be acknowledged begins: its log index must be above all that are known.
-    fn acknowledged(&mut self, send: &Send) {
+    /// At the invocation of a send that is acknowledged later, checks that its log index is above all indexes known so far.
+    fn check_acknowledged_send(&mut self, send: &Send) {
         let room = self.store.rooms[send.room as usize];
         let (seq, index) = (send.seq, send.log_index);
         let found = &mut *self.found;
@@ -218,7 +218,7 @@ impl Sweep<'_> {
             if local {
                 self.open.insert(key, self.replicas[page.replica as usize]);
             } else if !(page.is_read && self.found.wrong_reads.contains(&page.number)) {
-                self.fresh(page);
+                self.check_fresh_read(page);
             }
             return;
         }
@@ -228,7 +228,7 @@ impl Sweep<'_> {
         };
         let name = self.store.replicas[page.replica as usize];
         let replica = &mut self.replicas[page.replica as usize];
-        // 0 means that the replica is unknown.
+        // Skip the check if the replica is unknown (id 0), or was restarted during the read.
         if name == 0 || replica.starts != began.starts {
             return;
         }
@@ -246,8 +246,8 @@ impl Sweep<'_> {
         }
     }
 
-    /// A linearizable or lease read begins: its applied index must cover all that is known.
-    fn fresh(&mut self, page: &Page) {
+    /// At the invocation of a linearizable or lease read, checks that its applied index covers all indexes known so far.
+    fn check_fresh_read(&mut self, page: &Page) {
         let applied = page.applied_index;
         let read = || capitalized(read_name(page.consistency));
         let found = &mut *self.found;
@@ -290,7 +290,7 @@ impl Sweep<'_> {
         }
     }
 
-    fn staleness(&mut self, read: &Read) {
+    fn record_staleness(&mut self, read: &Read) {
         let room = &self.places.rooms[read.room as usize];
         let shown = if read.count > 0 { read.last() } else { 0 };
         let visible = room.applied_at(read.applied_index).max(shown);

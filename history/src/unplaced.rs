@@ -20,10 +20,10 @@ use crate::found::Found;
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::{Ending, NONE, Owner, Store};
-use crate::sweep::Swept;
+use crate::sweep::SweepResult;
 
-/// Judges these messages. Returns the number of those that must exist although no page shows them.
-pub(crate) fn judge(store: &Store, places: &Places, swept: &Swept, found: &mut Found) -> u64 {
+/// Checks the messages without a known log index. Returns how many of them must exist although no page shows them.
+pub(crate) fn judge(store: &Store, places: &Places, swept: &SweepResult, found: &mut Found) -> u64 {
     let mut unplaced = Unplaced {
         store,
         places,
@@ -31,7 +31,7 @@ pub(crate) fn judge(store: &Store, places: &Places, swept: &Swept, found: &mut F
         of_room: Vec::new(),
         edges: Vec::new(),
     };
-    unplaced.gather(swept, found);
+    unplaced.collect_nodes(swept, found);
     let implied = unplaced.nodes.iter().filter(|node| node.unseen).count() as u64;
     if unplaced.nodes.is_empty() {
         return implied;
@@ -40,22 +40,22 @@ pub(crate) fn judge(store: &Store, places: &Places, swept: &Swept, found: &mut F
     unplaced.apply_pages();
     unplaced.apply_inboxes();
     let edges = unplaced.all_edges();
-    let Some(order) = unplaced.ordered(&edges, found) else {
+    let Some(order) = unplaced.sort_nodes(&edges, found) else {
         return implied;
     };
     unplaced.propagate(&edges, &order);
     unplaced.report_impossible(found);
-    // The log indexes of a wrong history do not show which ones are free.
+    // After a violation the log indexes are unreliable, so they do not show which indexes are free.
     if found.is_empty() {
-        unplaced.place(found);
+        unplaced.assign_log_indexes(found);
     }
     implied
 }
 
 impl Unplaced<'_> {
-    /// Finds the messages and their sends. A message that no page shows gets the first unknown send
-    /// to its room that is still unused, in the order of invocations.
-    fn gather(&mut self, swept: &Swept, found: &mut Found) {
+    /// Collects the messages without a known log index, and their sends. A message that no page shows is matched with
+    /// the earliest unused send of unknown outcome to its room, in the order of invocations.
+    fn collect_nodes(&mut self, swept: &SweepResult, found: &mut Found) {
         let store = self.store;
         let mut unknown: HashMap<u32, Vec<u32>> = HashMap::new();
         for (number, send) in (0..).zip(&store.sends) {
@@ -120,7 +120,7 @@ impl Unplaced<'_> {
         }
     }
 
-    /// Returns the order given by inboxes and by rooms, sorted by the earlier node.
+    /// Returns the ordering constraints from inboxes and rooms as edges, sorted by the earlier node.
     fn all_edges(&self) -> Vec<(usize, usize, u32)> {
         let mut edges = self.edges.clone();
         for range in &self.of_room {
@@ -131,9 +131,9 @@ impl Unplaced<'_> {
         edges
     }
 
-    /// Sorts the nodes so that rooms and inboxes agree with the order. Returns none and reports the
-    /// violation if there is no such order.
-    fn ordered(&self, edges: &[(usize, usize, u32)], found: &mut Found) -> Option<Vec<usize>> {
+    /// Sorts the nodes topologically by the edges from rooms and inboxes. Returns none and reports the violation if the
+    /// edges form a cycle.
+    fn sort_nodes(&self, edges: &[(usize, usize, u32)], found: &mut Found) -> Option<Vec<usize>> {
         let count = self.nodes.len();
         let mut waits_for = vec![0_u32; count];
         for &(_, to, _) in edges {
@@ -143,7 +143,7 @@ impl Unplaced<'_> {
         let mut done = 0;
         while let Some(&at) = order.get(done) {
             done += 1;
-            for &(_, to, _) in out_of(edges, at) {
+            for &(_, to, _) in edges_from(edges, at) {
                 waits_for[to] -= 1;
                 if waits_for[to] == 0 {
                     order.push(to);
@@ -165,17 +165,17 @@ impl Unplaced<'_> {
         None
     }
 
-    /// Makes the bounds agree with the order: a later node has a higher index.
+    /// Tightens the bounds along the edges, because a later node must have a higher log index.
     fn propagate(&mut self, edges: &[(usize, usize, u32)], order: &[usize]) {
         for &at in order {
             let mut bound = self.nodes[at].least;
             bound.index = bound.index.saturating_add(1);
-            for &(_, to, _) in out_of(edges, at) {
+            for &(_, to, _) in edges_from(edges, at) {
                 self.nodes[to].least.raise(bound);
             }
         }
         for &at in order.iter().rev() {
-            for &(_, to, _) in out_of(edges, at) {
+            for &(_, to, _) in edges_from(edges, at) {
                 let mut bound = self.nodes[to].greatest;
                 bound.index = bound.index.saturating_sub(1);
                 self.nodes[at].greatest.lower(bound);
@@ -243,7 +243,7 @@ impl Unplaced<'_> {
     }
 
     /// Gives each node a free index of the log, the earliest deadline first.
-    fn place(&self, found: &mut Found) {
+    fn assign_log_indexes(&self, found: &mut Found) {
         let mut taken: Vec<u64> = self.store.sends.iter().map(|send| send.log_index).collect();
         taken.sort_unstable();
         let mut jobs: Vec<usize> = (0..self.nodes.len()).collect();
@@ -294,7 +294,7 @@ impl Unplaced<'_> {
 }
 
 /// Returns the edges that begin at the node `at`. The edges must be sorted.
-fn out_of(edges: &[(usize, usize, u32)], at: usize) -> &[(usize, usize, u32)] {
+fn edges_from(edges: &[(usize, usize, u32)], at: usize) -> &[(usize, usize, u32)] {
     let from = edges.partition_point(|&(from, ..)| from < at);
     let to = edges.partition_point(|&(from, ..)| from <= at);
     &edges[from..to]

@@ -63,8 +63,8 @@ impl Verdict {
         self.operations.iter().any(|of| of.ok > 0)
     }
 
-    /// The time from the history's first line to the first violation, which shows with the last of
-    /// the lines that contradict each other. None if no violation is explained.
+    /// The time from the history's first line to the last of the contradicting lines of the first violation. None if no
+    /// violation is explained.
     pub fn first_shown(&self) -> Option<Duration> {
         let last = self.violations.first()?.excerpt.last()?;
         Some(Duration::from_nanos(u64::try_from(last.at_ns).unwrap_or(0)))
@@ -123,7 +123,7 @@ pub struct Violation {
     pub text: String,
     /// The numbers of the contradicting lines, in order, from 1.
     pub lines: Vec<usize>,
-    /// These lines in words, and the faults between them that matter most.
+    /// Descriptions of the contradicting lines, and of the most relevant faults between them.
     pub excerpt: Vec<Excerpt>,
 }
 

@@ -16,7 +16,7 @@ pub struct Writer<W: Write> {
     out: W,
     index: u64,
     line: Vec<u8>,
-    /// Goes into the first line.
+    /// The number of messages that the cluster must keep. It is written into the first line, and `None` afterwards.
     retain_messages: Option<u64>,
 }
 
@@ -26,8 +26,8 @@ impl<W: Write> Writer<W> {
         Writer::with_retention(out, None)
     }
 
-    /// Creates a writer for a cluster that keeps at least `retain_messages` of its newest messages; none
-    /// for all.
+    /// Creates a writer for a cluster that keeps at least `retain_messages` of its newest messages. `None` means that
+    /// the cluster keeps all messages.
     pub fn with_retention(out: W, retain_messages: Option<u64>) -> Self {
         Writer {
             retain_messages,

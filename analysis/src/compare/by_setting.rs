@@ -15,7 +15,7 @@ use crate::lists::distinct;
 use crate::number::plain;
 use crate::report::english;
 
-/// The result of [`pairs`].
+/// The pairs of configurations that differ in one setting, and the configurations that have no partner.
 pub(super) struct Matches {
     pub(super) pairs: Vec<Pair>,
     /// The values with which the others are compared, for example `mailbox lanes`.
@@ -35,7 +35,7 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     };
     let mut order: Vec<usize> = (0..configurations.len()).collect();
     if setting == Setting::System {
-        order.sort_by_cached_key(|at| place_of_system(&configurations[*at], data));
+        order.sort_by_cached_key(|at| system_sort_key(&configurations[*at], data));
     }
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
     let mut bases: Vec<usize> = Vec::new();
@@ -58,7 +58,7 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
         .iter()
         .filter_map(|[base, _]| configurations[*base].row.as_ref());
     let baselines = distinct(rows.map(|row| match setting {
-        // Their units say what they are.
+        // The value of a load setting names its unit, as in `8 clients`, so the setting's name is left out.
         _ if setting.is_load() => setting.value(row),
         _ => format!("{} {}", setting.name(), setting.value(row)),
     }));
@@ -70,7 +70,7 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     }
 }
 
-/// Names the clusters that are compared with no other system or build, although there are several.
+/// Returns a message for each cluster configuration that lacks a partner of the other build, or of another system.
 fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting) -> Vec<String> {
     let value = |at: usize| {
         let row = configurations[at].row.as_ref()?;
@@ -97,7 +97,7 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
 
 /// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order. Without it, the first
 /// trial shows the order, unless a system could not run.
-fn place_of_system(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
+fn system_sort_key(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
     let row = one.row.as_ref()?;
     let runs = as_planned(data);
     let first_run = runs.iter().position(|run| run.any().system == row.system)?;
@@ -121,7 +121,7 @@ fn pair(
             format!("{}, {values}", with_replicas(from))
         }
     };
-    // One configuration of a system may be the partner of several of another system.
+    // Use the more detailed label, because one configuration may be paired with several of another system.
     let [of_base, of_one] = [from, to].map(|row| distinction(row, all, Some(setting)));
     let is_finer =
         setting == Setting::System && of_one.matches(", ").count() > of_base.matches(", ").count();
@@ -192,7 +192,7 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
         return one.is_same(other);
     }
     let by_system = setting == Setting::System;
-    // The baseline has neither peers nor a disk.
+    // `null` has neither peers nor a disk, so replicas and conditions are ignored when it is one of the two.
     let with_baseline = by_system && (is_baseline(a) || is_baseline(b));
     let same = |which: Setting| {
         if which == Setting::Consistency && by_system && asked_for_same_reads(a, b) {

@@ -32,12 +32,12 @@ pub(super) enum Compared {
 
 impl Compared {
     /// Whether both sides come from the same directories.
-    pub(super) fn is_inside(self) -> bool {
+    pub(super) fn has_one_source(self) -> bool {
         matches!(self, Compared::Setting(_) | Compared::Halves)
     }
 }
 
-/// The letters of two sides.
+/// The letters that stand for the two sides in tables and notes.
 pub(super) const A_AND_B: [&str; 2] = ["A", "B"];
 
 /// A comparison. Its lists keep the order of the files.
@@ -59,7 +59,7 @@ pub struct Comparison {
     pub(super) pairs: Vec<Pair>,
     /// The result rows, computed from the valid trials.
     pub(super) rows: Vec<MetricRow>,
-    /// The stalls in these trials.
+    /// For each configuration with stalls, how many valid trials stalled on each side.
     pub(super) stalls: Vec<Stalls>,
     /// Configurations without a counterpart.
     pub(super) unpaired: Vec<Unpaired>,
@@ -67,7 +67,7 @@ pub struct Comparison {
     pub(super) invalid: Vec<Invalid>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    /// The figures that the output of another tool lacks.
+    /// Messages about missing figures or runs, which make a check for regressions incomplete.
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
     pub(super) differs: Vec<String>,
@@ -75,14 +75,14 @@ pub struct Comparison {
     pub(super) problems: Vec<(&'static str, Problem)>,
     /// The values of all sides, if there are more than two.
     pub(super) trend: Option<Trend>,
-    /// The regressions, if they were looked for.
+    /// The result of the check for regressions; `None` until that check has run.
     pub(super) regressions: Option<Regressions>,
 }
 
 /// A configuration without a counterpart.
 #[derive(Debug, Serialize)]
 pub(super) struct Unpaired {
-    /// The letter of its side. Comparisons within one directory have all on the first side.
+    /// The letter of the configuration's side. A comparison within one directory always uses the first letter.
     pub(super) side: &'static str,
     pub(super) configuration: String,
 }
@@ -90,7 +90,7 @@ pub(super) struct Unpaired {
 /// An invalid run, which the comparison leaves out.
 #[derive(Debug, Serialize)]
 pub(super) struct Invalid {
-    /// The letter of its side, as in [`Unpaired`].
+    /// The letter of the run's side. A comparison within one directory always uses the first letter.
     pub(super) side: &'static str,
     pub(super) run: String,
     pub(super) why: String,
@@ -129,7 +129,7 @@ impl Comparison {
     }
 
     /// Explains why a side has no valid trial. Returns `None` if both sides have one.
-    pub(super) fn nothing_counts(&self) -> Option<String> {
+    pub(super) fn why_no_valid_trials(&self) -> Option<String> {
         let is_empty = |side: &usize| {
             self.pairs
                 .iter()
@@ -137,7 +137,7 @@ impl Comparison {
         };
         let empty: Vec<usize> = (0..2).filter(is_empty).collect();
         let is_theirs = |one: &&Invalid| {
-            self.what.is_inside() || empty.iter().any(|at| self.letters[*at] == one.side)
+            self.what.has_one_source() || empty.iter().any(|at| self.letters[*at] == one.side)
         };
         let theirs = self.invalid.iter().filter(is_theirs);
         let reasons = distinct(theirs.map(|one| one.why.as_str()));
@@ -160,12 +160,12 @@ impl Comparison {
     /// Compares the valid trials of each pair of configurations.
     pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
-        // The values of a setting get the same intervals as in a report.
+        // Intervals between the values of a setting are not widened for multiple tests, so that they match the report's.
         let is_corrected = !matches!(self.what, Compared::Setting(_));
         (self.rows, self.stalls) = self.compare(Selection::Counted, is_corrected);
     }
 
-    /// Returns the rows and the stalls of these trials. If `is_corrected`, the intervals are widened for their number.
+    /// Returns the rows and the stalls of the selected trials. `is_corrected` widens the intervals for multiple tests.
     pub(super) fn compare(
         &self,
         selection: Selection,
@@ -198,7 +198,7 @@ impl Comparison {
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let side = if self.what.is_inside() {
+                    let side = if self.what.has_one_source() {
                         String::new()
                     } else {
                         format!(" of {letter}")

@@ -7,13 +7,13 @@ use super::rows::MetricRow;
 use super::trial::Statistic;
 use crate::stats::{Better, Interval};
 
-/// A change of `null`.
+/// A change in the speed of the system `null` between two sides, which indicates that the machine changed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MachineChange<'a> {
-    /// The row that shows it most clearly.
+    /// The row of `null` that shows the change most clearly.
     pub(super) row: &'a MetricRow,
-    /// The speed of the second side over that of the first, at the end of its interval that is farther
-    /// from 1. It is the most that the machine can explain or hide.
+    /// The second side's speed divided by the first's, taken at the end of its interval that is farther from 1. This is
+    /// the largest change that the machine can explain or hide.
     pub(super) speed: f64,
 }
 

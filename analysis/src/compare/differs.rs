@@ -44,25 +44,25 @@ pub(super) struct BothSides<'a> {
 impl BothSides<'_> {
     /// Returns the facts that may invalidate the comparison of two sides.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.twice());
-        warnings.extend(self.drift());
-        warnings.extend(self.machines());
+        let mut warnings = Vec::from_iter(self.shared_runs_warning());
+        warnings.extend(self.drift_warning());
+        warnings.extend(self.machine_warnings());
         for (data, letter) in self.data.into_iter().zip(self.letters) {
             warnings.extend(of_side(data, letter));
         }
         warnings
     }
 
-    /// Returns the facts that may invalidate a step of a trend. Its sides are never measured by
-    /// turns.
+    /// Returns the facts that may invalidate the comparison of two neighbouring sides of a trend. There is no check for
+    /// drift, because a trend's sides are never interleaved.
     pub(super) fn warnings_of_step(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.twice());
-        warnings.extend(self.machines());
+        let mut warnings = Vec::from_iter(self.shared_runs_warning());
+        warnings.extend(self.machine_warnings());
         warnings
     }
 
     /// Returns the differences that are to be expected: host names and builds.
-    pub(super) fn usual(&self) -> Vec<String> {
+    pub(super) fn expected_differences(&self) -> Vec<String> {
         let mut differ = self.differences(&[HOST]);
         differ.extend(self.differences(&BUILD));
         differ
@@ -84,7 +84,7 @@ impl BothSides<'_> {
     }
 
     /// Warns if the machines differ, or if their disks sync at different speeds.
-    fn machines(&self) -> Vec<String> {
+    fn machine_warnings(&self) -> Vec<String> {
         let [one, other] = self.letters;
         let mut warnings = Vec::new();
         let machines = self.differences(&MACHINE);
@@ -112,7 +112,7 @@ impl BothSides<'_> {
     }
 
     /// Warns about runs that are on both sides.
-    fn twice(&self) -> Option<String> {
+    fn shared_runs_warning(&self) -> Option<String> {
         let nonces = self.data.map(|data| -> Vec<Option<String>> {
             let suites = data.sources.iter().map(|source| source.suite.as_ref());
             suites.map(|suite| nonce(suite?)).collect()
@@ -128,7 +128,7 @@ impl BothSides<'_> {
     }
 
     /// Warns unless both sides were measured during the same period.
-    fn drift(&self) -> Option<String> {
+    fn drift_warning(&self) -> Option<String> {
         let [a, b] = self.data.map(period);
         let ([a_from, a_to], [b_from, b_to]) = (a?, b?);
         let middle = |from: SystemTime, to: SystemTime| {

@@ -1,4 +1,4 @@
-//! The regressions that a comparison has, and the judgement on them.
+//! The regressions found in a comparison, and whether the check passed.
 
 /// The result of [`Comparison::find_regressions`](super::Comparison::find_regressions).
 #[derive(Clone, Debug)]
@@ -12,7 +12,7 @@ pub struct Regressions {
     pub not_judged: Vec<String>,
     /// The number of rows that were judged.
     pub judged: usize,
-    /// The number of rows for which the first side has no value from which the second could differ.
+    /// The number of rows that were not judged because the first side has no figure to compare with.
     pub without_baseline: usize,
     /// The indexes of the regressions in the comparison's rows.
     pub(super) rows: Vec<usize>,

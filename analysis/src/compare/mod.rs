@@ -13,10 +13,9 @@
 //! | `control.rs`, `differs.rs` | a change of the machine that `null` shows, and other differences between the sides |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
-//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of
-//! configurations. The values of a setting are compared as in reports, by paired trials
-//! (`crate::groups::pairing`). Other sides have no pairs, so their intervals are Welch's. The printed interval decides whether
-//! a difference is seen.
+//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of configurations. The values of
+//! a setting are compared as in reports, by paired trials (`crate::groups::pairing`). Other comparisons have no paired
+//! trials, so they use Welch's interval. The printed interval decides whether a difference is reported.
 
 mod by_setting;
 mod comparison;
@@ -86,7 +85,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
                 letters,
             };
             comparison.warnings = both.warnings();
-            comparison.differs = both.usual();
+            comparison.differs = both.expected_differences();
             let (twins, unpaired) = pairs::twins(&of_a, &of_b);
             let lettered = twins
                 .iter()

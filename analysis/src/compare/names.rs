@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-/// Longer names are shortened in the middle.
+/// The most characters of a side's name. Longer names are shortened in the middle.
 const LONGEST: usize = 40;
 
 /// Returns a short name for each side, which is a list of paths. A name has the last parts of the
@@ -27,7 +27,7 @@ pub(super) fn short(sides: &[&[PathBuf]]) -> Option<Vec<String>> {
     })
 }
 
-/// Returns the names in a path. A path without a name, such as `..`, gets that of its directory.
+/// Returns the components of a path. A path that ends without a name, such as `..`, is resolved first.
 fn parts(path: &Path) -> Vec<String> {
     let resolved = match path.file_name() {
         Some(_) => None,

@@ -25,8 +25,8 @@ pub(super) struct Configuration {
     /// if other directories have the same configuration.
     pub(super) system: String,
     pub(super) trials: Vec<Trial>,
-    /// The index of the first directory that was measured with the same machine and build
-    /// ([`Run::machine_and_build`]); 0 if they are ignored.
+    /// The index of the first directory that was measured with the same machine and build ([`Run::machine_and_build`]);
+    /// 0 if the comparison ignores machines and builds.
     pub(super) machine_and_build: usize,
 }
 
@@ -35,22 +35,22 @@ pub(super) struct Configuration {
 pub(super) struct Pair {
     pub(super) workload: String,
     pub(super) system: String,
-    /// The names of the sides if they depend on the pair.
+    /// The words for the two sides in sentences, if they differ from pair to pair, as in `compare --by`.
     pub(super) names: Option<Names>,
     pub(super) subject: Subject,
     pub(super) sides: [Vec<Trial>; 2],
-    /// Whether the sides may have taken turns ([`crate::groups::pairing`]).
+    /// Whether the trials of the two sides may have been interleaved, so that they can be paired ([`crate::groups::pairing`]).
     pub(super) has_turns: bool,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
-    /// See [`Configuration::delay_warning`].
+    /// The warning if the two sides simulate delays by different mechanisms; see [`Configuration::delay_warning`].
     pub(super) delay_warning: Option<String>,
 }
 
 /// What the sides of a pair measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Subject {
-    /// Systems under test. Only these can regress.
+    /// Both sides are systems under test. Only such a pair can regress.
     Product,
     /// `null`, which measures the machine and the load generator.
     Null,
@@ -58,7 +58,7 @@ pub(super) enum Subject {
     Mixed,
 }
 
-/// A trial stands out from its side if its slowest percentile is so many times that of the median trial.
+/// A trial is an outlier if its slowest percentile is more than this many times that of its side's median trial.
 const OUTLIER: f64 = 5.0;
 
 /// Which trials a comparison uses.
@@ -72,8 +72,8 @@ pub(super) enum Selection {
 }
 
 impl Pair {
-    /// Returns the shortest wait that is a stall. It is the same for both sides, or the faster one would stall sooner. It is
-    /// also well above the longest wait of a usual trial, so that a small change of that wait makes no stalls.
+    /// Returns the shortest wait that counts as a stall. Both sides share this threshold, or the faster one would stall
+    /// sooner. It is at least twice the longest wait of a typical trial, so that a small change of that wait causes no stalls.
     pub(super) fn stall_us(&self) -> u64 {
         let usual = |side: &Vec<Trial>| {
             let mut longest = Vec::from_iter(side.iter().filter_map(|it| it.waits?.longest_us));
@@ -106,7 +106,7 @@ impl Pair {
             side.iter().filter(is_selected).cloned().collect()
         };
         let mut sides = self.sides.each_ref().map(selected);
-        trial::make_alike(&mut sides);
+        trial::unify_percentiles(&mut sides);
         sides
     }
 }
@@ -117,9 +117,9 @@ impl Pair {
 pub(super) struct Names {
     /// What both sides have in common, or the second side.
     pub(super) subject: String,
-    /// What is special about the second side. Empty if the subject says it.
+    /// What distinguishes the second side, such as `with lanes`. Empty if `subject` already says it.
     pub(super) condition: String,
-    /// The first side.
+    /// The words for the first side, such as `with one queue`.
     pub(super) other: String,
 }
 
@@ -211,8 +211,9 @@ impl Configuration {
         differ.then(|| values.map(|value| value.replace(NOTHING, "as many as needed")))
     }
 
-    /// Whether `runs.csv` shows no difference but the length of the trials, the mechanism of delays, the table of the same
-    /// places, or an open loop's connections. The hash includes these, so it cannot tell whether the workloads' files are equal.
+    /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials, the mechanism of
+    /// delays, the table for the same places, or an open loop's connections. These change the hash, so it cannot show
+    /// whether the workloads' files are equal.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
@@ -234,8 +235,8 @@ impl Configuration {
             && settings(a).into_iter().zip(settings(b)).all(same)
     }
 
-    /// Returns the index of the same configuration in `others`. Without one, a configuration
-    /// that [differs only in its method](Self::differs_only_in_method) will do, unless there is a choice among `others` or `own_side`.
+    /// Returns the index of the same configuration in `others`. Failing that, returns one that [differs only in its
+    /// method](Self::differs_only_in_method), if that match is unique in both `others` and `own_side`.
     pub(super) fn twin(
         &self,
         own_side: &[Configuration],
@@ -254,8 +255,8 @@ impl Configuration {
     }
 }
 
-/// Warns about twins whose trials differ in length, or whose mechanisms of delays, tables of sites or connections differ.
-/// Each configuration comes with its side's letter.
+/// Returns warnings about matched configurations that differ in trial length, mechanism of delays, table of sites or
+/// connections. Each configuration comes with its side's letter.
 pub(super) fn twin_warnings<'a>(
     twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
 ) -> Vec<String> {
@@ -395,8 +396,7 @@ pub(super) fn distinction(
     text
 }
 
-/// Returns the [twins](Configuration::twin) of two sides. Also returns the names of the
-/// configurations that exist on one side only.
+/// Returns the [matching configurations](Configuration::twin) of two sides, and the names of those on one side only.
 pub(super) fn twins<'a>(
     a: &'a [Configuration],
     b: &'a [Configuration],

@@ -18,9 +18,9 @@ use crate::number::sig3;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
-    /// Looks for losses that are seen, and whose estimates exceed `limit`, a fraction: less than 1 − `limit` times the
-    /// throughput, more than 1 + `limit` times the response time, or stalls in a share of the trials that is larger by
-    /// `limit`. The intervals are widened for the number of rows, and allow for a change of the machine that `null` shows.
+    /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 − `limit` times the
+    /// throughput, more than 1 + `limit` times the response time, or a share of stalled trials that is larger by `limit`.
+    /// The intervals are widened for the number of rows, and allow for a change of the machine that `null` shows.
     ///
     /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold above
     /// `limit` is lowered to it.
@@ -28,8 +28,8 @@ impl Comparison {
         self.noise = self.noise.min(limit);
         (self.rows, self.stalls) = self.compare(Selection::Counted, true);
         let mut found = self.check(&self.rows, &self.stalls, limit);
-        found.not_judged.splice(..0, self.nothing_counts());
-        found.not_judged.extend(self.vanished());
+        found.not_judged.splice(..0, self.why_no_valid_trials());
+        found.not_judged.extend(self.missing_configurations());
         found.not_judged.extend(self.gaps.iter().cloned());
         found.not_judged.extend(self.failures());
         if found.judgement() == Judgement::Passed && !self.invalid.is_empty() {
@@ -40,7 +40,7 @@ impl Comparison {
             found.not_judged.extend(marked);
         }
         if found.judgement() == Judgement::Passed {
-            found.not_judged = self.unproven(limit);
+            found.not_judged = self.unproven_losses(limit);
         }
         // The rows of a configuration often have the same reason.
         found.not_judged = distinct(found.not_judged);
@@ -92,10 +92,10 @@ impl Comparison {
         found
     }
 
-    /// Returns the losses that the intervals do not prove, but that must not pass: gross ones, and those that only the trials without
-    /// stalls show. One stall among few trials widens an interval until even a tenfold p99 lies within it. Two trials may be all that
-    /// remain, so the p-value stands in for the interval.
-    fn unproven(&self, limit: f64) -> Vec<String> {
+    /// Returns the losses that the intervals do not prove, but that must not pass: very large ones, and those that show
+    /// only without the stalled trials. One stall among few trials widens an interval until even a tenfold p99 lies
+    /// within it. Only two trials may remain without stalls, so the p-value is used instead of the interval.
+    fn unproven_losses(&self, limit: f64) -> Vec<String> {
         let (calm, _) = self.compare(Selection::WithoutStalls, true);
         let is_beyond = |row: &MetricRow, least: f64| {
             let found = row.difference.filter(|_| row.subject == Subject::Product);
@@ -124,10 +124,10 @@ impl Comparison {
         first.unwrap_or_default()
     }
 
-    /// Returns the runs of the second side that failed, and its rows that could not be read. Within one
-    /// set of directories, these are all runs and rows.
+    /// Returns messages for the second side's failed runs and unreadable rows. If both sides come from the same
+    /// directories, all runs and rows are checked.
     fn failures(&self) -> Vec<String> {
-        let is_new = |side: &str| self.what.is_inside() || side == self.letters[1];
+        let is_new = |side: &str| self.what.has_one_source() || side == self.letters[1];
         let failed = self.invalid.iter();
         let failed = failed.filter(|one| one.has_failed && is_new(one.side));
         let unread = self.problems.iter().filter(|(side, problem)| {
@@ -142,9 +142,8 @@ impl Comparison {
 
     /// Whether the check is incomplete if this row cannot be judged.
     ///
-    /// A workload that kills its leader may have no known p99 in any run. Other tools inject no
-    /// faults, and round short latencies to 0, so a value of theirs that is unknown or 0 may hide a
-    /// regression.
+    /// A workload that kills its leader may have no known p99 in any run, which is accepted. Other tools inject no
+    /// faults, and round short latencies to 0, so an unknown or zero value from them may hide a regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
         first.estimate.is_some() || self.foreign && first.count() > 0
@@ -187,7 +186,7 @@ impl Comparison {
 
     /// Returns the configurations of the first side that the second lacks. A suite whose configurations
     /// are compared with each other may have some that have no counterpart.
-    fn vanished(&self) -> Vec<String> {
+    fn missing_configurations(&self) -> Vec<String> {
         if matches!(self.what, Compared::Setting(_)) {
             return Vec::new();
         }
@@ -209,7 +208,7 @@ impl Comparison {
     }
 }
 
-/// Returns the loss beyond which an estimate is gross, as a fraction.
+/// Returns the loss, as a fraction, beyond which a check cannot pass even if the loss is not significant.
 fn gross_loss(measure: Statistic) -> f64 {
     match measure {
         Statistic::OkPerS | Statistic::Arrived | Statistic::P50 => 0.25,

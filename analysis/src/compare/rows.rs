@@ -18,7 +18,7 @@ const LAST_DIGIT: f64 = 0.005;
 pub(super) struct MetricRow {
     /// The index of the row's pair.
     pub(super) pair: usize,
-    /// [`Pair::names`].
+    /// The words for the two sides in sentences, copied from [`Pair::names`].
     pub(super) names: Option<Names>,
     pub(super) subject: Subject,
     /// Whether the row covers all operations of its workload.
@@ -44,7 +44,7 @@ pub(super) struct Sample {
     /// The value in each trial that has the operation.
     values: Vec<(Turn, TrialValue)>,
     measure: Statistic,
-    /// If the figure is beyond the timeout, the number of trials whose own percentile is, too.
+    /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is beyond it; otherwise 0.
     pub(super) beyond_timeout: usize,
     /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
     pub(super) estimate: Option<Estimate>,
@@ -61,7 +61,7 @@ pub(super) enum Untestable {
     Missing(usize),
     /// Too many operations of a trial have no answer, so its percentile is unknown.
     BeyondTimeout,
-    /// The figure of all trials is known, but that of single ones is 0 or beyond the timeout.
+    /// The figure over all trials is known, but some single trials have 0 or a value beyond the timeout.
     NoTypicalTrial,
     /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
     Zero(usize),
@@ -73,8 +73,8 @@ pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<Metr
     pairs.iter().enumerate().flat_map(of_pair).collect()
 }
 
-/// Widens the intervals, so that all of them hold together. The controls are corrected apart, because they answer another
-/// question: whether the machine changed.
+/// Widens the intervals for multiple tests, so that they hold jointly. The control rows of `null` are corrected
+/// separately, because they answer another question: whether the machine changed.
 pub(super) fn correct_together(rows: &mut [MetricRow]) {
     for is_control in [false, true] {
         let mut tested: Vec<&mut Difference> = rows
@@ -137,7 +137,7 @@ fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Metr
     keys.iter().map(row).collect()
 }
 
-/// Orders two sides for a ratio. Sides without turns count as two directories.
+/// Returns the second side's values and then the first's, as a ratio needs them. Unless `has_turns`, no trials can be paired.
 pub(super) fn second_and_first(
     sides: [&[(Turn, TrialValue)]; 2],
     has_turns: bool,
@@ -158,7 +158,7 @@ fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<D
     shared.difference(Some(second / first), a.measure.metric(), noise)
 }
 
-/// Like [`difference`], for sides that did not take turns.
+/// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
 pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
     let values = second_and_first(sides.map(|it| &it.values[..]), false);
     let shared = Shared::of(values.each_ref().map(Vec::as_slice));
@@ -186,7 +186,7 @@ impl MetricRow {
         self.untestable.is_none().then_some(verdict)
     }
 
-    /// The second side divided by the first, with the interval that decides.
+    /// The second side divided by the first, with the interval on which the verdict is based.
     pub(super) fn ratio(&self) -> Option<Estimate> {
         Some(self.difference?.ratio)
     }
@@ -210,7 +210,7 @@ impl MetricRow {
         self.difference.is_some_and(|it| it.is_paired)
     }
 
-    /// Names the figures of a ratio that is not the quotient of the sides: `4.82 → 3.88 in 9 shared trials`.
+    /// If the ratio is not the quotient of the two columns, returns the figures behind it: `4.82 → 3.88 in 9 shared trials`.
     pub(super) fn own_figures(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
         let found = self
@@ -220,7 +220,7 @@ impl MetricRow {
         Some(format!("{a} → {b} in {}", found.trials()))
     }
 
-    /// Whether a difference is seen.
+    /// Whether the row's interval shows a difference between the sides.
     pub(super) fn differs(&self) -> bool {
         self.difference.is_some_and(|it| it.is_seen())
     }

@@ -1,7 +1,7 @@
 //! Compares how many trials of each side stalled.
 //!
-//! A stall in a few trials hardly moves a typical trial, and it widens the interval of the rate until that shows no loss. So the
-//! stalls are counted. Each trial has the figure 1 or 0, and the difference of the shares gets Student's interval like any other.
+//! A stall in a few trials hardly moves a typical trial, but widens the rate's interval until it shows no loss. So stalls
+//! are counted: a trial scores 1 if it stalled and 0 if not, and the difference of the shares gets Student's interval.
 
 use super::pairs::{Pair, Selection, Subject};
 use super::rows::second_and_first;
@@ -10,19 +10,19 @@ use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, Shared};
 use crate::stats::{Estimate, Interval};
 
-/// The stalls of a configuration that has some.
+/// How many trials of a configuration stalled on each side. It exists only if at least one did.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Stalls {
-    /// The index of its pair.
+    /// The index of the configuration's pair in the comparison.
     pub(super) pair: usize,
     /// For each side, the number of compared trials that stalled, and of all compared trials.
     pub(super) sides: [[usize; 2]; 2],
-    /// Ratios work on logarithms, so a trial enters as e to the minus its figure. [`Stalls::rise`] undoes that.
+    /// The test. It takes logarithms, so a stalled trial enters as 1/e and any other as 1. [`Stalls::rise`] converts back.
     pub(super) difference: Difference,
 }
 
 impl Stalls {
-    /// Returns the stalls of all systems under test. If `is_corrected`, their intervals hold together.
+    /// Returns the stalls of all systems under test. `is_corrected` widens their intervals for multiple tests.
     pub(super) fn of_all(
         pairs: &[Pair],
         selection: Selection,

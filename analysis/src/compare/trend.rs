@@ -3,11 +3,11 @@
 //! The first and the last side are compared like any two sides. In addition, each row lists the value
 //! of every side, and the steps at which the values changed.
 //!
-//! Steps are found by binary segmentation: the sides are split where they differ most clearly, and both
-//! parts are split again, until no difference is seen. (Scott and Knott, "A cluster analysis
-//! method for grouping means in the analysis of variance", Biometrics 30, 1974.) Two tests look for the
-//! place. The one of all trials before it against all after it has the most trials, and so finds the
-//! right place even if trials vary a lot. The one of both neighbours finds changes that went away again.
+//! Steps are found by binary segmentation: the sides are split where they differ most clearly, and both parts are split
+//! again, until no difference is seen. (Scott and Knott, "A cluster analysis method for grouping means in the analysis
+//! of variance", Biometrics 30, 1974.) Each possible split gets two tests. One compares all trials before the split
+//! with all after it, and so finds the right place even if trials vary a lot. The other compares only the two
+//! neighbouring sides, and finds changes that went away again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -151,7 +151,7 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         let ends = one.0[0].zip(one.0[last]);
         pair_of.push(ends.map(|_| pairs.len()));
         pairs.extend(ends.map(|(first, latest)| {
-            // Where another side lacks histograms, the ends must do without theirs too.
+            // Take the trials from the whole series: if any side lacks histograms, the first and last must not use theirs.
             let counted = one.trials();
             let side = |at: usize, own: &Configuration| {
                 let invalid = own.trials.iter().filter(|it| it.is_invalid);
@@ -249,7 +249,7 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
     found
 }
 
-/// Adds what may invalidate the steps.
+/// Adds warnings about each side, and about differences between neighbouring sides that may invalidate a step.
 fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let data = |at: usize| match &measured[at].side {
         Side::Results(data) => Some(data),
@@ -274,7 +274,7 @@ fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
             data: [first, last],
             letters: comparison.letters,
         };
-        comparison.differs = both.usual();
+        comparison.differs = both.expected_differences();
     }
 }
 
@@ -310,14 +310,14 @@ impl<'a> ConfigurationOverTime<'a> {
         self.members().count()
     }
 
-    /// Returns the trials that count on each side.
+    /// Returns the valid trials of each side.
     fn trials(&self) -> Vec<Vec<Trial>> {
         let of = |member: &Option<&Configuration>| {
             let trials = member.iter().flat_map(|it| &it.trials);
             trials.filter(|it| !it.is_invalid).cloned().collect()
         };
         let mut trials: Vec<Vec<Trial>> = self.0.iter().map(of).collect();
-        trial::make_alike(&mut trials);
+        trial::unify_percentiles(&mut trials);
         trials
     }
 

@@ -40,12 +40,12 @@ pub(super) struct Trial {
     pub(super) turn: Turn,
     /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
-    /// `None` if long waits are unknown or intended.
+    /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or long waits are intended.
     pub(super) waits: Option<Waits>,
 }
 
 impl Statistic {
-    /// The metric whose statistics apply. A share is a quotient of two sums, like a rate.
+    /// The metric by whose rules trials are pooled and compared. A share is a quotient of two sums, so it is treated as a rate.
     pub(super) fn metric(self) -> Metric {
         match self {
             Statistic::OkPerS | Statistic::Arrived => Metric::OkPerS,
@@ -147,7 +147,7 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
 
 /// Replaces each histogram by its percentile if a trial of any side has no histogram. So no trial is
 /// left out, and the figures of all sides are of one kind.
-pub(super) fn make_alike(sides: &mut [Vec<Trial>]) {
+pub(super) fn unify_percentiles(sides: &mut [Vec<Trial>]) {
     let lacks_histogram = |reading: &Reading| {
         reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
     };

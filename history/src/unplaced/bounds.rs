@@ -97,14 +97,14 @@ impl Unplaced<'_> {
                 last = Some((node, index));
             }
         }
-        // What an inbox does not show is conclusive only once all evidence of what inboxes show is
+        // Draw conclusions from the messages that an inbox lacks only after the bounds from all shown messages are
         // applied.
         self.apply_missing_below();
         self.spread_greatest();
         self.apply_missing_above();
     }
 
-    /// Lowers the greatest index of messages below others in the same room.
+    /// Lowers each message's greatest possible index to below that of the next message in its room.
     fn spread_greatest(&mut self) {
         for range in &self.of_room {
             for at in range.clone().rev().skip(1) {
@@ -131,11 +131,10 @@ impl Unplaced<'_> {
         }
     }
 
-    /// Messages above the last one that an inbox shows of a room are above the inbox's end. If the
-    /// inbox shows nothing of a room, so are the messages that are not at or below the cursor it
-    /// was read from. A message is known to be at or below a cursor only if inboxes show it that
-    /// lead from the log's beginning to that cursor without going beyond. If no inboxes lead to a
-    /// cursor, nothing is concluded.
+    /// Bounds the messages that an inbox lacks. Those after the last one that it shows of a room are above the inbox's
+    /// end. If it shows nothing of a room, the same holds for all messages not known to be at or below its starting
+    /// cursor. That is known only of messages shown by a chain of inboxes that leads from the log's beginning to this
+    /// cursor without going beyond. Without such a chain, nothing is concluded.
     fn apply_missing_above(&mut self) {
         let store = self.store;
         let mut by_user: Vec<u32> = (0..).take(store.inboxes.len()).collect();

@@ -70,7 +70,7 @@ impl Bound {
 pub(super) struct Node {
     pub(super) room: u32,
     pub(super) seq: u64,
-    /// The number of its send.
+    /// The index of the message's send in `Store::sends`.
     pub(super) send: u32,
     /// Whether no page that a client read shows this message.
     pub(super) unseen: bool,
@@ -83,7 +83,7 @@ pub(super) struct Unplaced<'a> {
     pub(super) store: &'a Store,
     pub(super) places: &'a Places,
     pub(super) nodes: Vec<Node>,
-    /// The nodes of each room, by seq.
+    /// For each room, the range of `nodes` that holds its messages, sorted by seq.
     pub(super) of_room: Vec<Range<usize>>,
     /// Pairs of an earlier and a later node, with the line of the inbox that shows their order.
     pub(super) edges: Vec<(usize, usize, u32)>,

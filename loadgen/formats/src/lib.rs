@@ -1,4 +1,4 @@
-//! What the files of Telegraft's load generator say. This crate starts nothing and sends nothing.
+//! The formats of the files that Telegraft's load generator reads and writes. This crate starts and sends nothing.
 //!
 //! Other programs use `telegraft-loadgen`, which re-exports what stays compatible. All other items may change.
 //!

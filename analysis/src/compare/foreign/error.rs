@@ -58,7 +58,7 @@ pub(super) enum Reason {
 }
 
 impl Reason {
-    /// Adds the line of the error.
+    /// Turns the reason into an error at this line number.
     pub(super) fn at(self, line: u64) -> Unreadable {
         Unreadable {
             line: Some(line),

@@ -24,7 +24,7 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
 }
 
 impl Line<'_> {
-    /// Parses the number `text` at the end of this line. Without a line break, digits may be
+    /// Parses the number `text` at the end of this line. Fails if the line has no line break, because digits may be
     /// missing.
     pub(super) fn value(&self, text: &str) -> Result<f64, Unreadable> {
         if self.whole {
@@ -34,7 +34,7 @@ impl Line<'_> {
         }
     }
 
-    /// Stores a figure of this line. A run has each figure once.
+    /// Stores a figure of this line in `slot`. Fails if the slot is already filled, because a run has each figure once.
     pub(super) fn set<T>(&self, slot: &mut Option<T>, figure: T) -> Result<(), Unreadable> {
         match slot.replace(figure) {
             None => Ok(()),

@@ -12,7 +12,7 @@ pub(super) struct Operation {
     pub(super) seconds: Option<f64>,
     /// The fraction that failed.
     pub(super) failed: f64,
-    /// The number of operations in the run's mix; 0 if other operations include them.
+    /// This operation's count, for comparing the mixes of runs; 0 if other operations already include it.
     pub(super) mix_count: f64,
     /// Latency percentiles of successful operations.
     pub(super) p50: Option<PrintedLatency>,
@@ -20,9 +20,9 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// Returns the measurements that are compared. Failures count as slower than all other
-    /// operations, as in Telegraft's own runs. The rate has the weight of its run's length
-    /// if `is_weighted`, and otherwise that of a second.
+    /// Returns the measurements that are compared. Failures count as slower than all other operations, as in
+    /// Telegraft's own runs. If `is_weighted`, the rate is weighted by its run's length; otherwise its weight is one
+    /// second.
     pub(super) fn readings(&self, is_weighted: bool) -> Vec<Reading> {
         let reading = |measure, value, step| Reading {
             op: self.name.clone(),
@@ -58,7 +58,7 @@ impl Operation {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct PrintedLatency {
     pub(super) us: f64,
-    /// The unit of the last printed digit.
+    /// The value of one step in the last printed digit, in microseconds.
     pub(super) step_us: f64,
 }
 
@@ -87,7 +87,7 @@ impl PrintedLatency {
         })
     }
 
-    /// Returns the same latency, rounded to `step_us` or more.
+    /// Returns the same latency, with a resolution no finer than `step_us`.
     pub(super) fn in_steps_of(self, step_us: f64) -> PrintedLatency {
         PrintedLatency {
             step_us: self.step_us.max(step_us),

@@ -26,7 +26,7 @@ pub(super) struct ToolRun {
     pub(super) tool: Tool,
     /// The line where the run begins.
     pub(super) line: u64,
-    /// The lines with its figures. Two runs never have the same ones, so they reveal copies.
+    /// The run's lines with figures. Two real runs never have the same lines, so equal texts reveal a copy.
     pub(super) text: String,
     pub(super) operations: Vec<Operation>,
     pub(super) warnings: Vec<Warning>,
@@ -70,8 +70,8 @@ impl ToolRun {
     }
 }
 
-/// Checks that a file with `count` items may have another one, which begins in `line`.
-pub(super) fn check_room(
+/// Fails if a file already has `most` items when another begins in `line`. `of` names the items in the error.
+pub(super) fn check_limit(
     count: usize,
     most: usize,
     of: &'static str,

@@ -1,6 +1,6 @@
 //! Recognises output that `compare` does not read, so that messages can name it.
 
-/// Texts that only one kind of output has, and its name.
+/// Pairs of a text that identifies an unsupported format, and that format's name for messages.
 const MARKS: [(&str, &str); 14] = [
     ("Transfer/sec:", "the output of wrk"),
     ("http_req_duration", "the output of k6"),

@@ -55,7 +55,7 @@ pub(super) enum Gap {
 impl Warning {
     /// Compares the number of operations that a run states with the number that it lists.
     pub(super) fn of_counts(stated: f64, listed: f64) -> Option<Warning> {
-        if agree(stated, listed) {
+        if counts_agree(stated, listed) {
             None
         } else if listed < stated {
             Some(Gap::Unlisted { stated, listed }.into())
@@ -67,6 +67,6 @@ impl Warning {
 
 /// Whether two counts of the same operations agree. A deviation within the default noise threshold
 /// cannot cause a difference between the sides.
-pub(super) fn agree(stated: f64, listed: f64) -> bool {
+pub(super) fn counts_agree(stated: f64, listed: f64) -> bool {
     (stated - listed).abs() <= NOISE * stated.max(listed)
 }

@@ -41,7 +41,7 @@ impl Comparison {
             }
             Judgement::Passed => format!(
                 "The trials show no regression of more than {limit} % against {baseline}. {}.{}",
-                self.not_excluded(),
+                self.possible_losses_text(),
                 match found.without_baseline {
                     0 => String::new(),
                     rows => format!(" The baseline has no figure to judge in {rows} of the rows."),
@@ -51,7 +51,7 @@ impl Comparison {
     }
 
     /// Says how large a loss the intervals allow.
-    fn not_excluded(&self) -> String {
+    fn possible_losses_text(&self) -> String {
         let rows = self.rows.iter();
         let products = rows.filter(|row| row.subject == Subject::Product);
         let losses = ranges(products).into_iter().filter_map(|(measure, range)| {
@@ -72,10 +72,10 @@ impl Comparison {
         }
     }
 
-    /// For example `the machine changed: null handles 40 % fewer operations a second in write-heavy`.
+    /// Describes a change of `null`: `the machine changed: in after, null handles 40 % fewer operations a second in chat`.
     pub(in crate::compare) fn machine_changed(&self, change: MachineChange<'_>) -> String {
         let row = change.row;
-        let (system, verb) = (&row.system, super::sentence::verb(row.into(), None));
+        let (system, verb) = (&row.system, super::sentence::predicate(row.into(), None));
         let [_, second] = &self.short;
         format!(
             "the machine changed: in {second}, {system} {verb} in {}",

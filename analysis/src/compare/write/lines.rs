@@ -133,7 +133,7 @@ impl Comparison {
                 "seen: the time from a send until a member has the message, and the share that ever arrived.",
             ),
         ];
-        let mut lines = Vec::from_iter(self.level());
+        let mut lines = Vec::from_iter(self.confidence_note());
         lines.extend(notes.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
         lines.extend(self.stalls.iter().map(|it| self.stalls_described(it) + "."));
         let differs = self.differs.join("; ");
@@ -142,7 +142,7 @@ impl Comparison {
     }
 
     /// States the confidence of the ranges, if there are any.
-    fn level(&self) -> Option<String> {
+    fn confidence_note(&self) -> Option<String> {
         let tested = || self.rows.iter().filter(|row| row.is_tested());
         let first = tested().min_by_key(|row| row.is_control())?;
         let tests = first.difference?.tests;
@@ -174,7 +174,7 @@ impl Comparison {
         })
     }
 
-    /// For example `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
+    /// Describes stalls: `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
     pub(in crate::compare) fn stalls_described(&self, stalls: &Stalls) -> String {
         let (pair, [a, b]) = (&self.pairs[stalls.pair], self.letters);
         let [[in_a, of_a], [in_b, of_b]] = stalls.sides;

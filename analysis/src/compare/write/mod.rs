@@ -47,8 +47,8 @@ impl Comparison {
         machine.into_iter().chain(self.warnings.clone()).collect()
     }
 
-    /// Lists what the table does not contain, and why. Names at most this many configurations in a line,
-    /// and counts the others.
+    /// Lists what the table does not contain, and why. A line names at most `most_names` configurations, and counts the
+    /// rest.
     fn left_out(&self, most_names: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for of_side in self.unpaired.chunk_by(|one, other| one.side == other.side) {
@@ -67,7 +67,7 @@ impl Comparison {
             }
             lines.push(format!("{why}: {}", names.join("; ")));
         }
-        let inside = self.what.is_inside();
+        let inside = self.what.has_one_source();
         let of = |side: &str| {
             if inside {
                 String::new()

@@ -17,7 +17,7 @@ use crate::report::text::Text;
 use crate::stats::{ALPHA, MIN_TRIALS};
 use crate::{AnalysisError, io_failure};
 
-/// The characters that a link cannot contain.
+/// The characters that are percent-encoded in the link to the plot.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// Smaller p-values are shown as less than this.
@@ -40,7 +40,7 @@ impl Comparison {
         let mut written = vec![path.to_owned()];
         let mut figure = None;
         if let Some(plot) = self.plot().filter(|_| is_file) {
-            let beside = beside(path);
+            let beside = plot_path(path);
             if beside.exists() && !is_plot(&beside) {
                 return Err(AnalysisError::Foreign { path: beside });
             }
@@ -98,7 +98,7 @@ impl Comparison {
 
     /// Builds the table of all rows.
     fn table(&self) -> Table {
-        // No column has a key, so the page leaves out no operation, as a report would.
+        // The columns get no keys, because with keys the table would leave out single operations, as a report does.
         let text = |head| Column::text("", head);
         let mut columns = ["workload", "system", "op", "measure", "trials"]
             .map(text)
@@ -163,10 +163,10 @@ fn p_value(p: f64) -> String {
 }
 
 /// Returns the path of the plot next to a page.
-fn beside(page: &Path) -> PathBuf {
+fn plot_path(page: &Path) -> PathBuf {
     let plot = page.with_extension("svg");
     if plot == page {
-        // The page itself has this name.
+        // The page itself ends in `.svg`, so the plot needs another name.
         page.with_extension("plot.svg")
     } else {
         plot

@@ -25,7 +25,7 @@ struct ConfigurationRows<'a> {
     rows: Vec<&'a MetricRow>,
 }
 
-/// The results of a configuration's rows together.
+/// The combined verdict of all rows of one configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     Faster,
@@ -47,21 +47,21 @@ impl Comparison {
         if let Some(found) = self.regressions.as_ref().filter(|_| !self.is_empty()) {
             return self.sentence_of_check(found);
         }
-        if let Some(why) = self.nothing_counts() {
+        if let Some(why) = self.why_no_valid_trials() {
             return format!("There is nothing to compare: {why}.");
         }
         if self.is_empty() {
-            return self.nothing();
+            return self.nothing_to_compare_text();
         }
         if self.what == Compared::Halves {
             return self.halves();
         }
         let groups = self.groups();
         if groups.iter().all(|group| group.state() == State::Unknown) {
-            return self.too_few();
+            return self.too_few_trials_text();
         }
         let heaviest = |verdict| {
-            let rows = groups.iter().filter_map(|group| group.heaviest(verdict));
+            let rows = groups.iter().filter_map(|group| group.largest_row(verdict));
             rows.max_by(|one, other| weight_of(one).total_cmp(&weight_of(other)))
         };
         let (faster, slower) = (heaviest(Verdict::Faster), heaviest(Verdict::Slower));
@@ -76,18 +76,18 @@ impl Comparison {
         let mut text = match (first, failing) {
             (Some(row), _) => self.finding(row) + &self.place(row) + &self.since(row),
             (None, Some(failing)) => {
-                format!("Only {}{}", self.one_side_fails(failing), self.in_between())
+                format!("Only {}{}", self.one_side_fails(failing), self.step_text())
             }
             (None, None) if self.stalls.iter().any(|it| it.difference.is_seen()) => {
                 let range = range(groups.iter());
-                format!("Only the stalls differ{range}{}", self.in_between())
+                format!("Only the stalls differ{range}{}", self.step_text())
             }
-            (None, None) => self.no_difference() + &range(groups.iter()) + &self.in_between(),
+            (None, None) => self.no_difference() + &range(groups.iter()) + &self.step_text(),
         };
         if let (Some(first), Some(second)) = (first, second) {
             text += ", but ";
             text += &if first.names == second.names {
-                verb(second.into(), None)
+                predicate(second.into(), None)
             } else {
                 self.finding(second)
             };
@@ -119,8 +119,8 @@ impl Comparison {
         text + "."
     }
 
-    /// Returns the rows of each configuration. `null` is left out, because it says something about the
-    /// machine only; unless there is nothing else.
+    /// Returns the rows of each configuration. `null` says something only about the machine, so it is left out unless
+    /// there is nothing else.
     fn groups(&self) -> Vec<ConfigurationRows<'_>> {
         let only_null = self.rows.iter().all(|row| row.subject == Subject::Null);
         let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
@@ -130,7 +130,7 @@ impl Comparison {
         pairs.map(|rows| ConfigurationRows { rows }).collect()
     }
 
-    fn nothing(&self) -> String {
+    fn nothing_to_compare_text(&self) -> String {
         let [a, b] = &self.short;
         match self.what {
             Compared::Sides | Compared::Trend => {
@@ -152,7 +152,7 @@ impl Comparison {
     }
 
     /// Says that nothing could be tested, and what to do.
-    fn too_few(&self) -> String {
+    fn too_few_trials_text(&self) -> String {
         let few = |side: usize| {
             let counts = self.rows.iter().map(|row| row.sides[side].count());
             counts.max().is_some_and(|most| most < MIN_TRIALS)
@@ -191,7 +191,7 @@ impl Comparison {
         let tested = self.rows.iter().filter(|row| row.is_tested());
         let tested = tested.count();
         if tested == 0 {
-            return self.too_few();
+            return self.too_few_trials_text();
         }
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
         let changes = alarms.iter().filter_map(|row| row.ratio());
@@ -213,7 +213,7 @@ impl Comparison {
         }
     }
 
-    /// For example `after has too many failures for a median of sends in chat`.
+    /// Returns a clause such as `after has too many failures for a median of sends in chat`, where `after` is a side.
     fn one_side_fails(&self, (row, side): (&MetricRow, usize)) -> String {
         let whose = match self.what {
             Compared::Setting(_) => self.letters[side],
@@ -238,13 +238,13 @@ impl Comparison {
         }
     }
 
-    /// Names the largest step of a trend whose ends do not differ.
-    fn in_between(&self) -> String {
+    /// Returns a clause about the largest step within a trend whose first and last side do not differ.
+    fn step_text(&self) -> String {
         let steps = self.trend.iter().flat_map(|trend| {
             let rows = trend.rows.iter();
             let rows = rows.filter(|row| row.is_total || is_apart(&row.op));
             rows.filter_map(move |row| {
-                // The sentence names two sides, so it compares these alone.
+                // The clause names only the two sides next to the step, so compute the ratio from these two alone.
                 let after = row.steps.first()?.at;
                 let before = row.values[..after]
                     .iter()
@@ -273,12 +273,12 @@ impl Comparison {
         format!(
             ", but in between, {} {}{}",
             names.subject,
-            verb(changed, Some(&names)),
+            predicate(changed, Some(&names)),
             self.place_of(&row.workload, &row.system)
         )
     }
 
-    /// For example `after handles 5 % more operations a second than before`.
+    /// Describes a row's change: `after handles 5 % more operations a second than before`, with the names of the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
         let sides = || Names {
@@ -287,10 +287,10 @@ impl Comparison {
             other: a.clone(),
         };
         let names = row.names.clone().unwrap_or_else(sides);
-        format!("{} {}", names.subject, verb(row.into(), Some(&names)))
+        format!("{} {}", names.subject, predicate(row.into(), Some(&names)))
     }
 
-    /// For example `after stalls in 6 of 30 trials and before in 0 of 30, in chat`.
+    /// Describes a change in stalls: `after stalls in 6 of 30 trials in chat (before: 0 of 30)`, with the names of the sides.
     pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
         let pair = &self.pairs[stalls.pair];
         let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
@@ -420,7 +420,7 @@ impl Comparison {
 
 impl<'a> ConfigurationRows<'a> {
     /// Returns the row with the largest difference of this kind. Rows over all operations come first.
-    fn heaviest(&self, verdict: Verdict) -> Option<&'a MetricRow> {
+    fn largest_row(&self, verdict: Verdict) -> Option<&'a MetricRow> {
         let rows = self.rows.iter().copied();
         rows.filter(|row| row.verdict() == Some(verdict))
             .max_by(|one, other| {
@@ -429,7 +429,7 @@ impl<'a> ConfigurationRows<'a> {
             })
     }
 
-    /// Returns the first row whose percentile is unknown for the failures of one side alone, and that side.
+    /// Returns the first row whose percentile is unknown on exactly one side because of failures, and that side's index.
     fn failing(&self) -> Option<(&'a MetricRow, usize)> {
         let failing_side =
             |row: &&'a MetricRow| match row.sides.each_ref().map(|it| it.beyond_timeout > 0) {
@@ -472,7 +472,7 @@ pub(super) fn weight_of(row: &MetricRow) -> f64 {
     row.ratio().map_or(0.0, |ratio| weight(row.measure, ratio))
 }
 
-/// How much a measure changed, whatever the direction.
+/// Returns how much a measure changed in either direction, weighted for choosing the row that the sentence names.
 fn weight(measure: Statistic, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
     match measure {
@@ -481,11 +481,11 @@ fn weight(measure: Statistic, ratio: Estimate) -> f64 {
     }
 }
 
-/// What changed how much.
+/// The change of one statistic of one operation, for a sentence.
 #[derive(Clone, Copy)]
 pub(super) struct Changed<'a> {
     op: &'a str,
-    /// [`MetricRow::is_total`].
+    /// Whether the change covers all operations of its workload, as in [`MetricRow::is_total`].
     is_total: bool,
     measure: Statistic,
     ratio: f64,
@@ -502,9 +502,9 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
     }
 }
 
-/// Returns what the subject of the sentence does, for example `takes 10 % longer than before to answer
-/// a send (median)`. Without `names`, it is not said again what it is compared with.
-pub(super) fn verb(changed: Changed<'_>, names: Option<&Names>) -> String {
+/// Returns the predicate of the sentence, for example `takes 10 % longer than before to answer sends (median)`. Without
+/// `names`, the part with `than` is left out.
+pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
     let than = |word: &str| match names {
         Some(names) if names.condition.is_empty() => format!(" {word} {}", names.other),
         Some(names) => format!(" {} {word} {}", names.condition, names.other),

@@ -9,7 +9,7 @@ use crate::compare::trend_rows::step_towards;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::{Text, WIDTH, shortened, wrap};
 
-/// Longer names of operations are cut.
+/// The most characters of an operation's name. Longer names are cut.
 const LONGEST_OP: usize = 12;
 
 /// The most configurations named in a line about what is not in the table.
@@ -18,7 +18,7 @@ const MOST_NAMES: usize = 4;
 /// The most lines about what is not in the table.
 const MOST_LEFT_OUT: usize = 12;
 
-/// The most sides of a trend for which there may be room.
+/// The most recent sides of a trend that the table tries to fit into the terminal.
 const MOST_SIDES_SHOWN: usize = 12;
 
 /// The placeholder for the sides that do not fit into the terminal.
@@ -82,7 +82,7 @@ impl Comparison {
         let (text, number) = (Column::text("", ""), Column::number("", "", ""));
         let columns = [vec![text; 2], vec![number; shown.len()], vec![text]].concat();
         let mut table = Table::new("", Text::default(), &columns);
-        // The heads of columns are fixed texts, so the first row stands in for them.
+        // Column heads must be static texts, so the first row holds the real heads.
         let [a, b] = self.letters;
         let mut heads = vec![Cell::text(""); 2];
         let head = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));
@@ -127,7 +127,7 @@ impl Comparison {
         text
     }
 
-    /// For example `12 % slower (6 to 18 %) since C`, or `same within 2 %, step at B`.
+    /// Returns the last cell of a line: `12 % slower (6 to 18 %) since C`, or `same within 2 %, step at B`.
     fn outcome(&self, line: &Line<'_>) -> String {
         let Some(change) = line.change else {
             let ends = [line.values.first(), line.values.last()];

@@ -11,7 +11,7 @@ pub(crate) const USE_ORIGINAL: &str = "use the original file";
 /// An error in a line.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}{cause}", in_column(*column))]
-pub(crate) struct Wrong {
+pub(crate) struct CsvError {
     /// The column; none if the whole line is bad.
     pub(crate) column: Option<&'static str>,
     /// What is wrong.
@@ -82,7 +82,7 @@ pub(crate) enum Cause {
     /// The number does not fit.
     #[error("{0:?} is too large")]
     TooLarge(String),
-    /// The mark in the value may separate either thousands or a fraction.
+    /// The point or comma in the value may be either a thousands separator or a decimal mark.
     #[error(
         "{0:?} can be read in two ways, with or without a fraction: save the file without \
          thousands separators, and with a decimal point"
@@ -99,7 +99,7 @@ pub(crate) enum Cause {
     /// The value is neither `true` nor `false`.
     #[error("{0:?} is neither true nor false")]
     NotBool(String),
-    /// An error of the value's type.
+    /// The value's own type refused it, with this message.
     #[error("{0}")]
     Other(String),
 }
@@ -117,16 +117,16 @@ pub(crate) fn in_column(column: Option<&str>) -> String {
     column.map_or_else(String::new, |column| format!("column {column}: "))
 }
 
-impl From<Cause> for Wrong {
+impl From<Cause> for CsvError {
     fn from(cause: Cause) -> Self {
-        Wrong {
+        CsvError {
             column: None,
             cause,
         }
     }
 }
 
-impl serde::de::Error for Wrong {
+impl serde::de::Error for CsvError {
     fn custom<T: fmt::Display>(message: T) -> Self {
         Cause::Other(message.to_string()).into()
     }

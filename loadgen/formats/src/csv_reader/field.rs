@@ -3,12 +3,12 @@
 use serde::de::{DeserializeSeed, SeqAccess, Visitor};
 use serde::{Deserializer, forward_to_deserialize_any};
 
-use super::error::{Cause, Wrong, shown};
+use super::error::{Cause, CsvError, shown};
 use super::head::Head;
 use super::number::{self, DecimalMark};
 use super::records::Record;
 
-/// Passes on the fields of a record in the order of the struct's columns.
+/// A deserializer that yields the fields of a record in the order of the struct's columns.
 #[derive(Clone, Copy)]
 pub(super) struct Fields<'de> {
     pub(super) record: Record<'de>,
@@ -27,9 +27,9 @@ impl<'de> Fields<'de> {
 }
 
 impl<'de> Deserializer<'de> for Fields<'de> {
-    type Error = Wrong;
+    type Error = CsvError;
 
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         visitor.visit_seq(FieldCursor {
             fields: self,
             column: 0,
@@ -42,19 +42,19 @@ impl<'de> Deserializer<'de> for Fields<'de> {
     }
 }
 
-/// Passes on one field after the other.
+/// Gives serde the fields of a record, one after the other.
 struct FieldCursor<'de> {
     fields: Fields<'de>,
     column: usize,
 }
 
 impl<'de> SeqAccess<'de> for FieldCursor<'de> {
-    type Error = Wrong;
+    type Error = CsvError;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(
         &mut self,
         seed: T,
-    ) -> Result<Option<T::Value>, Wrong> {
+    ) -> Result<Option<T::Value>, CsvError> {
         let head = self.fields.head;
         let Some((column, place)) = head.places.get(self.column) else {
             return Ok(None);
@@ -65,7 +65,7 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
             lacking: place.is_none(),
             decimal: head.decimal,
         });
-        value.map(Some).map_err(|wrong| Wrong {
+        value.map(Some).map_err(|wrong| CsvError {
             column: wrong.column.or(Some(column)),
             ..wrong
         })
@@ -81,7 +81,7 @@ struct Field<'de> {
 }
 
 impl Field<'_> {
-    fn whole(self) -> Result<u64, Wrong> {
+    fn whole(self) -> Result<u64, CsvError> {
         if self.lacking {
             return Ok(0);
         }
@@ -92,7 +92,7 @@ impl Field<'_> {
 /// Deserializes the integer types that are smaller than `u64`.
 macro_rules! narrower {
     ($($method:ident $visit:ident $type:ty)*) => {$(
-        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+        fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
             let number = <$type>::try_from(self.whole()?);
             visitor.$visit(number.map_err(|_| Cause::TooLarge(shown(self.text)))?)
         }
@@ -100,10 +100,10 @@ macro_rules! narrower {
 }
 
 impl<'de> Deserializer<'de> for Field<'de> {
-    type Error = Wrong;
+    type Error = CsvError;
 
     /// Deserializes a whole number or a text. A latency can be either.
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         let text = self.text.trim_start();
         if text.starts_with(|first: char| first.is_ascii_digit()) {
             visitor.visit_u64(self.whole()?)
@@ -112,15 +112,15 @@ impl<'de> Deserializer<'de> for Field<'de> {
         }
     }
 
-    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         visitor.visit_borrowed_str(self.text)
     }
 
-    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         visitor.visit_borrowed_str(self.text)
     }
 
-    fn deserialize_u64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_u64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         visitor.visit_u64(self.whole()?)
     }
 
@@ -130,11 +130,11 @@ impl<'de> Deserializer<'de> for Field<'de> {
         deserialize_u32 visit_u32 u32
     }
 
-    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         visitor.visit_f64(number::real(self.text, self.decimal)?)
     }
 
-    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         let text = self.text.trim();
         if text.eq_ignore_ascii_case("true") {
             visitor.visit_bool(true)
@@ -145,7 +145,7 @@ impl<'de> Deserializer<'de> for Field<'de> {
         }
     }
 
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Wrong> {
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, CsvError> {
         if self.text.trim().is_empty() {
             visitor.visit_none()
         } else {
@@ -157,7 +157,7 @@ impl<'de> Deserializer<'de> for Field<'de> {
         self,
         _name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Wrong> {
+    ) -> Result<V::Value, CsvError> {
         visitor.visit_newtype_struct(self)
     }
 

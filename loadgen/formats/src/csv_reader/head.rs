@@ -24,7 +24,7 @@ pub(super) struct Head {
     pub(super) names: Vec<String>,
     /// The number of columns in the file.
     pub(super) width: usize,
-    /// Whether a line break ends the line.
+    /// Whether the header line ends with a line break.
     closed: bool,
     /// The columns of the row type, each with its position in the file; none if the file lacks it.
     pub(super) places: Vec<(&'static str, Option<usize>)>,
@@ -54,7 +54,7 @@ impl Head {
         Ok(best)
     }
 
-    /// Finds the columns of the row type.
+    /// Finds the position in the file of each of the row type's `columns`.
     ///
     /// # Errors
     /// A column is there twice, or is missing and not `optional`.
@@ -123,14 +123,14 @@ fn candidates(sample: &[u8], separator: u8) -> Vec<Head> {
 struct Evidence {
     points: bool,
     commas: bool,
-    /// The number of fields that begin like a number, minus that of the fields with other text.
+    /// The number of fields that begin like a number, minus the number of fields with other text.
     numbers: i64,
 }
 
 /// Returns the decimal mark that all numbers at the start of a file agree on. If no number shows
 /// it, the mark is the point in files with commas as separators, and otherwise unknown.
 ///
-/// Columns of text do not count: somebody may have sent the message `1,5`.
+/// Columns of text are ignored, because somebody may have sent the message `1,5`.
 fn decimal_mark(sample: &[u8], head: &Head) -> DecimalMark {
     let mut records = Records::new(sample, head.separator);
     let mut columns = vec![Evidence::default(); head.width];

@@ -25,7 +25,7 @@ use std::io::{self, Read};
 
 use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
-pub(crate) use error::{Cause, USE_ORIGINAL, Wrong, in_column, shown};
+pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, shown};
 use field::Fields;
 use head::Head;
 pub(crate) use head::normal_name;
@@ -59,7 +59,7 @@ pub(crate) enum Failure {
     /// The operating system reported an error.
     Io(io::Error),
     /// The line with this number is bad.
-    Line(u64, Wrong),
+    Line(u64, CsvError),
 }
 
 impl From<io::Error> for Failure {
@@ -69,13 +69,13 @@ impl From<io::Error> for Failure {
 }
 
 /// A CSV file, read row by row in bounded memory.
-pub(crate) struct Sheet<R> {
+pub(crate) struct CsvFile<R> {
     records: Records<R>,
     head: Head,
 }
 
-/// Opens a CSV file. `columns` names the columns in the order of the row type's fields. A file may
-/// lack those that `optional` names too.
+/// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file may lack the columns
+/// that are listed in `optional`.
 ///
 /// # Errors
 /// The file cannot be read or lacks a column.
@@ -83,22 +83,22 @@ pub(crate) fn open<R: Read>(
     input: R,
     columns: &'static [&'static str],
     optional: &[&str],
-) -> Result<Sheet<impl Read + use<R>>, Failure> {
+) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut sheet = open_any(input, columns)?;
     let placed = sheet.head.place(columns, optional);
     placed.map_err(|cause| Failure::Line(sheet.head.line, cause.into()))?;
     Ok(sheet)
 }
 
-/// Opens a CSV file whose rows are read field by field. The column names are in the line that has
-/// the most `known` ones, which are given as [`normal_name`] returns them.
+/// Opens a CSV file whose rows are read field by field. The header is the line that has the most of the `known` column
+/// names. These names must be in the form that [`normal_name`] returns.
 ///
 /// # Errors
 /// The file cannot be read or has no text.
 pub(crate) fn open_any<R: Read>(
     input: R,
     known: &[&str],
-) -> Result<Sheet<impl Read + use<R>>, Failure> {
+) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut input = decoded(input);
     let mut sample = Vec::new();
     input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
@@ -109,10 +109,10 @@ pub(crate) fn open_any<R: Read>(
     while let Some((line, _)) = records.next()?
         && line < head.line
     {}
-    Ok(Sheet { records, head })
+    Ok(CsvFile { records, head })
 }
 
-impl<R: Read> Sheet<R> {
+impl<R: Read> CsvFile<R> {
     /// Returns the number of the line with the column names, and the names.
     pub(crate) fn head(&self) -> (u64, &[String]) {
         (self.head.line, &self.head.names)
@@ -123,7 +123,7 @@ impl<R: Read> Sheet<R> {
     ///
     /// # Errors
     /// The file cannot be read.
-    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, Wrong>)>> {
+    pub(crate) fn next(&mut self) -> io::Result<Option<(u64, Result<RawRow<'_>, CsvError>)>> {
         while let Some((line, read)) = self.records.next()? {
             if let Err(cause) = read {
                 return Ok(Some((line, Err(cause.into()))));
@@ -145,7 +145,7 @@ impl<'r> RawRow<'r> {
     ///
     /// # Errors
     /// The number of fields is wrong, or a value has the wrong type.
-    pub(crate) fn read<T: Deserialize<'r>>(&self) -> Result<T, Wrong> {
+    pub(crate) fn read<T: Deserialize<'r>>(&self) -> Result<T, CsvError> {
         self.check_width()?;
         T::deserialize(self.0).map_err(|wrong| {
             if self.may_be_cut_off() {

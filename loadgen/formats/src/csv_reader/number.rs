@@ -15,18 +15,18 @@ const MARKS: [char; 2] = ['.', ','];
 /// The separators between thousands: marks and spaces, some of them non-breaking.
 const SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
 
-/// Returns the decimal mark that a field must have. `1,234` has none, because it may also mean 1234.
+/// Returns the decimal mark that a field reveals. `1,234` reveals none, because it may also mean 1234.
 pub(crate) fn shown_mark(field: &str) -> DecimalMark {
     let field = field.trim();
     let (whole, fraction) = field.split_once(MARKS)?;
     let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let whole = whole.trim_start_matches('-');
-    let number = digits(whole) && digits(fraction) && !is_group(whole, fraction);
+    let number = digits(whole) && digits(fraction) && !is_thousands(whole, fraction);
     number.then(|| field.chars().find(|c| MARKS.contains(c)))?
 }
 
-/// Whether a mark between these digits can separate thousands.
-fn is_group(whole: &str, fraction: &str) -> bool {
+/// Whether a point or comma between `whole` and `fraction` could be a thousands separator.
+fn is_thousands(whole: &str, fraction: &str) -> bool {
     (1..=3).contains(&whole.len()) && !whole.starts_with('0') && fraction.len() == 3
 }
 
@@ -43,7 +43,7 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
     };
     let is_decimal = if whole.contains(mark) {
         false
-    } else if whole.contains(SEPARATORS) || !is_group(whole.trim_start_matches('-'), fraction) {
+    } else if whole.contains(SEPARATORS) || !is_thousands(whole.trim_start_matches('-'), fraction) {
         true
     } else {
         decimal.ok_or_else(|| Cause::Ambiguous(shown(text)))? == mark
@@ -65,7 +65,7 @@ fn plain(text: &str, decimal: DecimalMark) -> Result<Cow<'_, str>, Cause> {
     let first = groups.next().unwrap_or_default();
     let grouped = whole.len() > first.len();
     let first = first.trim_start_matches('-');
-    if grouped && !(is_group(first, "000") && groups.all(|group| group.len() == 3)) {
+    if grouped && !(is_thousands(first, "000") && groups.all(|group| group.len() == 3)) {
         return Err(Cause::NoNumber(shown(text)));
     }
     let whole = whole.replace(SEPARATORS, "");

@@ -32,7 +32,7 @@ pub(super) struct Records<R> {
     line: u64,
     /// The current record's fields without separators and quotation marks.
     fields: Vec<u8>,
-    /// The same as text, once the record is checked.
+    /// The content of `fields` as UTF-8 text, once the record is checked.
     decoded: String,
     /// The end of each field in `fields`, and later in `decoded`.
     ends: Vec<usize>,
@@ -74,7 +74,7 @@ impl<R: Read> Records<R> {
     /// record, reading continues with the line after its first line.
     pub(super) fn next(&mut self) -> io::Result<Option<(u64, Result<(), Cause>)>> {
         while let Some(b'\n' | b'\r') = self.peek(0)? {
-            self.pass_line()?;
+            self.skip_line()?;
         }
         if self.peek(0)?.is_none() {
             return Ok(None);
@@ -84,11 +84,11 @@ impl<R: Read> Records<R> {
         let read = self.check(bytes);
         if read.is_ok() {
             self.decode();
-            self.pass(bytes)?;
+            self.skip_record(bytes)?;
         } else {
             self.count = 0;
             self.parser.reset();
-            self.pass_line()?;
+            self.skip_line()?;
         }
         Ok(Some((line, read)))
     }
@@ -121,12 +121,12 @@ impl<R: Read> Records<R> {
         }
     }
 
-    /// Parses the record at `next` and returns its length, or the length at which it is too long.
+    /// Parses the record at `next` and returns its length in bytes. Stops early if the record exceeds a limit.
     fn parse(&mut self) -> io::Result<usize> {
         let (mut read, mut written) = (0, 0);
         self.count = 0;
         while read <= MAX_RECORD_BYTES && self.count < MAX_FIELDS {
-            // Read more if necessary. An empty input means the end to the parser.
+            // Read more if necessary, because the parser takes an empty input for the end of the file.
             self.peek(read)?;
             let input = &self.text[self.next + read..];
             // The fields are never longer than their source.
@@ -148,7 +148,7 @@ impl<R: Read> Records<R> {
         Ok(read)
     }
 
-    /// Checks the record with this length.
+    /// Checks the quotation marks and the size of the record at `next`, which is `bytes` long.
     fn check(&mut self, bytes: usize) -> Result<(), Cause> {
         let raw = &self.text[self.next..self.next + bytes];
         self.closed = raw.ends_with(b"\n") || raw.ends_with(b"\r");
@@ -176,7 +176,7 @@ impl<R: Read> Records<R> {
     }
 
     /// Skips a record.
-    fn pass(&mut self, bytes: usize) -> io::Result<()> {
+    fn skip_record(&mut self, bytes: usize) -> io::Result<()> {
         let raw = &self.text[self.next..self.next + bytes];
         // The last line break is skipped below.
         let inside = &raw[..bytes - usize::from(self.closed)];
@@ -185,13 +185,13 @@ impl<R: Read> Records<R> {
         }
         self.next += inside.len();
         if self.closed {
-            self.pass_line()?;
+            self.skip_line()?;
         }
         Ok(())
     }
 
     /// Skips everything up to the next line break, and the line break.
-    fn pass_line(&mut self) -> io::Result<()> {
+    fn skip_line(&mut self) -> io::Result<()> {
         while let Some(byte) = self.peek(0)? {
             self.next += 1;
             if byte == b'\r' && self.peek(0)? == Some(b'\n') {

@@ -8,14 +8,14 @@ use telegraft_cluster::raft::NodeId;
 use super::Places;
 use crate::workload::Targets;
 
-/// The times that all replicas and clients have, wherever they are.
+/// The delays that apply equally to all replicas and clients, whatever their sites.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Even {
     /// The round trip between two replicas.
     pub rtt: Duration,
     /// The round trip between a client and a replica.
     pub client_rtt: Duration,
-    /// A sync.
+    /// The time of one disk sync.
     pub sync: Duration,
 }
 
@@ -33,7 +33,7 @@ impl Places {
         self.to_leader(id, even) + slow.map_or(even.sync, |(_, time)| time.max(even.sync))
     }
 
-    /// Returns the time of the fastest majority. The leader is one of the replicas.
+    /// Returns the time by which the fastest majority is done, given each replica's `time`. The leader is included.
     fn majority(&self, time: impl Fn(NodeId) -> Duration) -> Duration {
         let mut times: Vec<Duration> = self.ids().map(time).collect();
         times.sort_unstable();
@@ -46,16 +46,16 @@ impl Places {
         times.max().unwrap_or_default()
     }
 
-    /// Returns the floor of a send: the way to the client's replica, on to the leader, and to the disks of a majority. None
-    /// if the clients spread over the replicas.
+    /// Returns the least possible latency of a send: to the client's replica, on to the leader, and to the disks of a
+    /// majority. None if the clients spread over the replicas.
     pub fn send_floor(&self, targets: Targets, even: Even) -> Option<Duration> {
         let (entry, way) = self.entry(targets)?;
         let commit = self.majority(|id| self.stored(id, even));
         Some(even.client_rtt + way + self.to_leader(entry, even) + commit)
     }
 
-    /// Returns the floor of a read. A follower asks the leader for a read index, and the leader confirms that with a majority.
-    /// Only the leader's own clients gain from its lease.
+    /// Returns the least possible latency of a read. A follower asks the leader for a read index, which the leader
+    /// confirms with a majority. Only the leader's own clients gain from its lease.
     pub fn read_floor(&self, level: Consistency, targets: Targets, even: Even) -> Option<Duration> {
         let (entry, way) = self.entry(targets)?;
         let asking = match level {

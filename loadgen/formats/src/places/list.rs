@@ -1,14 +1,14 @@
-//! Finds the pairs in a table of round trips that has one on each line, as `from,to,ms`.
+//! Reads a table of round trips in list form: one pair of sites on each line, as `from,to,ms`.
 
 use std::collections::HashSet;
 
 use super::matrix::{Cells, MAX_CAPTION_LINES, MatrixError, SEPARATORS, cells, is_word};
 use crate::csv_reader::shown;
 
-/// Headings of the second column. Only they tell a list of numbered sites from a matrix.
+/// Possible headings of a list's second column. If sites are named by numbers, only this heading tells a list from a matrix.
 const DESTINATIONS: [&str; 5] = ["to", "dst", "dest", "destination", "target"];
 
-/// Returns the cells of a list; none if the lines are no list.
+/// Returns the cells of a table in list form; none if the lines have another form.
 pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixError>> {
     let last = lines.last()?;
     let separator = SEPARATORS.into_iter().find(|it| last.contains(*it))?;
@@ -16,7 +16,7 @@ pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixErro
     let is_number = |cell: &&str| cell.starts_with(char::is_numeric);
     let pairs = || rows.iter().filter(|row| row.iter().skip(2).any(is_number));
     let is_to = |cell: &&str| DESTINATIONS.contains(&&*cell.to_lowercase());
-    // The rows of a matrix have no word in their second cell.
+    // In a list the second cell is a site's name, while in a matrix it is a round trip.
     let has_names = pairs().filter(|row| is_word(row[1])).count() * 2 > pairs().count();
     if !has_names && !rows.iter().filter_map(|row| row.get(1)).any(is_to) {
         return None;

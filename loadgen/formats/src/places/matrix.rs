@@ -10,16 +10,16 @@ use crate::csv_reader::number::{self, DecimalMark};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::units::parse_duration;
 
-/// What may stand between cells. The first of these in the line of sites separates the cells.
+/// The possible cell separators, by priority. The first one that occurs in the header line applies to the table.
 pub(super) const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 
-/// What tables have in the place of a round trip that they lack.
+/// The texts that tables use for a missing round trip.
 const GAPS: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
 
 /// The most lines above the line of sites, such as a title, a date and a source.
 pub(super) const MAX_CAPTION_LINES: usize = 5;
 
-/// Why a text is no table of round trips.
+/// Why a text cannot be read as a table of round trips.
 #[derive(Debug, thiserror::Error)]
 pub enum MatrixError {
     /// No line has sites with a separator between them.
@@ -33,7 +33,7 @@ pub enum MatrixError {
     /// A later line names sites too.
     #[error("a second table begins with the line {0:?}: keep one table, or join them into one")]
     SecondTable(String),
-    /// A row's name, its number of cells, and that of the line of sites.
+    /// A row has the wrong width. The fields are its name, its number of cells, and the header's number of cells.
     #[error(
         "the row {0:?} has {1} cells, and the first line has {2}: give each row a cell for each site, and put notes above the table"
     )]
@@ -48,15 +48,15 @@ pub enum MatrixError {
         "{0:?} speaks of one-way delays, and the table must have round trips: double one-way delays, and write \"Round trips (ms)\" there instead"
     )]
     OneWay(String),
-    /// The words that may name a unit, and a number without one.
+    /// The unit is unclear. The fields are the units that the labels may mean, and a number without a unit.
     #[error(
         "the unit of {1} is unclear, because the first cell or the caption may mean {0}: write (ms), (µs) or (seconds) there instead"
     )]
     Unit(String, String),
-    /// The two sites of a cell, and its text.
+    /// A cell is not a round trip. The fields are the cell's two sites and its text.
     #[error("from {0:?} to {1:?}: {2:?} is no round trip: write it as 85.3 or 85.3ms")]
     NoTime(String, String, String),
-    /// The same for a number whose mark may separate thousands.
+    /// A cell's point or comma may be a decimal mark or a thousands separator. The fields are its two sites and its text.
     #[error(
         "from {0:?} to {1:?}: the mark in {2} may separate a fraction or thousands: write it as 1.2340 or 1234"
     )]
@@ -68,7 +68,7 @@ pub enum MatrixError {
 /// # Errors
 /// The text is no such table, or can be read in two ways.
 pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError> {
-    // Markdown has a rule below the line of sites.
+    // Skip lines without letters or digits, such as Markdown's `|---|` below the header.
     let has_content = |line: &&str| line.contains(char::is_alphanumeric);
     let lines: Vec<&str> = text.lines().filter(has_content).collect();
     let (separator, labels, mut values) = list::read(&lines).unwrap_or_else(|| grid(&lines))?;
@@ -78,20 +78,20 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
     }
     let unit = unit::named_in(labels.into_iter());
     let shown_mark = decimal_mark(values.iter().map(|(_, text)| *text));
-    // A point marks a fraction, unless other numbers have a comma for that. But a spreadsheet that writes semicolons may
-    // also put points between the thousands of a small unit.
+    // A point is the decimal mark, unless other numbers use a decimal comma. But in a table with semicolons whose unit
+    // is µs or ns, a spreadsheet may have written points as thousands separators.
     let is_grouped = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
     let mark = |text: &str| shown_mark.or((!is_grouped && !text.contains(',')).then_some('.'));
     let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark(text))?));
     values.into_iter().map(read).collect()
 }
 
-/// A table of either shape: its separator, the texts that may say what its numbers mean, and each cell with its two sites.
+/// A parsed matrix or list: its separator, the labels that may name the unit, and each cell with its two sites.
 pub(super) type Cells<'a> = (char, Vec<&'a str>, Vec<([&'a str; 2], &'a str)>);
 
 /// Returns the cells of a table with a row and a column for each site.
 fn grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
-    // A caption may name sites too, but then so does the line below it.
+    // The header is a line that names sites while the next line does not, because a caption may name sites too.
     let is_top = |at: &usize| {
         let matrix = lines.get(*at..).and_then(Matrix::split);
         matrix.is_some_and(|it| it.names_sites(&it.head) && !it.names_sites(&it.rows[0]))
@@ -112,12 +112,12 @@ struct Matrix<'a> {
     /// The cell above the rows' names, and then the sites.
     head: Vec<&'a str>,
     rows: Vec<Vec<&'a str>>,
-    /// The rows' names, except those that a round trip or a gap could be taken for.
+    /// The rows' names, except those that look like a number or a missing value.
     names: HashSet<&'a str>,
 }
 
 impl<'a> Matrix<'a> {
-    /// Splits the lines at the separator of the first one; none if that has no separator.
+    /// Splits all lines at the separator found in the first line; none if that line has no separator.
     fn split(lines: &[&'a str]) -> Option<Matrix<'a>> {
         let (head, rows) = lines.split_first()?;
         let separator = SEPARATORS.into_iter().find(|it| head.contains(*it))?;
@@ -152,15 +152,15 @@ impl<'a> Matrix<'a> {
         sites.chain(notes).chain([self.head[0]])
     }
 
-    /// Checks that each cell is below its site. A row may end early only if the whole table explains it, because a cell
-    /// that is lost in the middle would move the others.
+    /// Checks that each cell is in its site's column. A row may be short only if the table is a triangle or has trimmed
+    /// tabs, because a cell that is lost in the middle would shift the later ones.
     fn check_rows(&self) -> Result<(), MatrixError> {
         let columns: HashMap<&str, usize> = self.head.iter().copied().zip(0..).skip(1).collect();
         let diagonal = |row: &Vec<&str>| columns.get(row[0]).copied();
         let diagonals = || (self.rows.iter()).filter_map(|row| Some((row, diagonal(row)?)));
         // All rows of a lower triangle end before the diagonal, or all end on it.
         let all_end = |more| diagonals().all(|(row, at)| row.len() == at + more);
-        // A missing corner or a split decimal comma would move round trips onto the diagonal.
+        // Rule out a missing corner cell or a split decimal comma, which would shift round trips onto the diagonal.
         let has_first_row = self.head[0].is_empty() && diagonals().any(|(_, at)| at == 1);
         let is_zero = |cell: &str| is_gap(cell) || cell.trim_matches(['0', '.', ',']).is_empty();
         let is_triangle = all_end(0)
@@ -194,7 +194,7 @@ impl<'a> Matrix<'a> {
     }
 }
 
-/// Returns the decimal mark, if some numbers show it and all of these agree.
+/// Returns the decimal mark, if at least one cell reveals it and all such cells agree.
 fn decimal_mark<'a>(cells: impl Iterator<Item = &'a str>) -> DecimalMark {
     let mut marks = cells.map(without_unit).filter_map(number::shown_mark);
     let first = marks.next()?;

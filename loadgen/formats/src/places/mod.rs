@@ -1,7 +1,7 @@
-//! Where the replicas, the leader and the clients of a run pretend to be, and which replica has a slow disk.
+//! The simulated sites of a run's replicas, leader and clients, and which replica has a slow disk.
 //!
-//! The settings of [`Topic::Places`] say this. `floor.rs` computes what an operation then takes at least. `matrix.rs`, `list.rs`
-//! and `unit.rs` read pasted tables of round trips.
+//! The settings of [`Topic::Places`] choose them. `floor.rs` computes the least latency that results. `matrix.rs`,
+//! `list.rs` and `unit.rs` read pasted tables of round trips.
 
 mod floor;
 mod list;
@@ -25,27 +25,27 @@ use crate::workload::units::duration_text;
 
 /// Two round trips differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
 const NOTABLE_RATIO: f64 = 1.2;
-/// Published tables are rounded to milliseconds.
+/// The difference that two round trips must exceed to differ much. Published tables are rounded to milliseconds.
 const NOTABLE_GAP: Duration = Duration::from_millis(2);
 
 pub(crate) fn differ_much(longer: Duration, shorter: Duration) -> bool {
     longer > shorter.mul_f64(NOTABLE_RATIO) && longer > shorter + NOTABLE_GAP
 }
 
-/// The places of one cluster and its clients.
+/// The simulated sites of a cluster's replicas and clients, the round trips between them, and any slow disk.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Places {
-    /// Only the pairs in use.
+    /// The round trips, reduced to the pairs of sites that the run uses.
     round_trips: RoundTrips<'static>,
-    /// The site of each replica, from id 1 on. Without round trips, all have the same.
+    /// The site of each replica, from id 1 on. If the run has no round trips, all replicas share one site.
     sites: Vec<&'static str>,
     leader: NodeId,
-    /// Without a site, each client is beside the replica that it talks to.
+    /// The clients' site. With `None`, each client is at the site of the replica that it talks to.
     clients: Option<&'static str>,
     slow_disk: Option<(NodeId, Duration)>,
 }
 
-/// Why settings do not describe places.
+/// Why the settings for sites or for a slow disk are invalid.
 #[derive(Debug, thiserror::Error)]
 pub enum PlaceError {
     /// A setting names sites, but the run has no table of sites.
@@ -110,7 +110,7 @@ impl PlaceError {
 }
 
 impl Places {
-    /// Returns the first of these settings that has not its default.
+    /// Returns the first setting of [`Topic::Places`] whose value differs from its default.
     pub fn first_setting(added: &Added) -> Option<Setting> {
         Added::settings().find(|setting| {
             let row = setting.definition();
@@ -118,7 +118,7 @@ impl Places {
         })
     }
 
-    /// Returns the places of so many replicas; none if the settings have their defaults.
+    /// Returns the places for a cluster of `replicas`; none without replicas, or if all settings of places are defaults.
     pub fn of(added: &Added, replicas: usize) -> Result<Option<Places>, PlaceError> {
         if replicas == 0 || Places::first_setting(added).is_none() {
             return Ok(None);
@@ -187,17 +187,17 @@ impl Places {
         }))
     }
 
-    /// Returns the round trips of these settings, without those that so many replicas and their clients do not use.
+    /// Returns the text of the setting `round_trips`, reduced to the sites that the replicas and their clients use.
     pub(crate) fn round_trips_in_use(added: &Added, replicas: usize) -> Option<String> {
         let table = added.text(Setting::RoundTrips)?;
         let places = Places::of(added, replicas).ok()??;
         let used: BTreeSet<&str> = places.sites.into_iter().chain(places.clients).collect();
-        // Without a placement, the replicas take the sites in the table's order. A single site may be in no pair of its own.
+        // Without a placement, the table's order assigns the sites, so keep it. A lone site also needs a pair that names it.
         let is_placed = added.value(Setting::Placement) != Setting::Placement.definition().usual;
         Some(sites::excerpt(table, &used, !is_placed || used.len() == 1))
     }
 
-    /// Checks that the replicas can elect a leader with this timeout, if every link has `rtt` too.
+    /// Checks that the replicas can elect a leader within `timeout` when `rtt` is added to every link.
     pub fn check_with(&self, rtt: Duration, timeout: ElectionTimeout) -> Result<(), PlaceError> {
         if let Some(((a, b), time)) = self.links().max_by_key(|(_, time)| *time) {
             let (one, other, time) = (self.site(b), self.site(a), time + rtt);
@@ -218,7 +218,7 @@ impl Places {
         self.links().map(|(_, time)| time).max().unwrap_or_default()
     }
 
-    /// Names the pairs in use whose two directions differ much.
+    /// Returns a warning for each pair of sites in use whose round trip differs much between the two directions.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let pairs = self.round_trips.pairs.iter();
         pairs.filter_map(|&([from, to], there)| {
@@ -234,7 +234,7 @@ impl Places {
         })
     }
 
-    /// Whether both have the same sites and delays. The order of the replicas, and the rest of the tables, do not matter.
+    /// Whether `self` and `other` have the same sites and delays. The order of replicas and unused round trips are ignored.
     pub fn is_like(&self, other: &Places) -> bool {
         let essence = |places: &Places| {
             let sync_time = |id| places.slow_disk.filter(|it| it.0 == id).map(|it| it.1);
@@ -314,7 +314,7 @@ impl Places {
         Some((id, way(id)))
     }
 
-    /// Returns what the replicas must pretend.
+    /// Returns the delays of single links and the slow disk that the replicas must simulate.
     pub fn uneven(&self) -> Uneven {
         Uneven {
             round_trips: self.links().filter(|(_, time)| !time.is_zero()).collect(),

@@ -1,18 +1,18 @@
-//! Finds out what the numbers of a table of round trips mean, from its caption and its first cell.
+//! Finds the unit of a table of round trips, and whether it lists one-way delays, from its caption and its first cell.
 
 use std::collections::BTreeSet;
 
 /// Word stems that show that a heading is about times.
 const TIME_WORDS: [&str; 6] = ["rtt", "latenc", "ping", "time", "trip", "delay"];
 
-/// Words that speak of half a round trip, without their hyphens and spaces.
+/// Terms for a one-way delay, each written without its hyphens and spaces.
 const ONE_WAY_WORDS: &str = "oneway 1way onedirection unidirection halfrtt halfround rtt/2";
 
 /// The unit of the numbers that are written without one.
 pub(super) enum BareUnit {
     /// The unit's symbol.
     Known(&'static str),
-    /// These words may name a unit, or they name several.
+    /// The unit is uncertain. The text lists the candidates for an error message, such as `s or us`.
     Doubtful(String),
 }
 
@@ -64,7 +64,7 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
                     .iter()
                     .any(|it| text.contains(&format!("{it}{word}")))
                 || (is_last && at < 3 && !before.ends_with(char::is_numeric));
-            // Nor do `in ns-3` and `in Sec. 5`.
+            // A unit's symbol before a number is part of a name, as in `in ns-3` and `in Sec. 5`.
             let is_name = words.get(at + 1).is_some_and(|it| it.parse::<u8>().is_ok())
                 && !text.contains(&format!("{word})"));
             let unit = match symbol(word) {

@@ -1,7 +1,7 @@
 //! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and `compare` all take their words
 //! from here.
 //!
-//! A cause follows from the run's line in `runs.csv` alone, so older results have causes too. It voids no run.
+//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. It invalidates no run.
 
 use std::fmt;
 use std::mem::discriminant;
@@ -11,15 +11,15 @@ use crate::workload::{AS_NEEDED, with_commas};
 
 /// A generator thread that has a processor for a larger share of the time is the bottleneck.
 pub const MAX_BUSY: f64 = 0.95;
-/// From this share of their time on, the processors are scarce.
+/// The processors count as scarce once this share of their time is in use.
 pub const SCARCE: f64 = 0.7;
 /// The host of a virtual machine disturbs a run if it takes a larger share of the processors' time.
 const MUCH_STOLEN: f64 = 0.1;
-/// Other programs disturb a run if they take this share while the processors are scarce. The kernel's own threads take up to a tenth.
+/// Other programs disturb a run if they take this share of scarce processors' time. Kernel threads alone take up to a tenth.
 const MUCH_OF_OTHERS: f64 = 0.2;
-/// A replica has kept to its share of a processor unless it has used this fraction more. Short trials end in the middle of a stop.
+/// The fraction by which a replica may exceed its `--cpus` share unreported. Short trials can end while the limiter has it stopped.
 const MUCH_EXCESS: f64 = 0.2;
-/// TCP tries a connection again after this time, if the listen queue had no place for it.
+/// TCP retries a connection after this time if the server's listen queue was full.
 const RECONNECT_US: u64 = 1_000_000;
 /// A wait for a connection matters from this time on, if it is also a tenth of the response time.
 const LONG_WAIT_US: u64 = 5_000;
@@ -29,14 +29,14 @@ const LONG_WAIT_US: u64 = 5_000;
 pub enum Cause {
     /// The run kept completing less than it offered.
     Overload(Overload),
-    /// The generator's process stood still for so many seconds.
+    /// The generator's process was suspended for this many seconds.
     Pause(f64),
     /// Operations waited for a connection. The fields are the p99 of that wait in microseconds, and the most connections that
     /// the generator could have.
     Connections(u64, usize),
-    /// Operations waited for so many microseconds (p99), because the generator had not opened all allowed connections yet.
+    /// Operations waited this many microseconds (p99), because the generator had not opened all allowed connections yet.
     Opening(u64),
-    /// So many connections found no place in a listen queue.
+    /// This many connections met a full listen queue.
     ListenQueue(f64),
     /// A thread of the generator was busy for this share of the time.
     Generator(f64),
@@ -44,7 +44,7 @@ pub enum Cause {
     OtherPrograms(f64),
     /// A replica used this fraction more than its share of a processor.
     OverShare(f64),
-    /// The host of the virtual machine took this share.
+    /// The virtual machine's host took this share of the processors' time (steal time).
     Host(f64),
     /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
     Backlog(u64, usize),
@@ -54,7 +54,7 @@ pub enum Cause {
     Stall(f64),
 }
 
-/// An overload. Of two with the same bottleneck, the worse one is greater.
+/// How far a run fell short of its offered rate, and why. For the same bottleneck, the larger shortfall compares greater.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 pub struct Overload {
     bottleneck: Bottleneck,
@@ -67,12 +67,12 @@ pub struct Overload {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd)]
 enum Bottleneck {
     Cluster,
-    /// All allowed connections were busy, so the run cannot tell.
+    /// All allowed connections were busy, so either the cluster or the number of connections was the limit.
     ClusterOrConnections,
     Generator,
 }
 
-/// Returns the overload of a run, if it had one. The line is that of all operations.
+/// Returns the overload of a run, if it had one. `line` must be the run's line for all operations together.
 pub fn overload(line: &RunLine) -> Option<Cause> {
     line.measures
         .get(MeasuredColumn::Overloaded)
@@ -95,7 +95,7 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
     }))
 }
 
-/// Returns the causes that a line shows, in the order in which a reader should see them. The line is that of all operations.
+/// Returns what limited or disturbed a run, most important first. `line` must be its line for all operations together.
 pub fn causes(line: &RunLine) -> Vec<Cause> {
     let measured = |measure| line.measures.get(measure).filter(|value| *value > 0.0);
     let has_reconnected =
@@ -123,7 +123,7 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     ];
     let mut found: Vec<Cause> = found.into_iter().flatten().collect();
     found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
-    // A pause leaves a backlog, too. The cluster gets the blame only if nothing else explains it.
+    // A pause of the generator also makes operations wait. Blame the cluster's backlog only if there is no other cause.
     let (is_alone, has_paused) = (
         found.len() == 1,
         measured(MeasuredColumn::PausedMs).is_some(),
@@ -141,7 +141,7 @@ pub fn processors_used(row: &RunRow) -> Option<f64> {
     Some(row.machine_busy? + row.machine_stolen.unwrap_or(0.0))
 }
 
-/// Says whose fault it is if operations waited long for a connection.
+/// Returns the cause of long waits for a connection, if the run had such waits.
 fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     let wait_us = line.queue_p99_us.filter(|us| *us >= LONG_WAIT_US)?;
     if matches!(line.response_p99_us, LatencyUs::Known(us) if wait_us < us / 10) {
@@ -155,7 +155,7 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
         LatencyUs::Known(us) => line.ok_per_s * us as f64 / 1e6 >= used / 2.0,
         _ => !has_fault && line.ok > 0 && line.failed + line.unknown == 0,
     };
-    // Otherwise a burst has waited, unless a fault, a slow answer or a late generator explains the wait.
+    // If connections were not always busy, report only a burst: a wait that no fault, slow answer or late generator explains.
     let late_us = line.generator_delay_p99_us.unwrap_or(0).saturating_mul(2);
     let is_burst = matches!(line.service_p999_us, LatencyUs::Known(us) if wait_us > us.saturating_add(late_us));
     if !were_always_busy && (has_fault || !is_burst) {
@@ -171,7 +171,7 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
         MeasuredColumn::ConnectionsAllowed,
     ]
     .map(|it| line.measures.get(it));
-    // `lacking` allows for four times the idle response time. If half of that was allowed, operations have queued in the cluster.
+    // `lacking` assumes four times the idle response time. If half of that need was allowed, the queue was in the cluster.
     let had_enough = lacking.is_some_and(|lacking| lacking <= allowed.unwrap_or(0.0));
     match overload(line) {
         // The overload explains the wait.
@@ -201,7 +201,7 @@ pub fn why_late(line: &RunLine) -> Option<Cause> {
     })
 }
 
-/// Returns the cause of a run's verdict, if the machine or the generator may be it.
+/// Returns why a run is invalid, if the machine or the generator may be the cause.
 pub fn why_invalid(line: &RunLine) -> Option<Cause> {
     match line.verdict.known()? {
         RunVerdict::ScheduleMissed => why_late(line),
@@ -215,13 +215,13 @@ pub fn why_invalid(line: &RunLine) -> Option<Cause> {
     }
 }
 
-/// Says what to change so that the next run does not get this verdict, if no more is known of its cause.
+/// Returns general advice on avoiding this verdict, for runs whose specific cause is unknown.
 pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static str {
     match (verdict, arrival) {
         (RunVerdict::AuditFailed, _) => {
             "Keep the cluster's data and logs, which show what happened."
         }
-        // The cause may be the user or a lost host.
+        // The user or a lost host may have interrupted the run.
         (RunVerdict::Interrupted | RunVerdict::Valid, _) => "Measure it again.",
         (RunVerdict::NothingDue, ArrivalModel::Open) => {
             "Ask for a higher --rate or a longer --duration."
@@ -248,7 +248,7 @@ pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static st
 }
 
 impl Cause {
-    /// Says what to change for the next run with this arrival.
+    /// Returns advice on what to change for the next run, with the options that suit this arrival model.
     pub fn advice(self, arrival: ArrivalModel) -> &'static str {
         let is_trace = arrival == ArrivalModel::Trace;
         match self {
@@ -280,7 +280,7 @@ impl Cause {
         }
     }
 
-    /// Whether both are the same cause, perhaps of different sizes.
+    /// Whether `self` and `other` are the same kind of cause, whatever their figures.
     pub fn is_like(self, other: Cause) -> bool {
         match (self, other) {
             (Cause::Overload(one), Cause::Overload(other)) => one.bottleneck == other.bottleneck,
@@ -308,7 +308,7 @@ impl fmt::Display for Overload {
     }
 }
 
-/// A clause that can follow "because". The alternate form (`{:#}`) is for the worst of several runs, and says "up to".
+/// Formats a clause that can follow "because". The alternate form (`{:#}`) says "up to", for the worst of several runs.
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let most = if f.alternate() { "up to " } else { "" };

@@ -28,7 +28,7 @@ const MAX_SAME_SECOND: u32 = 100;
 #[derive(Clone, Debug)]
 pub struct ResultDir {
     path: PathBuf,
-    /// Held while results are written.
+    /// The lock that keeps other writers out; none if the directory was opened for reading.
     _lock: Option<Arc<DirectoryLock>>,
 }
 

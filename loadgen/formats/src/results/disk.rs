@@ -23,7 +23,7 @@ pub const PROBE_FILE: &str = ".fdatasync-probe-";
 /// The number of blocks that are synced, so that two of them are above the 99th percentile.
 const MAX_SAMPLES: u64 = 200;
 
-/// A slow disk ends each measurement after this time.
+/// The time after which a measurement stops sampling, which only a slow disk reaches.
 const MAX_SAMPLING: Duration = Duration::from_secs(1);
 
 /// The probe watches for stalls for the job's length divided by this, so that short jobs stay short.
@@ -32,7 +32,7 @@ const WATCH_DIVISOR: u32 = 20;
 /// The longest time that the probe watches for stalls.
 const MAX_WATCH: Duration = Duration::from_millis(1_500);
 
-/// The most syncs that it watches. Only a file system in memory reaches this number.
+/// The most syncs that the probe times while it watches for stalls. Only a file system in memory reaches this number.
 const MAX_WATCHED: u64 = 100_000;
 
 /// A sync has stalled if it takes at least this long, and at least [`STALL_FACTOR`] times the median.
@@ -54,7 +54,7 @@ pub(super) fn flush(directory: &Path) {
     }
 }
 
-/// The stalls in a bare loop of syncs: those that took at least 5 ms, and ten times the median.
+/// The stalls in a loop that only writes and syncs: syncs that took at least 5 ms, and ten times the median.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SyncStalls {
     seconds: f64,
@@ -174,8 +174,8 @@ impl ProbeFile {
         self.file.sync_all()
     }
 
-    /// Writes and syncs the first blocks, one after the other, and returns the time of each. They hold no zeros, because
-    /// a disk may skip a block of zeros. It starts again with the first block until `watch` has passed.
+    /// Writes and syncs the first `blocks` blocks in turn, and returns the time of each sync. Repeats them until
+    /// `watch` has passed. `byte` fills the blocks, and must not be zero, because a disk may skip a block of zeros.
     fn sync_blocks(
         &self,
         blocks: u64,
@@ -206,7 +206,7 @@ impl ProbeFile {
 
 impl Drop for ProbeFile {
     fn drop(&mut self) {
-        // A file that stays is small and harmless.
+        // Ignore a failure to remove the file, which is small and harmless.
         let _ = fs::remove_file(&self.path);
     }
 }

@@ -75,7 +75,7 @@ pub struct Environment {
     pub cpu: String,
     /// The number of processors that this process may use.
     pub cpus: usize,
-    /// Bytes of memory that this process may use. A container's limit counts.
+    /// Bytes of memory that this process may use: the machine's memory, or a container's limit if that is lower.
     pub memory_bytes: u64,
     /// The kernel's name and release.
     pub kernel: String,
@@ -163,8 +163,8 @@ impl ResultDir {
 }
 
 impl Probed {
-    /// Describes this machine and the file system of `directory`. Before a job that takes `job_length`, it first flushes the file
-    /// system, and then watches the disk for a share of that time. Without one, it is as quick as it can be.
+    /// Describes this machine and the file system of `directory`. Given a `job_length`, it flushes the file system
+    /// first, and watches the disk for stalls for a share of that time. Otherwise it skips both steps.
     pub fn measure(
         directory: &Path,
         build: &BuildInfo,
@@ -218,7 +218,7 @@ impl Environment {
         Ok(Probed::measure(directory, build, None)?.environment)
     }
 
-    /// Whether the replicas' data lay in a folder that a host, a server or a program shares.
+    /// Whether the replicas' data was on a shared file system, such as NFS, FUSE or a virtual machine's shared folder.
     #[doc(hidden)]
     pub fn has_shared_folder(&self) -> bool {
         (SHARED_FILE_SYSTEMS.iter()).any(|(_, name)| *name == self.file_system)
@@ -273,7 +273,7 @@ fn cpu_name(cpuinfo: &str, architecture: &str) -> String {
         (None, Some((maker, part))) => format!("ARM of maker {maker}, part {part}"),
         (None, None) => unknown(),
     };
-    // The name must stay as earlier versions wrote it, or their results would be of another machine.
+    // On x86_64, keep the name that earlier versions wrote, or their results would seem to come from another machine.
     if architecture == "x86_64" {
         return name;
     }
@@ -293,7 +293,7 @@ const FILE_SYSTEMS: [(u32, &str); 9] = [
     (0x794c_7630, "overlay"),
 ];
 
-/// Those that pass a sync on to another machine or program. virtiofs has the number of FUSE.
+/// File systems that pass a sync on to another machine or program. virtiofs has the same magic number as FUSE.
 const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
     (0x786f_4256, "vboxsf"),
     (0x7c7c_6673, "prl_fs"),
@@ -305,7 +305,7 @@ const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
 ];
 
 fn file_system_name(kind: impl TryInto<i64>) -> String {
-    // All numbers have 32 bits, but some machines extend the sign.
+    // The magic numbers of file systems have 32 bits, but some machines sign-extend them.
     let kind = kind.try_into().unwrap_or_default() & 0xffff_ffff;
     let mut known = FILE_SYSTEMS.iter().chain(&SHARED_FILE_SYSTEMS);
     match known.find(|(magic, _)| i64::from(*magic) == kind) {

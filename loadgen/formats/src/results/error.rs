@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
 use super::SCHEMA_VERSION;
-use crate::csv_reader::{Cause, USE_ORIGINAL, Wrong};
+use crate::csv_reader::{Cause, CsvError, USE_ORIGINAL};
 
 /// Why a result file could not be written, or not be read at all.
 #[derive(Debug, thiserror::Error)]
@@ -12,7 +12,7 @@ pub enum ResultsError {
     /// The operating system reported an error.
     #[error("cannot {action} {}: {source}", path.display())]
     Io {
-        /// What failed: `write`.
+        /// The verb for the action that failed, such as `write`.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,
@@ -81,8 +81,7 @@ pub struct Problem {
 /// Why a part of a result file was left out.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Reason {
-    /// A writer was interrupted in this line. A crash leaves such a line, and no whole row is lost with
-    /// it.
+    /// The writer was interrupted in the middle of this line, as by a crash. No complete row is lost.
     #[error("{}", Cause::HalfWritten)]
     HalfWrittenLine,
     /// Another reason, as a text for the user.
@@ -102,8 +101,8 @@ impl From<&str> for Reason {
     }
 }
 
-impl From<Wrong> for Reason {
-    fn from(wrong: Wrong) -> Self {
+impl From<CsvError> for Reason {
+    fn from(wrong: CsvError) -> Self {
         if wrong.cause == Cause::HalfWritten {
             Reason::HalfWrittenLine
         } else {

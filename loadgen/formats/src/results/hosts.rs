@@ -13,7 +13,7 @@ use super::error::ResultsError;
 use crate::places::differ_much;
 
 const FILE: &str = "hosts.json";
-/// What texts call the machine that makes the load. No host can have this name.
+/// The name that messages use for the machine that generates the load. No host can have this name.
 const GENERATOR: &str = "the generator";
 
 /// The machines of a job, and the network between them.
@@ -39,9 +39,9 @@ pub struct Testbed {
 pub struct TestbedHost {
     /// The host's name in `--hosts`.
     pub name: String,
-    /// The address at which the others reached its replicas.
+    /// The address at which the other machines reached this host's replicas.
     pub address: IpAddr,
-    /// The median round trip from it to the other hosts, and to itself if replicas share it, in microseconds.
+    /// The median round trip from this host to each other host, and to itself if replicas share it, in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
     /// The host's processor and disk.
     pub environment: Environment,

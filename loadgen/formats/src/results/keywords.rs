@@ -1,4 +1,4 @@
-//! The words in the columns of the CSV files that the program decides by.
+//! The keywords in columns of the CSV files, such as a run's verdict, on which the program's logic depends.
 //!
 //! Each such column has an enum of the words that this version knows. The column's type is
 //! [`OrOther`] of it, which keeps any other text, so that files of other versions stay readable.
@@ -36,7 +36,7 @@ pub enum OrOther<W> {
 }
 
 impl<W: Word> OrOther<W> {
-    /// Returns the text in files.
+    /// Returns the text as result files have it.
     pub fn as_str(&self) -> &str {
         match self {
             OrOther::Known(word) => word.name(),
@@ -94,7 +94,7 @@ impl<W: Word> PartialEq<W> for OrOther<W> {
     }
 }
 
-/// By their texts.
+/// Orders values alphabetically by their text.
 impl<W: Word> Ord for OrOther<W> {
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         self.as_str().cmp(other.as_str())
@@ -242,7 +242,7 @@ pub enum SteadyResult {
     /// The throughput was steady.
     #[strum(serialize = "steady")]
     Steady,
-    /// The file does not say.
+    /// The column is empty: steadiness was not checked.
     #[strum(serialize = "")]
     NotChecked,
 }
@@ -319,13 +319,13 @@ pub enum EventKind {
     Free,
     /// A replica was removed from the members.
     Members,
-    /// It may join again.
+    /// A replica that was removed from the members may join again.
     Join,
     /// A new replica was started, and joins the cluster.
     Add,
     /// A replica was killed, and a new one was started that takes its place.
     Replace,
-    /// The new replica votes.
+    /// The new replica has become a voter.
     Vote,
     /// A replica that was started again serves.
     Ready,
@@ -338,7 +338,7 @@ pub enum EventKind {
 }
 
 impl OrOther<EventKind> {
-    /// Whether the event did something to the cluster. A new leader, a checkpoint or a last write is only noticed.
+    /// Whether the event acted on the cluster. A new leader, a checkpoint and a last write are only observations.
     pub fn is_fault(&self) -> bool {
         *self != EventKind::Leader
             && *self != EventKind::Checkpoint
@@ -403,7 +403,7 @@ impl From<Mailbox> for ReplicaMailbox {
 }
 
 impl RunVerdict {
-    /// What precedes the reason.
+    /// The prefix of every invalid verdict, before its reason.
     const INVALID: &str = "invalid:";
 
     /// Returns in a word why the run does not count; none if it counts.
@@ -413,12 +413,12 @@ impl RunVerdict {
 }
 
 impl AuditResult {
-    /// What precedes the reason why an audit could not be made.
+    /// The prefix of the column `audit` if no audit could be made. The reason follows it.
     pub const IMPOSSIBLE: &str = "not possible: ";
 }
 
 impl SloResult {
-    /// What precedes the misses.
+    /// The prefix of the column `slo` if goals were missed. The list of these goals follows it.
     pub const MISSED: &str = "missed: ";
 
     /// Returns the column's value for at least one miss.

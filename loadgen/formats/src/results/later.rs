@@ -13,8 +13,8 @@ pub struct LaterEnvironment {
     /// The same fields as in `environment.json`.
     #[serde(flatten)]
     pub environment: Environment,
-    /// The runs that were missing when the suite was resumed. They were measured here, except those that
-    /// the next file names too.
+    /// The runs that were missing when the suite was resumed. They were measured in this environment, except those that
+    /// the next `environment-<n>.json` lists too.
     pub runs: Vec<String>,
 }
 

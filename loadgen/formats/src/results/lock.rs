@@ -12,7 +12,7 @@ use telegraft_cluster::say;
 use super::environment::host;
 use super::error::ResultsError;
 
-/// The locked file. It names the process that holds the lock. That process removes it afterwards.
+/// The name of the lock file. It names the process that holds the lock, and that process removes it afterwards.
 const FILE: &str = "in-use";
 
 /// The most characters of [`FILE`] that an error quotes.
@@ -54,7 +54,7 @@ impl DirectoryLock {
             // The last holder may have removed the file after this process opened it. Then another
             // process can lock a new file.
             if is_at(&file, &path).map_err(failed())? {
-                // Only the error above uses this text.
+                // The holder's name serves only another process's error message, so a failed write is ignored.
                 let _ = file.set_len(0);
                 let _ = writeln!(file, "process {} on {}", process::id(), host());
                 return Ok(DirectoryLock { path, _file: file });
@@ -65,7 +65,7 @@ impl DirectoryLock {
 
 impl Drop for DirectoryLock {
     fn drop(&mut self) {
-        // A file that stays is not locked and does no harm.
+        // Ignore a failure to remove the file: it is then unlocked and harmless.
         let _ = fs::remove_file(&self.path);
     }
 }

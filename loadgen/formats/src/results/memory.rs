@@ -59,9 +59,9 @@ impl CgroupVersion {
 /// A mount of control groups that can limit memory.
 struct Mount<'a> {
     version: CgroupVersion,
-    /// The mounted group.
+    /// The control group at the root of the mount.
     top: &'a str,
-    /// The directory where it is mounted.
+    /// The mount point.
     point: &'a str,
 }
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use super::error::{Problem, ResultsError, newer};
 use super::table::{Row, Rows};
 use super::{RunRow, SCHEMA_VERSION, sanity};
-use crate::csv_reader::{self, Cause, Failure, Wrong};
+use crate::csv_reader::{self, Cause, CsvError, Failure};
 
 /// The largest `runs.csv`, in bytes. Reports keep all its rows in memory. The largest suite writes
 /// 60,000 rows of about 430 bytes, a tenth of this.
@@ -24,7 +24,7 @@ enum RowDefect {
     /// The row has this later format version.
     Newer(u64),
     /// The row cannot be parsed.
-    Wrong(Wrong),
+    CsvError(CsvError),
 }
 
 /// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an error.
@@ -86,7 +86,7 @@ fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
         line: Some(line),
         reason: match fault {
             RowDefect::Newer(version) => newer(&version.to_string()).into(),
-            RowDefect::Wrong(wrong) => wrong.into(),
+            RowDefect::CsvError(wrong) => wrong.into(),
         },
     }
 }
@@ -108,11 +108,11 @@ fn rows<T: Row>(
     )?;
     while let Some((line, row)) = sheet.next().map_err(failed)? {
         let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
-        let row = row.map_err(RowDefect::Wrong).and_then(|row| parse(&row));
+        let row = row.map_err(RowDefect::CsvError).and_then(|row| parse(&row));
         let warn = may_be_cut_off && row.is_ok();
         each(line, row)?;
         if warn {
-            each(line, Err(RowDefect::Wrong(Cause::NoLineBreak.into())))?;
+            each(line, Err(RowDefect::CsvError(Cause::NoLineBreak.into())))?;
         }
     }
     Ok(())
@@ -125,11 +125,11 @@ fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
     {
         return Err(RowDefect::Newer(version));
     }
-    checked(row).map_err(RowDefect::Wrong)
+    checked(row).map_err(RowDefect::CsvError)
 }
 
 /// Reads a row of a known version, and checks its values.
-fn checked<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, Wrong> {
+fn checked<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
     if row.has_control_characters() {
         return Err(Cause::ControlCharacter.into());
     }

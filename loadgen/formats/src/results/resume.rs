@@ -1,4 +1,4 @@
-//! The result directory of an interrupted suite, which gets the missing runs.
+//! Prepares the result directory of an interrupted suite for the runs that are still missing.
 //!
 //! [`Recorded::read`] reads every row and changes nothing. A row that it cannot read, or that
 //! belongs to no run of the suite, stops the resume. [`Recorded::make_room`] then removes the rows
@@ -17,9 +17,9 @@ use super::rows::{
     ClusterRow, ElectionRow, EventRow, IntervalRow, RefusalRow, RunLine, RunRow, StageRow,
 };
 use super::table::Row;
-use crate::csv_reader::{Cause, Wrong};
+use crate::csv_reader::{Cause, CsvError};
 
-/// The directory that has a numbered directory for each resume that changed a file.
+/// The directory for backups. It has a numbered subdirectory for each resume that changed a file.
 const KEPT: &str = "before-resume";
 
 /// The directory of the histogram logs.
@@ -47,7 +47,7 @@ impl Recorded {
     /// Reads the CSV files. `planned` has the names of all runs of the suite.
     ///
     /// # Errors
-    /// Every row that a resume would lose.
+    /// One problem for each row that a resume would lose.
     pub fn read(
         directory: &ResultDir,
         planned: &BTreeSet<String>,
@@ -55,7 +55,7 @@ impl Recorded {
         let mut reader = RecordedReader {
             directory,
             planned,
-            whole: whole_runs(directory).map_err(|error| vec![error.into()])?,
+            whole: finished_runs(directory).map_err(|error| vec![error.into()])?,
             changed: Vec::new(),
             problems: Vec::new(),
         };
@@ -87,13 +87,13 @@ impl Recorded {
     /// # Errors
     /// A file cannot be written. All rows still exist, in their files or in `before-resume`.
     pub fn make_room(&self, missing: &BTreeSet<String>) -> Result<Option<PathBuf>, ResultsError> {
-        let own_files = self.own_files(missing)?;
+        let own_files = self.leftover_files(missing)?;
         if self.changed.is_empty() && own_files.is_empty() {
             return Ok(None);
         }
-        let kept = self.new_place()?;
+        let kept = self.create_backup_directory()?;
         if let Err(error) = self.copy_to(&kept) {
-            // The originals are untouched, and the disk may be full.
+            // Remove the partial backup: the originals are untouched, and the disk may be full.
             let _ = fs::remove_dir_all(&kept);
             return Err(error);
         }
@@ -111,8 +111,8 @@ impl Recorded {
         Ok(Some(kept))
     }
 
-    /// Returns the files of the runs `missing` that are in the way. An empty histogram log is not.
-    fn own_files(&self, missing: &BTreeSet<String>) -> Result<Vec<PathBuf>, ResultsError> {
+    /// Returns the existing files of the `missing` runs, which must be moved away. Empty histogram logs can stay.
+    fn leftover_files(&self, missing: &BTreeSet<String>) -> Result<Vec<PathBuf>, ResultsError> {
         let mut found = Vec::new();
         for run in missing {
             for (directory, ending) in OWN_FILES {
@@ -130,7 +130,7 @@ impl Recorded {
     }
 
     /// Creates `before-resume/<n>` with the first free number.
-    fn new_place(&self) -> Result<PathBuf, ResultsError> {
+    fn create_backup_directory(&self) -> Result<PathBuf, ResultsError> {
         let all = self.directory.path().join(KEPT);
         let free = |path: &PathBuf| fs::symlink_metadata(path).is_err();
         let place = (1_u32..).map(|n| all.join(n.to_string())).find(free);
@@ -153,7 +153,7 @@ impl Recorded {
 }
 
 /// Returns the finished runs. A run's row for all operations is written after all its other rows.
-fn whole_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
+fn finished_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
     let mut whole = BTreeSet::new();
     directory.for_each(|_, row: RunRow| {
         if row.op == Operation::All && row.verdict != RunVerdict::Interrupted {
@@ -163,7 +163,7 @@ fn whole_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
     Ok(whole)
 }
 
-/// Reads the files one after the other.
+/// The state of [`Recorded::read`] while it reads the CSV files one after the other.
 struct RecordedReader<'a> {
     directory: &'a ResultDir,
     planned: &'a BTreeSet<String>,
@@ -173,7 +173,7 @@ struct RecordedReader<'a> {
 }
 
 impl RecordedReader<'_> {
-    /// Reads the file of `T`, if it exists. `runs.csv` does: its finished runs were read before.
+    /// Reads the CSV file of `T`, if it exists, and keeps the rows of finished runs. `runs.csv` is known to exist.
     fn read<T: Row>(&mut self, run_of: impl Fn(&T) -> &str) {
         let path = self.directory.path().join(T::FILE);
         let old = match fs::read(&path) {
@@ -190,7 +190,7 @@ impl RecordedReader<'_> {
         let written = "a vector takes every byte, and every row has a CSV form";
         new.write_record(T::columns()).expect(written);
         new.flush().expect(written);
-        // A crash may have left a part of the first line.
+        // Skip a file that has only the header, or the part of the header that a crash has left.
         if !new.get_ref().starts_with(&old) {
             let mut unplanned = BTreeSet::new();
             let read = self.directory.for_each(|line, row: T| {
@@ -208,8 +208,8 @@ impl RecordedReader<'_> {
             });
             match read {
                 Ok(mut problems) => {
-                    // That row was read, so it is not lost. The new file has the line break.
-                    let no_line_break = Reason::from(Wrong::from(Cause::NoLineBreak));
+                    // A last row without a line break was still read, so it is not lost. The new file has the line break.
+                    let no_line_break = Reason::from(CsvError::from(Cause::NoLineBreak));
                     problems.retain(|problem| problem.reason != no_line_break);
                     if ends_in_unfinished_run::<T>(&old, &self.whole) {
                         problems.retain(|problem| !problem.is_half_written_line());

@@ -4,15 +4,15 @@
 //! is at least ten times too large, and the other columns of its row usually show that.
 
 use super::table::Row;
-use crate::csv_reader::{Cause, RawRow, Wrong};
+use crate::csv_reader::{Cause, CsvError, RawRow};
 
-/// By this factor a number may exceed what its row implies. That allows for any rounding, but not for a lost decimal point.
+/// The factor by which a number may exceed what its row implies. It allows for rounding, but not for a lost decimal point.
 pub(super) const SLACK: f64 = 8.0;
 
 /// A wider factor, for bounds that the row only makes likely.
 pub(super) const WIDE_SLACK: f64 = 100.0;
 
-/// A number with three decimals has at least four digits once it has lost its point.
+/// A whole number above this is suspect: a number with three decimals has four digits or more once its point is lost.
 pub(super) const THREE_DIGITS: f64 = 999.0;
 
 /// A whole number of cores above this has probably lost its point.
@@ -23,13 +23,13 @@ pub(super) const MANY_CORES: f64 = 99.0;
 pub enum SanityCheck {
     /// No undamaged row exceeds this bound.
     Certain(&'static str, f64),
-    /// Few undamaged rows exceed this bound. So this applies only to a number without decimals, which this program never writes into a
-    /// column of fractions.
+    /// Few undamaged rows exceed this bound. So it is enforced only on a number without decimals, which Telegraft never
+    /// writes into a column of fractions.
     Likely(&'static str, f64),
 }
 
 /// Checks the cells of a row against the upper bounds that follow from its values.
-pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), Wrong> {
+pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), CsvError> {
     for bound in row.sanity_checks() {
         let (SanityCheck::Certain(column, most) | SanityCheck::Likely(column, most)) = bound;
         let text = cells.column(column);
@@ -39,7 +39,7 @@ pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), Wrong> {
             value.abs() > most && (lacks_decimals || matches!(bound, SanityCheck::Certain(..)))
         };
         if cells.real_in(text).is_ok_and(is_excess) {
-            return Err(Wrong {
+            return Err(CsvError {
                 column: Some(column),
                 cause: Cause::Contradiction,
             });

@@ -49,7 +49,7 @@ pub struct Miss {
     pub factor: Option<f64>,
 }
 
-/// `send: response_p99 31.2 ms, bound 20 ms: 1.56 times`.
+/// Formats a miss as `send: response_p99 31.2 ms, bound 20 ms: 1.56 times`.
 impl fmt::Display for Miss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Miss {
@@ -101,13 +101,13 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     let mut misses: Vec<Miss> = latencies
         .into_iter()
         .filter_map(|(what, latency, bound)| {
-            let (text, bound, factor) = late(latency, bound?)?;
+            let (text, bound, factor) = latency_miss(latency, bound?)?;
             Some(miss(what, text, bound, factor))
         })
         .collect();
     let share = measured.missed as f64 / measured.due as f64;
     if let Some(bound) = slo.failed.filter(|bound| share > *bound) {
-        let (share_text, bound_text) = apart(share * 100.0, bound * 100.0);
+        let (share_text, bound_text) = distinct_texts(share * 100.0, bound * 100.0);
         let [text, bound_text] = [share_text, bound_text].map(|it| it + " %");
         let factor = (bound > 0.0).then(|| share / bound);
         misses.push(miss("failed", text, bound_text, factor));
@@ -115,7 +115,7 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     // NaN does not reach the bound either.
     let reached = |bound: &f64| measured.ok_per_s >= *bound;
     if let Some(bound) = slo.ok_per_s.filter(|bound| !reached(bound)) {
-        let (measured_text, bound_text) = apart(measured.ok_per_s, bound);
+        let (measured_text, bound_text) = distinct_texts(measured.ok_per_s, bound);
         let factor = Some(measured.ok_per_s / bound).filter(|factor| factor.is_finite());
         misses.push(miss("ok_per_s", measured_text, bound_text, factor));
     }
@@ -124,7 +124,7 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
 
 /// Returns the texts of a percentile and its bound, and the factor between them, if the percentile is above the
 /// bound, beyond the time-out, or was not measured.
-fn late(latency: LatencyUs, bound: Duration) -> Option<(String, String, Option<f64>)> {
+fn latency_miss(latency: LatencyUs, bound: Duration) -> Option<(String, String, Option<f64>)> {
     let bound_us = bound.as_secs_f64() * 1e6;
     let bound_text = latency_text(bound_us);
     match latency {
@@ -156,7 +156,7 @@ pub fn latency_text(us: f64) -> String {
 }
 
 /// Returns two different numbers as text, with enough digits that the texts differ, and at least three.
-fn apart(one: f64, other: f64) -> (String, String) {
+fn distinct_texts(one: f64, other: f64) -> (String, String) {
     (3..=MAX_DIGITS)
         .map(|count| (digits(one, count), digits(other, count)))
         .find(|(one, other)| one != other)
@@ -175,7 +175,7 @@ fn digits(value: f64, count: usize) -> String {
     let mut decimals = 0;
     let mut scaled = value.abs();
     let least = 10_f64.powi(i32::try_from(count).expect("few digits") - 1);
-    // Smaller numbers become 0.
+    // The limit on the decimals makes a tiny number print as 0.
     while scaled < least && decimals < MAX_DIGITS {
         scaled *= 10.0;
         decimals += 1;

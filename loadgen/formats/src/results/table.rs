@@ -30,13 +30,13 @@ pub trait Row: Serialize + DeserializeOwned {
         &columns[columns.iter().position(added).unwrap_or(columns.len())..]
     }
 
-    /// Checks what the types of the fields allow but this program never writes.
+    /// Checks for values that the field types allow but Telegraft never writes, such as a negative rate.
     ///
     /// # Errors
     /// The first such value.
     fn check(&self) -> Result<(), BadValue>;
 
-    /// Returns the largest values that columns can have, as the rest of the row shows.
+    /// Returns upper bounds for columns, derived from the rest of the row, to detect a spreadsheet's damage.
     #[doc(hidden)]
     fn sanity_checks(&self) -> Vec<SanityCheck> {
         Vec::new()
@@ -82,7 +82,7 @@ pub struct Rows<T> {
 /// Returns the names of a struct's fields, in their order, as serde knows them.
 fn field_names<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut names: &[&str] = &[];
-    // The type names its fields before it asks for a value, and then gets an error.
+    // A struct passes its field names before it asks for a value, so the error that follows can be ignored.
     let _ = T::deserialize(FieldNames(&mut names));
     names
 }
@@ -120,7 +120,7 @@ pub(super) fn is_plain_name(name: &str) -> bool {
 }
 
 /// Checks that a value can be part of a file's name.
-pub(super) fn plain_name(column: &'static str, name: &str) -> Result<(), BadValue> {
+pub(super) fn check_plain_name(column: &'static str, name: &str) -> Result<(), BadValue> {
     if is_plain_name(name) {
         return Ok(());
     }
@@ -129,7 +129,7 @@ pub(super) fn plain_name(column: &'static str, name: &str) -> Result<(), BadValu
 }
 
 /// Checks that a value is a finite number of at least 0.
-pub(super) fn finite(column: &'static str, value: Option<f64>) -> Result<(), BadValue> {
+pub(super) fn check_finite(column: &'static str, value: Option<f64>) -> Result<(), BadValue> {
     match value {
         Some(value) if !(value.is_finite() && value >= 0.0) => {
             Err(BadValue::Number { column, value })
@@ -165,7 +165,7 @@ pub(super) fn append_to(
             .write_record(columns)
             .expect("a vector takes every byte");
     } else if let Some((line, reason)) =
-        why_not_ours(&mut file, length, columns).map_err(failed("read"))?
+        why_cannot_append(&mut file, length, columns).map_err(failed("read"))?
     {
         return Err(ResultsError::unreadable(name, line, reason));
     }
@@ -178,14 +178,14 @@ pub(super) fn append_to(
     file.write_all(&bytes)
         .and_then(|()| file.sync_all())
         .map_err(|error| {
-            // The next rows must not follow half a line.
+            // Cut off the partial write, so that later rows do not follow half a line.
             let _ = file.set_len(length);
             failed("write")(error)
         })
 }
 
 /// Returns why no rows can be appended to a file, with the line, or none if they can.
-fn why_not_ours(
+fn why_cannot_append(
     file: &mut File,
     length: u64,
     columns: &[&str],

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 /// Returns a text like `2026-03-01T12:30:05Z` (RFC 3339).
 pub fn rfc3339(moment: SystemTime) -> String {
-    // Only a wrong clock is past the year 9999.
+    // The conversion fails only past the year 9999, which means that the clock is wrong.
     format!("{:.0}", Timestamp::try_from(moment).unwrap_or_default())
 }
 

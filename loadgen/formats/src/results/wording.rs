@@ -135,15 +135,15 @@ impl Setting {
         values.any(|value| Some(value) != first)
     }
 
-    /// Orders the values, whatever the order of the runs: the others are compared with the lowest. The words of an added
-    /// setting have the table's order. Other words have none, except that the suite's own configuration has a shorter name
-    /// than those of its parts.
+    /// Returns a sort key for the row's value, so that the lowest value is the baseline whatever the order of the runs.
+    /// The words of an added setting sort as in the table of settings. Other words all rank the same, except that the
+    /// suite's own configuration comes before its parts, because its name is shorter.
     pub fn rank(self, row: &RunLine) -> f64 {
         match self.recorded(row) {
             Some(SettingValue::Number(number)) => number,
             Some(SettingValue::Word(name)) if self == Setting::Part => name.len() as f64,
             Some(_) if self == Setting::Cpus => f64::MAX,
-            // By the middle of the range.
+            // Sort election timeouts by the middle of their range.
             Some(_) if self == Setting::ElectionTimeout => {
                 let ends = [row.election_min_ms, row.election_max_ms];
                 ends.into_iter().flatten().map(|ms| ms as f64).sum()
@@ -190,7 +190,7 @@ impl Setting {
         }
     }
 
-    /// Whether a [`text`](Self::text) is that of the default.
+    /// Whether `text`, as [`text`](Self::text) returns it, shows the setting's default value.
     pub fn is_usual_text(self, text: &str) -> bool {
         let usual = self.usual();
         usual.is_some_and(|usual| text == self.value_text(&usual))
@@ -218,7 +218,7 @@ impl Setting {
         }
     }
 
-    /// Returns the same as a part of a group's label.
+    /// Names the setting with a row's value, in the short form for a group's label: `at 500 ops/s`.
     pub fn label(self, row: &RunLine) -> String {
         match self {
             Setting::Consistency | Setting::Mailbox | Setting::Transport => self.amount(row),

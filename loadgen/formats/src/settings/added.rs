@@ -7,25 +7,25 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Setting, Value};
 
-/// The added settings that a run names, with their values as options have them. The others have their defaults.
+/// A run's values for the settings that no public struct has a field for, spelt as in options. Missing ones have defaults.
 ///
 /// The values are texts, because a later version may write some that this one does not know.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Added(BTreeMap<Setting, String>);
 
 impl Added {
-    /// Returns the added settings.
+    /// Returns the settings whose values are stored in this type.
     pub(crate) fn settings() -> impl Iterator<Item = Setting> {
         Setting::further().filter(|setting| setting.is_added())
     }
 
-    /// Names a value for an added setting.
+    /// Sets the value of a setting. Panics if the setting has a field of its own in a public struct.
     pub fn set(&mut self, setting: Setting, text: String) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
         self.0.insert(setting, text);
     }
 
-    /// Returns the text of a setting, if the run names it.
+    /// Returns the text of a setting's value, if the run sets one.
     pub fn text(&self, setting: Setting) -> Option<&str> {
         self.0.get(&setting).map(String::as_str)
     }
@@ -37,7 +37,7 @@ impl Added {
             .map_or(row.usual, |text| row.kind.parse(text).ok())
     }
 
-    /// Returns the processors of each replica, unless it may use all.
+    /// Returns the number of processors that `--cpus` gives each replica; none without a limit.
     pub fn cpus(&self) -> Option<f64> {
         self.text(Setting::Cpus)?.parse().ok()
     }

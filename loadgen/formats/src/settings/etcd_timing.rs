@@ -14,7 +14,7 @@ const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
 };
 /// The longest election timeout that etcd accepts.
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
-/// etcd wants at least so many heartbeats in an election timeout.
+/// etcd requires an election timeout of at least this many heartbeats.
 const FEWEST_HEARTBEATS: u32 = 5;
 /// etcd rounds its election timeout down to whole heartbeats. The rounding may shorten the timeout by at most 1/50.
 const ROUNDING_PARTS: u32 = 50;
@@ -47,14 +47,14 @@ struct EtcdTiming {
 }
 
 impl EtcdTiming {
-    /// Returns the timeout in whole heartbeats.
+    /// Returns the timeout rounded down to whole heartbeats, as etcd uses it.
     fn real_timeout(self) -> Duration {
         self.timeout.saturating_sub(Duration::from_nanos_u128(
             self.timeout.as_nanos() % self.heartbeat.as_nanos(),
         ))
     }
 
-    /// Returns the range of a replica's random timeout. It draws whole heartbeats, fewer than twice those of the shortest.
+    /// Returns the range of a replica's random timeout. etcd draws whole heartbeats, from the timeout to just below twice that.
     fn real_range(self) -> RangeInclusive<Duration> {
         self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
     }
@@ -72,7 +72,7 @@ impl EtcdTiming {
     }
 }
 
-/// Returns the options that give etcd these settings.
+/// Returns etcd's command-line flags for the election timeout and the heartbeat in `added`.
 ///
 /// # Panics
 /// If etcd cannot have them. A suite has checked that.
@@ -92,7 +92,7 @@ pub(super) fn refusal(added: &Added) -> Option<String> {
     Some(format!("{why}: choose other values, or leave etcd out"))
 }
 
-/// Gives etcd the timing of Telegraft's replicas; none if both have their own.
+/// Converts the run's election timeout and heartbeat to values for etcd; none if the run sets neither.
 fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
     let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
     let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {

@@ -30,10 +30,10 @@ pub use value::{Kind, Refusal, Value, count, rate, within};
 
 use crate::systems::{Promise, System};
 
-/// The value of a condition that slows nothing down.
+/// The value `none`, for a simulated network or disk condition that is switched off.
 pub const NO_CONDITION: &str = "none";
 
-/// A row of the table.
+/// The description of one setting: a row of the table in `table.rs`.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Definition {
@@ -47,18 +47,18 @@ pub struct Definition {
     pub usual: Option<Value>,
     /// Whether suites and `bench` take a list of values. Every added setting does.
     pub sweeps: bool,
-    /// Whether it changes anything for a system. If not, the system runs once for a whole list.
+    /// Whether the setting affects a system. If not, the system runs once instead of once for each value of a list.
     pub reaches: fn(System) -> bool,
-    /// Whether the replicas get it as the option of `telegraft node` with the same name, unless it has its default. A
-    /// system with replicas that it does not reach then refuses it.
+    /// Whether a value other than the default is passed to `telegraft node`, as the option of the same name. A system
+    /// with replicas for which `reaches` is false refuses such a value.
     pub(crate) is_node_option: bool,
     /// The name of the option's value in the help, such as `TIME`.
     pub value_name: &'static str,
     /// The help of the option. It is empty if the table generates no option for the setting.
     pub help: &'static str,
-    /// Describes it in the help of `compare --by`.
+    /// The setting's description in the help of `compare --by`.
     pub about: &'static str,
-    /// Its name before its value, in a list of all settings.
+    /// The label before the setting's value, in a list of all settings.
     pub label: &'static str,
     /// The setting's other names in reports.
     pub names: Names,
@@ -116,7 +116,7 @@ impl Setting {
 
 #[doc(hidden)]
 impl Setting {
-    /// All settings of a configuration. Its part is none of them.
+    /// All settings of a configuration: every variant except [`Setting::Part`].
     pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =
         *Setting::VARIANTS.last_chunk().expect("one is left out");
 
@@ -125,12 +125,12 @@ impl Setting {
         Setting::ALL.into_iter().skip(2)
     }
 
-    /// Returns its key in suites.
+    /// Returns the setting's key in suite files.
     pub fn key(self) -> &'static str {
         self.definition().key
     }
 
-    /// Returns its names in reports.
+    /// Returns the setting's names in reports.
     pub fn names(self) -> Names {
         self.definition().names
     }
@@ -152,18 +152,18 @@ impl Setting {
         })
     }
 
-    /// Whether each workload has its own value, which readers cannot assume.
+    /// Whether the setting describes the load. Each workload has its own value, so readers cannot assume a default.
     pub fn is_load(self) -> bool {
         matches!(self.definition().topic, Topic::Volume | Topic::Arrival)
     }
 
-    /// Whether it slows down the network or the disk.
+    /// Whether the setting simulates a slower network or disk.
     pub fn is_condition(self) -> bool {
         let topic = self.definition().topic;
         matches!(topic, Topic::Conditions | Topic::ClientNetwork)
     }
 
-    /// Whether it slows them down by a time.
+    /// Whether the setting's value is an added delay of the network or the disk.
     pub fn is_delay(self) -> bool {
         matches!(self.definition().kind, Kind::Delay(_))
     }

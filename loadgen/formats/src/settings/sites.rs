@@ -1,4 +1,4 @@
-//! Sites, the round trips between them, and the texts that settings have for both.
+//! Sites and the round trips between them, and how the values of settings spell both.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Mutex, PoisonError};
@@ -22,14 +22,14 @@ const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia
                            frankfurt-tokyo-244ms-frankfurt-ohio-96ms-frankfurt-oregon-158ms-\
                            tokyo-ohio-155ms-tokyo-oregon-101ms-ohio-oregon-49ms";
 
-/// The names of all sites of a cluster are part of a file's name. Google's `northamerica-northeast1` has 23 letters.
+/// The longest name of a site, because file names contain all of a cluster's. Google's `northamerica-northeast1` has 23.
 const MAX_LETTERS: usize = 32;
-/// Azure publishes a table of 50 regions.
+/// The most sites in a table of round trips. Azure publishes a table of 50 regions.
 const MAX_SITES: usize = 64;
-/// How the name of a user's table begins. Its hash follows.
+/// The prefix of the name of a user's table of round trips. The table's hash follows it.
 const OWN: &str = "own-";
 
-/// What a text names.
+/// The form of a setting's text: one site, a site for each replica, or a table of round trips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
     /// The name of one site.
@@ -41,7 +41,7 @@ pub enum Form {
     RoundTrips,
 }
 
-/// Why a text has not the form that its setting needs.
+/// Why a text is not a valid site, placement or table of round trips.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum BadText {
     /// A name has other characters, or too many.
@@ -62,12 +62,12 @@ pub enum BadText {
 }
 
 impl Form {
-    /// Checks a text, and keeps it for the life of the process, as values of settings need it. Equal texts are kept once.
+    /// Checks and normalizes a text, and interns it, because the values of settings need a `&'static str`.
     pub fn parse(self, text: &str) -> Result<&'static str, BadText> {
         static KEPT: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
         let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
         let kept = &mut kept[self as usize];
-        // A report reads the setting very often, and a table may be long.
+        // Look in the cache first, because a report reads the setting very often, and a table may be long.
         if let Some(known) = kept.get(text) {
             return Ok(known);
         }
@@ -86,7 +86,7 @@ impl Form {
         Ok(text)
     }
 
-    /// Returns a text as names of runs and labels have it. A list of pairs would be too long there.
+    /// Returns the short form of a text for run names and labels. A table of round trips becomes `own-` and its hash.
     pub(crate) fn short(self, text: &str) -> String {
         match self {
             Form::RoundTrips if text.contains('-') => match split_excerpt(text) {
@@ -98,8 +98,8 @@ impl Form {
     }
 }
 
-/// Returns the pairs of a table that are between `used` sites, after the table's name. So the runs of one table keep one name,
-/// whichever sites they use. With `keeps_order`, the pair that first names a used site stays too.
+/// Returns the table's name, followed by its pairs between `used` sites. The name is that of the whole table, whichever
+/// sites a run uses. With `keeps_order`, the first pair that names each used site is kept too.
 pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> String {
     // A text that a later version wrote stays as it is.
     let all = RoundTrips::parse(table).unwrap_or_default();
@@ -116,8 +116,8 @@ pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> 
     text
 }
 
-/// Splits an excerpt into the hash of its table and its pairs. A list of pairs has three words for each, also if it begins with
-/// a site that is called `own`.
+/// Splits an excerpt into its table's hash and its pairs. Each pair has three words, so the number of words tells an
+/// excerpt from a plain list whose first site is called `own`.
 fn split_excerpt(text: &str) -> Option<(&str, &str)> {
     let parts = text.strip_prefix(OWN)?.split_once('-');
     parts.filter(|(_, pairs)| pairs.split('-').count().is_multiple_of(3))
@@ -137,7 +137,7 @@ fn site_name(written: &str) -> Result<String, BadText> {
     if is_name(&name) {
         return Ok(name);
     }
-    // Only a name that is too long becomes its code, so that the others keep the spelling that suites and results have.
+    // Use the region code only if the full name is invalid, so that other names keep their spelling in suites and results.
     region_code(written).map_or_else(|| Err(BadText::Name(written.to_owned())), site_name)
 }
 
@@ -157,9 +157,9 @@ fn is_name(name: &str) -> bool {
 /// Sites with the round trips that a table has for them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct RoundTrips<'a> {
-    /// In the order in which the text names them first.
+    /// The sites, in the order of their first mention in the text.
     pub(crate) sites: Vec<&'a str>,
-    /// From one site to another, or within one.
+    /// Each round trip with its source and destination site, which may be the same.
     pub(crate) pairs: Vec<([&'a str; 2], Duration)>,
 }
 
@@ -202,7 +202,7 @@ impl<'a> RoundTrips<'a> {
         Ok(all)
     }
 
-    /// Returns the round trip as it was measured from one site.
+    /// Returns the round trip that the table gives for the direction `from` to `to`.
     pub(crate) fn directed(&self, from: &str, to: &str) -> Option<Duration> {
         let found = self.pairs.iter().find(|(sites, _)| *sites == [from, to]);
         found.map(|(_, time)| *time)

@@ -270,14 +270,14 @@ impl Setting {
                 help: "Most messages that an actor of a replica takes at a wake-up [default: 1024].\n\n\
                        With 1, each send has a sync of its own at every replica.",
                 about: "The most messages that an actor takes at a wake-up",
-                ..tuning("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
+                ..tuning_row("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
             },
             Setting::MailboxSize => Definition {
                 usual: Some(Value::Count(DEFAULT_MAILBOX_SIZE)),
                 help: "Most requests that wait in a replica's mailbox [default: 4096].\n\n\
                        The replica refuses further ones with 503.",
                 about: "The most requests that wait in a replica's mailbox",
-                ..tuning(
+                ..tuning_row(
                     "mailbox_size",
                     "mailbox size",
                     Kind::Count(1..=MAX_MAILBOX_SIZE, " requests"),
@@ -295,7 +295,7 @@ impl Setting {
                     "election timeout",
                     "timeout",
                 ),
-                ..tuning("election_timeout", "election timeout", Kind::Timeout)
+                ..tuning_row("election_timeout", "election timeout", Kind::Timeout)
             },
             Setting::Heartbeat => Definition {
                 reaches: System::has_timing,
@@ -307,7 +307,7 @@ impl Setting {
                     "heartbeat (ms)",
                     "heartbeat ms",
                 ),
-                ..tuning("heartbeat", "heartbeat", Kind::Interval)
+                ..tuning_row("heartbeat", "heartbeat", Kind::Interval)
             },
             Setting::Elections => Definition {
                 usual: Some(Value::Count(0)),
@@ -325,24 +325,24 @@ impl Setting {
             },
             Setting::RoundTrips => Definition {
                 about: "The sites, and the round trips between them",
-                ..place("round_trips", "sites", Kind::Sites(Form::RoundTrips))
+                ..place_row("round_trips", "sites", Kind::Sites(Form::RoundTrips))
             },
             Setting::Placement => Definition {
                 help: "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
                        Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 about: "The site of each replica",
-                ..place("placement", "placement", Kind::Sites(Form::Placement))
+                ..place_row("placement", "placement", Kind::Sites(Form::Placement))
             },
             Setting::LeaderSite => Definition {
                 help: "Site of the leader [default: that of replica 1]",
                 about: "The site of the leader",
-                ..place("leader_site", "leader site", Kind::Sites(Form::Site))
+                ..place_row("leader_site", "leader site", Kind::Sites(Form::Site))
             },
             Setting::ClientSite => Definition {
                 help: "Site of the clients [default: beside their replica].\n\n\
                        They send to the leader, or with another --targets to the nearest replica.",
                 about: "The site of the clients",
-                ..place("client_site", "client site", Kind::Sites(Form::Site))
+                ..place_row("client_site", "client site", Kind::Sites(Form::Site))
             },
             Setting::SlowSyncTime => Definition {
                 help: "Let each sync of one replica take at least this time, such as 50ms",
@@ -353,7 +353,7 @@ impl Setting {
                     "slow replica's sync (ms)",
                     "slow sync ms",
                 ),
-                ..place(
+                ..place_row(
                     "slow_sync_time",
                     "slow replica's sync",
                     Kind::Delay(MAX_DELAY),
@@ -363,7 +363,7 @@ impl Setting {
                 usual: Some(Value::Count(2)),
                 help: "Replica that has --slow-sync-time [default: 2]",
                 about: "The replica with the slow disk",
-                ..place("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
+                ..place_row("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
             },
             Setting::Cpus => Definition {
                 usual: Some(Value::Word(ALL_CPUS)),
@@ -445,8 +445,8 @@ const ID_MODES: Kind = Kind::Words(&[
     ),
 ]);
 
-/// Returns a row about places. Other systems with replicas get it too, so that the suite can refuse it by name.
-fn place(key: &'static str, label: &'static str, kind: Kind) -> Definition {
+/// Returns the row of a setting for sites or a slow disk. It reaches all systems with replicas, so a suite can refuse it by name.
+fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
         reaches: stores,
@@ -490,7 +490,7 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
 }
 
 /// Returns the row of an option that only Telegraft's replicas have.
-fn tuning(key: &'static str, label: &'static str, kind: Kind) -> Definition {
+fn tuning_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
         reaches: |system| system == System::Telegraft,
@@ -514,7 +514,7 @@ fn stores(system: System) -> bool {
     system.promises().has(Promise::Stores)
 }
 
-/// A system file gets the setting too, so that the suite can refuse it by name.
+/// Whether the system has the promise, or is a system file, which gets the setting so that the suite can refuse it by name.
 fn has_or_refuses(system: System, promise: Promise) -> bool {
     system.promises().has(promise) || system.file().is_some()
 }

@@ -12,7 +12,7 @@ use crate::workload::units::duration_text;
 
 /// The fewest replicas that can elect a leader while one is down.
 const FEWEST_VOTERS: usize = 3;
-/// Longer timeouts do not lengthen the waits any further, so that no time overflows.
+/// The largest factor by which a long election timeout lengthens waits, so that no time overflows.
 const MAX_SLOWNESS: u32 = 1_000;
 /// The longest round trip or sync with any election timeout. A send may wait for several, and a request has 5 s.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
@@ -32,8 +32,8 @@ pub struct TooSlow {
 }
 
 impl TooSlow {
-    /// A delay may take half of the shortest timeout. It may always take as long as is `usual`, because experiments on
-    /// elections need timeouts that are too short.
+    /// Checks that `delay` is at most half of the shortest election timeout. A delay up to `usual` is always allowed,
+    /// because experiments on elections need timeouts that are too short.
     pub(crate) fn check(
         what: &str,
         delay: Duration,
@@ -61,7 +61,7 @@ pub fn check_delays(conditions: &Conditions, timeout: ElectionTimeout) -> Result
 }
 
 impl Added {
-    /// Returns the election timeout, unless it is the system's own.
+    /// Returns the election timeout that the run sets; none if the system's default applies.
     pub fn election_timeout(&self) -> Option<ElectionTimeout> {
         match self.value(Setting::ElectionTimeout)? {
             Value::Timeout(range) => Some(range),
@@ -116,8 +116,8 @@ impl Added {
         )
     }
 
-    /// Returns how many default elections fit into one with this timeout, rounded up. Waits that must outlast an election
-    /// are multiplied by it.
+    /// Returns this run's longest election timeout divided by the default one, rounded up. Waits that must outlast an
+    /// election are multiplied by this factor.
     pub fn slowness(&self) -> u32 {
         let given = self.election_timeout().unwrap_or_default();
         let [given, usual] = [given, ElectionTimeout::default()].map(|it| it.longest().as_nanos());

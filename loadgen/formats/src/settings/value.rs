@@ -16,15 +16,15 @@ use crate::workload::units::{
 /// The value of a timeout or an interval that each system chooses itself.
 pub(crate) const DEFAULT: &str = "default";
 
-/// The share of replicas that may use the whole machine.
+/// The value of `--cpus` that lets the replicas use the whole machine.
 pub(crate) const ALL_CPUS: &str = "all";
-/// The processors of one replica. The limiter lets a replica run for a millisecond after each of its longest stops, so it cannot give much less.
+/// The bounds of `--cpus`. The limiter runs a replica for a millisecond after even its longest stop, so it cannot give much less.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
 pub enum Kind {
-    /// A count. The text follows the bounds in errors.
+    /// A count, with its bounds and the text that follows the bounds in error messages.
     Count(RangeInclusive<usize>, &'static str),
     /// A size in bytes.
     Size(RangeInclusive<usize>),
@@ -98,7 +98,7 @@ pub enum Refusal {
     /// The word is none of the setting's.
     #[error("{0:?} is unknown")]
     Unknown(String),
-    /// The value, and then the bounds that it is not within.
+    /// The value is out of bounds. The fields are the value, the lower bound and the upper bound.
     #[error("{0} is out of bounds, {1} to {2}")]
     Bounds(String, String, String),
 }
@@ -110,7 +110,7 @@ impl fmt::Display for Value {
             Value::Bytes(bytes) => f.write_str(&size_text(bytes as u64)),
             Value::Rate(number) | Value::Cpus(number) => number.fmt(f),
             Value::Time(time) => f.write_str(&duration_text(time)),
-            // The text becomes a part of the names of files.
+            // Write `u` for `µ`, because the text becomes part of file names.
             Value::Timeout(range) => f.write_str(&range.to_string().replace('µ', "u")),
             Value::Word(word) => f.write_str(word),
         }
@@ -145,7 +145,7 @@ impl Kind {
             },
             Kind::Timeout | Kind::Interval if text == DEFAULT => Ok(Value::Word(DEFAULT)),
             Kind::Timeout => match text.parse() {
-                // No heartbeat is given here, so the range begins at zero.
+                // No heartbeat is given here, so this error can only mean that the range begins at zero.
                 Err(TimingError::SlowHeartbeat(..)) => Err(Refusal::NoTimeout),
                 range => Ok(Value::Timeout(range?)),
             },
@@ -215,7 +215,7 @@ fn saturated(number: u64) -> usize {
 /// Parses a count of at least one.
 ///
 /// # Errors
-/// The text is none.
+/// The text is not a count of at least one.
 pub fn count(text: &str) -> Result<usize, Refusal> {
     match parse_count(text)? {
         0 => Err(Refusal::Zero),
@@ -226,7 +226,7 @@ pub fn count(text: &str) -> Result<usize, Refusal> {
 /// Parses a rate above zero.
 ///
 /// # Errors
-/// The text is none.
+/// The text is not a finite number above zero.
 pub fn rate(text: &str) -> Result<f64, Refusal> {
     let rate = Some(parse_number(text)?).filter(|rate| rate.is_finite() && *rate > 0.0);
     rate.ok_or_else(|| Refusal::NoRate(text.to_owned()))

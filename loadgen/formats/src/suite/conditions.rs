@@ -1,4 +1,4 @@
-//! A slower network and disk than the machine has, so that results can be told for other places.
+//! Simulated network and disk conditions, slower than the machine's own, so that results can stand for other deployments.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -12,7 +12,7 @@ use crate::settings::sites::WORLD;
 use crate::settings::{Added, Setting, check_delays};
 use crate::workload::names::UnknownName;
 
-/// What the systems and the clients of a suite pretend to have.
+/// The simulated network and disk conditions of a suite's systems and clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Conditions {
     /// The network between the replicas, and their disks.
@@ -21,7 +21,7 @@ pub struct Conditions {
     pub client_rtt: Duration,
 }
 
-/// A network that has a name.
+/// A named preset for the network between the replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString, IntoStaticStr, VariantNames)]
 #[strum(
     serialize_all = "kebab-case",
@@ -111,7 +111,7 @@ const NETWORK_EXAMPLE: &str =
 /// The settings in the table `network`.
 const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];
 
-/// Reads the network of a suite or a part, and applies its `singles`. What neither mentions is that of `inherited`.
+/// Reads the `network` of a suite or a part, and applies the single values in `singles`. The rest comes from `inherited`.
 pub(super) fn read(
     table: &Table<'_>,
     singles: &Overrides,
@@ -127,11 +127,11 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
     if item.as_text().is_some() {
         let names = [Distance::VARIANTS, &[WORLD][..]].concat();
         let distance = item.name_among("distance", &names)?.parse::<Distance>();
-        // The sites of the world have their own round trips, which the sweep holds.
+        // `world` is not a distance and adds no delay here: the sweep holds the round trips of its sites.
         return Ok(distance.map_or(Network::default(), Distance::network));
     }
     let table = item.table(NETWORK_EXAMPLE)?;
-    table.only(&NETWORK.map(Setting::key))?;
+    table.allow_only(&NETWORK.map(Setting::key))?;
     let mut parts = Overrides::default();
     for setting in NETWORK {
         if let Some(item) = table.get(setting.key()) {

@@ -1,4 +1,4 @@
-//! Where a share of a processor for each replica cannot work.
+//! Checks that the processor shares of `--cpus` can work with a suite's runs and this machine.
 
 use std::num::NonZero;
 use std::thread::available_parallelism;
@@ -12,8 +12,8 @@ use crate::workload::counted;
 const LEAST_PER_TIMEOUT_S: f64 = 0.03;
 
 impl Suite {
-    /// Checks the shares of all runs. If some cannot work and the user has not asked for them, it removes the parts that have
-    /// shares, and returns a note.
+    /// Checks the processor shares of all runs. If a share cannot work and comes only from parts of a built-in suite,
+    /// removes the parts that have shares, and returns a note.
     ///
     /// # Errors
     /// The user has asked for a share that cannot work.
@@ -48,7 +48,7 @@ impl Suite {
     }
 }
 
-/// Says why these shares do not suit the elections, or a machine with so many processors.
+/// Returns why `cpus` for each replica does not suit the elections or the machine's `processors`; none if it does.
 fn misfit(cpus: f64, added: &Added, replicas: usize, processors: usize) -> Option<String> {
     let timeout = added.election_timeout().unwrap_or_default().shortest();
     let least_ms = (LEAST_PER_TIMEOUT_S / cpus * 1e3).round();

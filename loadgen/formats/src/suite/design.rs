@@ -22,7 +22,7 @@ use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
 /// during the suite therefore affect all of them alike.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part {
-    /// Its name. It ends the names of the part's configurations, as in `telegraft-3-write-heavy-fifo`.
+    /// The part's name. It ends the names of the part's configurations, as in `telegraft-3-write-heavy-fifo`.
     pub name: String,
     /// The systems.
     pub systems: Vec<System>,
@@ -48,7 +48,7 @@ pub struct Part {
     /// Arrivals per second: makes every workload an open loop, as [`Overrides::rate`] does. `None` keeps
     /// the arrival of each workload.
     pub rate: Option<f64>,
-    /// Lists of values that replace the settings above, with those that it inherits from the suite.
+    /// Lists of values that replace the settings above, including the lists that the part inherits from the suite.
     pub sweep: Sweep,
 }
 
@@ -84,7 +84,7 @@ pub struct Configuration {
     pub replicas: usize,
     /// The workload.
     pub workload: Workload,
-    /// The number of trials that include it. These are the first ones of the suite.
+    /// The number of trials that run this configuration, counted from the suite's first trial.
     pub trials: u32,
     /// The time before measuring begins.
     pub warmup: Duration,
@@ -146,7 +146,7 @@ impl Suite {
 
 #[doc(hidden)]
 impl Suite {
-    /// Returns its configurations, and the added settings of each by its name.
+    /// Returns the suite's configurations, and a map from each configuration's name to its [`Added`] settings.
     pub fn configurations_and_added(
         &self,
     ) -> Result<(Vec<Configuration>, BTreeMap<String, Added>), SuiteError> {
@@ -206,12 +206,12 @@ impl Suite {
     }
 }
 
-/// Returns the runs of `configurations` trial by trial: the first run of each, then the second, and so
-/// on. The number is that of the trial.
+/// Returns the order of the runs, each as its trial's number and its configuration: first all runs of trial 1, then
+/// those of trial 2, and so on.
 ///
-/// The configurations of one workload are compared, so they run next to each other. Their order changes: every second
-/// trial runs them backwards, which cancels a steady change of the machine's speed, and each pair of trials begins with
-/// the next one, so that none always follows another workload.
+/// The configurations of one workload are compared, so they run next to each other. Every second trial runs them
+/// backwards, which cancels a steady change of the machine's speed. Each pair of trials starts one configuration later,
+/// so that no configuration always runs right after another workload.
 pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &Configuration)> {
     let mut workloads: Vec<Vec<&Configuration>> = Vec::new();
     for each in configurations {
@@ -250,7 +250,7 @@ impl Part {
         let (workloads, mut sweep) = (self.workloads_as_run()?, self.sweep.clone());
         sweep.keep_clients(self.clients);
         if sweep.size() > 1 {
-            // Long lists could fill the memory before their runs are counted.
+            // Check the number of runs first, because expanding long lists could exhaust the memory.
             let others = (workloads.len() * self.replicas.len()) as u64;
             suite.check_runs(sweep.size().saturating_mul(others))?;
         }

@@ -22,7 +22,7 @@ use crate::workload::units::{
 /// An error at a place in the text.
 #[derive(Debug)]
 pub(super) struct Invalid {
-    /// The place: a byte offset.
+    /// The byte offset of the error in the text.
     pub(super) offset: usize,
     /// What is wrong, and what is allowed.
     pub(super) message: String,
@@ -30,7 +30,7 @@ pub(super) struct Invalid {
 
 /// A table: the whole file, or a table in it.
 pub(super) struct Table<'a> {
-    /// Its key with those of the tables around it, as `workload.mine`; empty for the whole file.
+    /// The table's full dotted key, as `workload.mine`; empty for the whole file.
     path: String,
     /// The byte offset of its start.
     pub(super) offset: usize,
@@ -71,7 +71,7 @@ impl<'a> Table<'a> {
     ///
     /// # Errors
     /// The first unknown key in the file, with the known key that is most similar to it.
-    pub(super) fn only(&self, known: &[&str]) -> Result<(), Invalid> {
+    pub(super) fn allow_only(&self, known: &[&str]) -> Result<(), Invalid> {
         let unknown = self.keys().filter(|(key, _)| !known.contains(key));
         let Some((key, offset)) = unknown.min_by_key(|(_, offset)| *offset) else {
             return Ok(());
@@ -123,7 +123,7 @@ impl<'a> Table<'a> {
         })
     }
 
-    /// Returns a key of this table with the keys of the tables around it.
+    /// Returns the full dotted path of a key in this table, as `workload.mine.arrival`.
     pub(super) fn path_of(&self, key: &str) -> String {
         if self.path.is_empty() {
             key.to_owned()
@@ -247,7 +247,7 @@ impl<'a> Item<'a> {
         expected: &str,
     ) -> Result<(&'a str, Item<'a>), Invalid> {
         let table = self.table(expected)?;
-        table.only(known)?;
+        table.allow_only(known)?;
         let mut items = table.items();
         match (items.next(), items.next()) {
             (Some(item), None) => Ok(item),
@@ -357,7 +357,7 @@ impl<'a> Item<'a> {
         let Some(text) = self.as_text().map(str::trim) else {
             return self.number(0.0..=1.0, NOTE);
         };
-        // Dividing by 100 could round differently, and "0.7%" would not have the hash of 0.007.
+        // Append an exponent instead of dividing by 100, so that "0.7%" gives exactly 0.007, and so the same `config_hash`.
         let share = match text.strip_suffix('%') {
             Some(percent) => format!("{}e-2", percent.trim_end()).parse(),
             None => text.parse(),

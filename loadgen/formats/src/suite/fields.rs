@@ -1,5 +1,5 @@
-//! The fields and variants that the public types have for the first settings. These lists are complete: a later setting
-//! travels in the [`Sweep`](super::Sweep), where a single value is a list of one.
+//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. These public types cannot grow, so
+//! a newer setting is stored in the [`Sweep`](super::Sweep), where a single value is a list of one.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -38,7 +38,7 @@ pub enum Assignment {
     Tls(Tls),
 }
 
-/// Returns a word of the setting's own type as a value.
+/// Converts a value of the setting's own enum, such as a `Consistency`, to a [`Value`].
 fn word(setting: Setting, word: impl ToString) -> Value {
     let value = setting.definition().kind.parse(&word.to_string());
     value.expect("the table has every word of the type")

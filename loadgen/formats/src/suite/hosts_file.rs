@@ -24,8 +24,8 @@ const MAX_WORDS: usize = 100;
 /// The longest name, in bytes.
 const MAX_NAME_BYTES: usize = 300;
 
-/// The machines that a job runs on, and how they are reached. ⚠ Only the command line makes one, so no suite and no result
-/// directory can start a command.
+/// The machines that a job runs on, and how they are reached. ⚠ Only the command line creates a `HostList`, so no suite
+/// and no result directory can start a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HostList {
@@ -51,9 +51,9 @@ pub struct Host {
     pub name: String,
     /// The host's name or address on the experiment's network.
     pub address: Option<String>,
-    /// The address at which the others reach it, if it is behind NAT.
+    /// The address at which the other machines reach this host, if it is behind NAT.
     pub public_address: Option<IpAddr>,
-    /// Whether it runs the load, and no replica.
+    /// Whether this host runs the load generator instead of replicas.
     pub is_generator: bool,
 }
 
@@ -122,7 +122,7 @@ impl HostList {
     }
 
     fn read(&mut self, table: &Table<'_>) -> Result<(), Invalid> {
-        table.only(&KEYS)?;
+        table.allow_only(&KEYS)?;
         if let Some(item) = table.get("data_dir") {
             let directory = item.text("a path in quotes")?;
             if !directory.starts_with('/') || directory.contains(char::is_control) {
@@ -140,7 +140,7 @@ impl HostList {
             if let Some((key, item)) = table.items().find(|(key, _)| KEYS.contains(key)) {
                 return Err(item.invalid(format!("move `{key}` above the first [[host]]")));
             }
-            table.only(&HOST_KEYS)?;
+            table.allow_only(&HOST_KEYS)?;
             let text = |item: &Item<'_>| item.text("text in quotes").map(str::to_owned);
             let host = Host {
                 name: text(&table.required("name", "name = \"h1\"")?)?,
@@ -160,7 +160,7 @@ impl HostList {
 
     fn add(&mut self, host: Host) -> Result<(), String> {
         let name = &host.name;
-        // ⚠ A launcher must not take the name for an option, and ssh passes it to a shell in ProxyCommand.
+        // ⚠ Allow only plain names: a launcher must not take one for an option, and ssh passes it to a shell in ProxyCommand.
         let is_plain = |part: &str| {
             part.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
                 && part

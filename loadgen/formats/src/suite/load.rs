@@ -74,7 +74,7 @@ pub fn load_with_note(
     load_described(name, overrides).map(|loaded| (loaded.suite, loaded.note))
 }
 
-/// A suite, and what it does not show of its file.
+/// A loaded suite, with the facts about its file that [`Suite`] has no fields for.
 pub struct Loaded {
     /// The suite with the overrides.
     pub suite: Suite,
@@ -82,11 +82,11 @@ pub struct Loaded {
     pub note: Option<String>,
     /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
     pub has_duration: bool,
-    /// The half width, as a fraction, down to which `bench` narrows its intervals.
+    /// The target half-width of confidence intervals, as a fraction. `bench` adds trials until they are this narrow.
     pub precision: Option<f64>,
 }
 
-/// Does the same as [`load`], and describes the file.
+/// Does the same as [`load`], and also returns the facts that [`Suite`] has no fields for.
 pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
     overrides::check(overrides)?;
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
@@ -101,7 +101,7 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     } else {
         suite(&source, &table, overrides)?
     };
-    // An open loop has no throughput to compare, and a baseline is compared on the whole machine.
+    // Drop a built-in suite's `cpus` parts: an open loop has no throughput to compare, and a baseline uses the whole machine.
     let is_given = |it| overrides.sweep.has(it);
     let has_no_use =
         overrides.rate.is_some() || is_given(Setting::Cpus) || is_given(Setting::Build);
@@ -141,7 +141,7 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     })
 }
 
-/// Removes the parts that cannot run with these overrides, and says so. So an option keeps working when a suite gains a part.
+/// Removes the parts that cannot run with these overrides, and returns notes. So options keep working if a suite gains a part.
 fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
     let mut notes = Vec::new();
     if overrides.sweep.lists().any(|(it, _)| it == Setting::Build) {
@@ -156,7 +156,7 @@ fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String
 }
 
 impl Suite {
-    /// Removes the parts that bring such settings into a suite which has none itself. Returns a note with their names.
+    /// Removes the parts with a setting that `is_such` accepts, unless the suite has one too. Returns a note with their names.
     #[doc(hidden)]
     pub fn leave_out_parts(
         &mut self,
@@ -291,7 +291,7 @@ struct SuiteFile {
 #[derive(Default)]
 struct Offsets {
     workloads: Vec<usize>,
-    /// For each part, those of its workloads.
+    /// For each part, the byte offsets of its workloads.
     parts: Vec<Vec<usize>>,
 }
 
@@ -376,7 +376,7 @@ fn suite(
 fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Suite, Invalid> {
     let of_settings = sweep::with_keys(&OWN).map(Setting::key);
     let known: Vec<&str> = KEYS.into_iter().chain(of_settings).chain(TABLES).collect();
-    table.only(&known)?;
+    table.allow_only(&known)?;
     let name = match table.get("name") {
         Some(item) => {
             let name = item.text("text, as \"nightly\"")?;
@@ -405,7 +405,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
     let (sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
-    // The suite of a result directory may name a system file's system. The overrides replace that list.
+    // A result directory's suite may name a system from a system file, which cannot be parsed. The overrides replace that list.
     let systems = match &overrides.systems {
         Some(given) if given.iter().any(|system| system.file().is_some()) => None,
         _ => table.read("systems", systems)?,

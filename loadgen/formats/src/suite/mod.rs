@@ -140,7 +140,7 @@ impl Overrides {
 pub struct Suite {
     /// Its name: by default that of its file without the ending.
     pub name: String,
-    /// A sentence for people.
+    /// A description of the suite, in one sentence.
     pub description: String,
     /// The systems.
     pub systems: Vec<System>,
@@ -164,7 +164,7 @@ pub struct Suite {
     pub conditions: Conditions,
     /// Lists of values that replace the settings above, or those of the workloads.
     pub sweep: Sweep,
-    /// Other trials and lengths for the workloads that suit short runs.
+    /// The number and length of the trials for workloads that suit short runs, from `[short]`.
     pub short: Option<Short>,
     /// Further runs with settings of their own, from `[[also]]`.
     pub also: Vec<Part>,

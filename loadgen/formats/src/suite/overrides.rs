@@ -117,9 +117,9 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     }
     let everywhere = suite.also.iter().flat_map(|part| &part.workloads);
     check_replay_options(suite.workloads.iter().chain(everywhere), overrides)?;
-    change(&mut suite.workloads, overrides)?;
+    override_workloads(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
-        change(&mut part.workloads, overrides)?;
+        override_workloads(&mut part.workloads, overrides)?;
         set(&mut part.trials, &overrides.trials);
         set(&mut part.durability, &overrides.durability);
         set(&mut part.mailbox, &overrides.mailbox);
@@ -131,7 +131,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         part.targets.take_if(|_| overrides.targets.is_some());
         part.rate.take_if(|_| overrides.rate.is_some());
         if overrides.clients.is_some() {
-            // A rate would drop the number from a closed workload.
+            // A rate could replace a closed loop's number of clients, so a part with a rate keeps the user's number.
             let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
             part.clients = overrides.clients.filter(|_| has_rate);
         }
@@ -152,7 +152,7 @@ pub(super) fn apply_to_workloads(
     overrides: &Overrides,
 ) -> Result<(), SuiteError> {
     check_replay_options(workloads.iter(), overrides)?;
-    change(workloads, overrides)
+    override_workloads(workloads, overrides)
 }
 
 /// Checks that there is a recording, if the overrides have an option for recordings.
@@ -177,7 +177,7 @@ fn check_replay_options<'a>(
     }
 }
 
-fn change(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
+fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Result<(), SuiteError> {
     for workload in workloads {
         set(&mut workload.consistency, &overrides.consistency);
         set(&mut workload.targets, &overrides.targets);

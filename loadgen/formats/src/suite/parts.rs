@@ -135,7 +135,7 @@ impl PartReader<'_> {
     /// Reads all of a part except its `workloads`, which are the suite's at first.
     fn settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
         let of_settings = sweep::with_keys(&OWN).map(Setting::key);
-        table.only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
+        table.allow_only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("text, as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;

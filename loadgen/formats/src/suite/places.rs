@@ -24,7 +24,7 @@ pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid>
 pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Result<(), Invalid> {
     let sweep = sweep.about(Topic::Places);
     if sweep.size() > MAX_RUNS {
-        // The suite is refused when its runs are counted.
+        // Skip the check: a suite with this many combinations is refused later, when its runs are counted.
         return Ok(());
     }
     for combination in sweep.combinations(System::Telegraft) {
@@ -40,8 +40,8 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
     Ok(())
 }
 
-/// Says why the slow replica would be no slower than the others. A report would then say that it costs nothing.
-fn not_slower(one: &Configuration, added: &Added) -> Option<&'static str> {
+/// Returns why the slow replica would be no slower than the others. A report would then claim that a slow disk costs nothing.
+fn why_not_slower(one: &Configuration, added: &Added) -> Option<&'static str> {
     match added.value(Setting::SlowSyncTime) {
         Some(Value::Time(slow)) if !slow.is_zero() => {
             if one.durability == Durability::None {
@@ -63,7 +63,7 @@ fn not_slower(one: &Configuration, added: &Added) -> Option<&'static str> {
     }
 }
 
-/// Checks that a configuration can have its places.
+/// Checks that a configuration's system, workload and timeouts allow its sites and its slow disk.
 pub(super) fn check_configuration(one: &Configuration, added: &Added) -> Result<(), SuiteError> {
     let Some(key) = Places::first_setting(added).map(|setting| setting.key()) else {
         return Ok(());
@@ -77,7 +77,7 @@ pub(super) fn check_configuration(one: &Configuration, added: &Added) -> Result<
         format!(
             "workload {workload} has faults, and with {key} the leader must stay in its place: leave one of them out"
         )
-    } else if let Some(why) = not_slower(one, added) {
+    } else if let Some(why) = why_not_slower(one, added) {
         why.to_owned()
     } else {
         let rtt = one.conditions.cluster.network.round_trip;

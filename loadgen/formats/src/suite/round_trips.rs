@@ -10,18 +10,18 @@ use crate::workload::units::{ValueError, duration_text, parse_duration};
 
 const EXAMPLE: &str = "round trips to other sites, as { office = \"10ms\", cloud = \"80ms\" }";
 
-/// The bound for a number of milliseconds. A run checks only the pairs that it uses.
+/// The longest round trip that may be written as a number, in ms. A run checks its own limits only for the pairs it uses.
 const MAX_MS: f64 = 3_600_000.0;
 
 /// A round trip, with the names of its sites as the file has them.
 struct Cell<'a> {
-    /// Where an error is reported.
+    /// The byte offset in the file at which an error in this cell is reported.
     offset: usize,
     sites: [&'a str; 2],
     time: Duration,
 }
 
-/// Returns the text of the setting. It has the pairs in the file's order.
+/// Reads `round_trips` and returns it as the setting's text, `a-b-10ms-a-c-80ms`, with the pairs in the file's order.
 pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
     let cells = match item.as_text() {
         Some(text) if text.contains('\n') => matrix(item, text)?,

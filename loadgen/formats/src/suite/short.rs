@@ -20,9 +20,9 @@ pub(super) const KEY: &str = "short";
 /// A short trial lasts at least this many times the added delays. Clients that wait for a delay finish their operations
 /// in waves, and one wave more or less must not matter.
 const MIN_WAVES: u32 = 40;
-/// With more clients, a short warm-up ends before all have connected.
+/// The most clients of a trial shorter than a second. With more, the warm-up ends before all have connected.
 const MAX_CLIENTS: usize = 256;
-/// The same, for trials of a second or longer.
+/// The most clients of a short trial that lasts a second or longer.
 const MAX_CLIENTS_IN_A_SECOND: usize = 1024;
 /// The most writes before the load. With more, a trial would be mostly set-up.
 const MAX_SET_UP_WRITES: usize = 10_000;
@@ -42,7 +42,7 @@ pub struct Short {
 impl Short {
     pub(super) fn read(item: &Item<'_>) -> Result<Short, Invalid> {
         let table = item.table("a table with trials, warmup and duration")?;
-        table.only(&["trials", "warmup", "duration"])?;
+        table.allow_only(&["trials", "warmup", "duration"])?;
         let warmup = table.required("warmup", "warmup = \"200ms\"")?;
         let duration = table.required("duration", "duration = \"400ms\"")?;
         Ok(Short {
@@ -52,8 +52,8 @@ impl Short {
         })
     }
 
-    /// Gives short trials to each workload whose configurations all suit them. Those of one workload are compared, so they
-    /// must not differ in their lengths.
+    /// Gives short trials to a workload only if all its configurations suit them. A workload's configurations are
+    /// compared, so their runs must have the same length.
     pub(super) fn apply(
         self,
         configurations: &mut [Configuration],

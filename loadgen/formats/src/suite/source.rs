@@ -28,7 +28,7 @@ pub(super) const WORKLOADS: [(&str, &str); 8] = embedded!(
     "write-heavy" "read-heavy" "send-only" "read-only" "chat" "community" "hot-room" "burst"
 );
 
-/// The largest file that is read. The longest ones that people write have about ten KiB.
+/// The size of the largest file that is read. The longest files that people write have about ten KiB.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The text of a suite or a workload, with its origin for error messages.

@@ -7,8 +7,8 @@ use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::duration_text;
 use crate::workload::{Arrival, Workload};
 
-/// Returns the measured time that has all stages, if `duration` cuts them off. A last stage without a length gets
-/// that of the stage before it.
+/// Returns the duration needed to run all stages; none if `duration` is enough. A last stage without a length gets the
+/// length of the stage before it.
 pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Duration> {
     let Arrival::Open { stages, .. } = &workload.arrival else {
         return None;
@@ -24,7 +24,7 @@ pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Dura
 
 /// Lengthens the runs of a suite until they have all stages of every workload.
 pub(super) fn lengthen(suite: &mut Suite) -> Result<(), SuiteError> {
-    // The caller meets an error of the configurations when it asks for them.
+    // Ignore an error here: the caller gets the same error when it asks for the configurations.
     for each in suite.configurations().unwrap_or_default() {
         let Some(needed) = needed_for_stages(&each.workload, suite.duration) else {
             continue;

@@ -25,7 +25,7 @@ pub struct Stress {
 impl Stress {
     pub(super) fn read(item: &Item<'_>) -> Result<Stress, Invalid> {
         let table = item.table("a table with replicas, duration and faults")?;
-        table.only(&["replicas", "duration", "faults"])?;
+        table.allow_only(&["replicas", "duration", "faults"])?;
         let replicas = table.read("replicas", |item| {
             item.count(REPLICAS, " replicas of one cluster")
         })?;

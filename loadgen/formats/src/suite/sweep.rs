@@ -13,8 +13,8 @@ use crate::systems::System;
 use crate::workload::Tls;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 
-/// The values of the swept settings. Those of one setting are a list, and several lists multiply. A value replaces what
-/// the suite or its workloads say otherwise.
+/// A list of values for each swept setting. A suite runs every combination of these values, which replace what the
+/// suite or its workloads set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Sweep(BTreeMap<Setting, Vec<Value>>);
 
@@ -91,7 +91,7 @@ impl Sweep {
         })
     }
 
-    /// Makes a given number of clients the connections at each swept rate.
+    /// If the rate is swept and the clients are not, fixes the number of connections to `clients` at every rate.
     pub(super) fn keep_clients(&mut self, clients: Option<usize>) {
         if self.has(Setting::Rate) && !self.has(Setting::Clients) {
             self.add(clients.map(Assignment::Clients));
@@ -169,7 +169,7 @@ impl Sweep {
         added
     }
 
-    /// Returns the options of the replicas in the suite's stress run: those that have one value.
+    /// Returns the replicas' tuning options for the suite's stress run: only those with a single value.
     pub fn for_stress(&self) -> Added {
         let mut single = self.about(Topic::Tuning);
         single.0.retain(|_, list| list.len() == 1);
@@ -185,7 +185,7 @@ impl Sweep {
     }
 }
 
-/// Returns the settings that a suite or a part has keys for, if it has fields for those in `own`.
+/// Returns the settings that can be keys of a suite or a part: those that can be swept, and those in `own`.
 pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
     Setting::further().filter(|setting| setting.definition().sweeps || own.contains(setting))
 }

@@ -29,7 +29,7 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
     let document = source.parse()?;
     let table = Table::root(&document);
     let read = || {
-        table.only(&KEYS)?;
+        table.allow_only(&KEYS)?;
         Ok(SystemFile {
             name: name(&table.required("name", "name = \"my-raft\"")?)?,
             command: command(

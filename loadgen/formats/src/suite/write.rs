@@ -14,8 +14,8 @@ use crate::workload::{
     Population, Sizes, Slo, Think, Transport, Workload,
 };
 
-/// Returns a file with everything that is needed to run the suite again. `nonce` is that of the run, for
-/// the record.
+/// Returns the text of a TOML file with everything needed to run the suite again. The run's `nonce` is included only
+/// for the record.
 pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
     let mut out = TomlText(String::new());
     out.key("name", quoted(&suite.name));
@@ -204,7 +204,7 @@ impl TomlText {
         }
         self.arrival(&path, &workload.arrival);
         self.selection(&workload.selection);
-        // Those of a trace are in its recording.
+        // A trace's population and operations come from its recording.
         if !matches!(workload.arrival, Arrival::Trace { .. }) {
             self.population(&path, &workload.population);
             self.operations(&path, &workload.operations);

@@ -20,7 +20,7 @@ pub const OPTIONAL_PARTS: [(&str, Promise); 6] = [
     ("digest", Promise::Digest),
 ];
 
-/// What the three routes promise.
+/// The promises that every user's program makes by serving the three required HTTP routes.
 const REQUIRED: [Promise; 4] = [
     Promise::Stores,
     Promise::Order,
@@ -35,15 +35,15 @@ pub struct SystemFile {
     pub name: String,
     /// The path as the user gave it.
     pub path: PathBuf,
-    /// The absolute path of its directory, in which the command runs.
+    /// The absolute path of the system file's directory, in which the command runs.
     pub directory: PathBuf,
     /// The file's text, with Unix line endings.
     pub text: String,
-    /// The program and its arguments, with [`IN_COMMAND`](Self::IN_COMMAND).
+    /// The program and its arguments, which may contain the placeholders of [`IN_COMMAND`](Self::IN_COMMAND).
     pub command: Vec<String>,
-    /// One item of `{peers}`, with [`IN_PEER`](Self::IN_PEER).
+    /// The template for one item of `{peers}`, which may contain the placeholders of [`IN_PEER`](Self::IN_PEER).
     pub peer: String,
-    /// The promises of its optional parts.
+    /// The promises of the optional parts that the file lists in `has`.
     pub has: Vec<Promise>,
 }
 
@@ -60,12 +60,12 @@ impl SystemFile {
     /// The placeholders of `peer`.
     pub const IN_PEER: [&str; 3] = ["id", "address", "url"];
 
-    /// Returns the name of its copy in a result directory.
+    /// Returns the file name under which a result directory keeps a copy of the system file.
     pub fn copy_name(name: &str) -> String {
         format!("system-{name}.toml")
     }
 
-    /// Returns the option that names it, as a shell reads it.
+    /// Returns `--system-file` with this file's path, quoted for a shell.
     pub fn option(&self) -> String {
         let path = self.path.to_string_lossy();
         let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
@@ -77,7 +77,7 @@ impl SystemFile {
         REQUIRED.iter().chain(&self.has).copied().collect()
     }
 
-    /// Says that the file does not list the part with this promise.
+    /// Returns the part of an error message that explains why the program lacks this promise.
     pub fn lacks(&self, promise: Promise) -> String {
         let part = OPTIONAL_PARTS.iter().find(|(_, of)| *of == promise);
         let Some((part, _)) = part else {
@@ -86,7 +86,7 @@ impl SystemFile {
         format!("`has` in {} does not list \"{part}\"", self.path.display())
     }
 
-    /// Says why one of these settings cannot reach the program.
+    /// Returns why the program cannot run with this durability, mailbox or workload; none if it can.
     pub fn refusal(
         &self,
         durability: Durability,
@@ -122,7 +122,7 @@ impl SystemFile {
     }
 }
 
-/// Debian installs servers outside the `PATH` of users.
+/// Directories that are searched after `PATH`, because Debian installs servers outside the `PATH` of users.
 const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 
 /// Finds a program in the directories of `PATH`.

@@ -27,7 +27,7 @@ const NATS_ELECTION_TIMEOUT: RangeInclusive<Duration> =
 pub(crate) enum ElectionTimer {
     /// The replicas draw the timeout from any range that the user sets.
     Range,
-    /// They count it in whole heartbeats, up to twice the shortest timeout (`settings/etcd_timing.rs`).
+    /// The replicas count the timeout in whole heartbeats, up to twice the shortest one (`settings/etcd_timing.rs`).
     Ticks,
     /// The replicas draw the timeout from this range, which cannot be set.
     Fixed(RangeInclusive<Duration>),
@@ -48,8 +48,8 @@ pub enum System {
     Etcd,
     /// A cluster of NATS with JetStream.
     Nats,
-    /// A cluster of the user's own program. ⚠ No name is ever read as this, so a suite or a result directory cannot start a
-    /// program.
+    /// A cluster of the user's own program. ⚠ No name parses to this variant, so a suite or a result directory cannot
+    /// start a program.
     #[doc(hidden)]
     #[serde(skip)]
     File(&'static SystemFile),
@@ -73,7 +73,7 @@ impl System {
 
 #[doc(hidden)]
 impl System {
-    /// Describes it in the help.
+    /// Returns the system's description for the help text.
     pub fn description(self) -> &'static str {
         match self {
             System::Telegraft => "The chat cluster",
@@ -100,12 +100,12 @@ impl System {
         }
     }
 
-    /// Returns the most replicas that it allows, if it has a limit of its own.
+    /// Returns the most replicas that the system allows, if it has a limit of its own.
     pub(crate) fn max_replicas(self) -> Option<usize> {
         (self == System::Nats).then_some(MAX_NATS_REPLICAS)
     }
 
-    /// Returns how its replicas choose their election timeout.
+    /// Returns how the system's replicas choose their election timeout.
     pub(crate) fn election_timer(self) -> ElectionTimer {
         match self {
             System::Telegraft => ElectionTimer::Range,
@@ -115,7 +115,7 @@ impl System {
         }
     }
 
-    /// Whether its election timeout and its heartbeat can be set.
+    /// Whether the system's election timeout and heartbeat can be set.
     pub(crate) fn has_timing(self) -> bool {
         matches!(
             self.election_timer(),
@@ -123,17 +123,17 @@ impl System {
         )
     }
 
-    /// Whether its replicas report their role and term over HTTP, which the timing of elections polls.
+    /// Whether the system's replicas report their role and term over HTTP, which `--elections` polls.
     pub(crate) fn reports_elections(self) -> bool {
         matches!(self, System::Telegraft | System::File(_))
     }
 
-    /// Whether its sends can do without the ids that keep [`Promise::Once`].
+    /// Whether the system can run without the message ids that it needs for [`Promise::Once`].
     pub(crate) fn has_optional_ids(self) -> bool {
         self == System::Nats
     }
 
-    /// Returns the file that describes it, unless it is built in.
+    /// Returns the system file of a user's own program; none for a built-in system.
     pub fn file(self) -> Option<&'static SystemFile> {
         match self {
             System::File(file) => Some(file),

@@ -9,22 +9,22 @@ use telegraft_cluster::http::Consistency;
 
 use crate::workload::{Arrival, Kind, Workload};
 
-/// Something that a system does, as its driver uses it.
+/// A guarantee or capability of a system, given the way in which its driver uses it.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr, VariantArray,
 )]
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Promise {
-    /// Its replicas keep every acknowledged message. So it can be audited, and can have faults.
+    /// The replicas keep every acknowledged message. So the system can be audited, and faults can be injected.
     Stores,
-    /// It gives the messages of a room one order, which does not come from the clients.
+    /// The system gives the messages of a room one order, which does not come from the clients.
     Order,
-    /// It numbers the messages of a room from 1, without gaps.
+    /// The system numbers the messages of a room from 1, without gaps.
     Numbers,
-    /// A message that is sent again after an error is there once.
+    /// A message that is sent again after an error is stored only once.
     Once,
-    /// A read sees every acknowledged message, unless it asks for less.
+    /// A read sees every acknowledged message, unless it asks for a weaker consistency.
     FreshReads,
     /// A leader can answer fresh reads by a lease.
     Lease,
@@ -34,13 +34,13 @@ pub enum Promise {
     Metrics,
     /// Replicas can be added and replaced.
     Members,
-    /// Its replicas can pretend to have a slower network and disk.
+    /// The replicas can simulate a slower network and disk.
     Conditions,
     /// The mailbox of its replicas can be chosen.
     Mailbox,
     /// Users have inboxes.
     Inbox,
-    /// A replica answers reads from its own state, if they ask for that.
+    /// A replica answers from its own state if a read asks for local consistency.
     LocalReads,
     /// Followers take sends and fresh reads, too.
     AnyReplica,
@@ -100,7 +100,7 @@ impl Promises {
     /// Returns the consistency that reads get if they ask for `wanted`.
     pub fn consistency(self, wanted: Consistency) -> Consistency {
         match wanted {
-            // A system that stores nothing has no old answers.
+            // A system that stores nothing cannot return stale data, so every consistency holds.
             _ if !self.has(Promise::Stores) => wanted,
             _ if !self.has(Promise::FreshReads) => Consistency::Local,
             Consistency::Lease if !self.has(Promise::Lease) => Consistency::Linearizable,

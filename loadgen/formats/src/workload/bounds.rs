@@ -7,13 +7,13 @@ use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
 
 /// Clients of a closed loop, or connections of an open one. One process can open about ten thousand.
 pub const CONNECTIONS: RangeInclusive<usize> = 1..=10_000;
-/// The connections of an open loop without a fixed number. More would bury a cluster that cannot keep up.
+/// The connections of an open loop without a fixed number. More would overwhelm a cluster that cannot keep up.
 pub const NEEDED_CONNECTIONS: RangeInclusive<usize> = 64..=4_096;
 /// The shortest body, in bytes, that has room for any id: eight digits of the nonce, seven of the
 /// client, eight of the number (no client sends more in a run), five of the size, four hyphens.
 pub const MIN_BODY_BYTES: usize = 32;
-/// Bytes of a message. It must hold its id, and a request, which may have 64 KiB, must hold the message
-/// and the JSON around it.
+/// The size of a message in bytes. A message must hold its id, and must fit with its JSON into a request of at most 64
+/// KiB.
 pub const MESSAGE_BYTES: RangeInclusive<usize> = MIN_BODY_BYTES..=60 << 10;
 /// The bandwidth of a connection, in bytes a second. No machine's own network carries more than the highest one.
 pub const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
@@ -23,27 +23,27 @@ pub const POPULATION: RangeInclusive<usize> = 1..=100_000;
 pub const MAX_MEMBERSHIPS: usize = 1_000_000;
 /// Messages in each room before the load begins.
 pub const PREFILL: RangeInclusive<usize> = 0..=100_000;
-/// The weight of an operation or a size. Smaller weights can express every useful ratio.
+/// The largest weight of an operation or a size. Smaller weights can express every useful ratio.
 pub const MAX_WEIGHT: u32 = 1_000_000;
-/// Rows of a table of sizes, which people write by hand.
+/// The most rows in a table of message sizes, which people write by hand.
 pub const MAX_SIZES: usize = 1_000;
 /// The standard deviation of a size's logarithm. At 5, one size in six is above 150 times the median.
 pub const SIGMA: RangeInclusive<f64> = 0.001..=5.0;
 /// The exponent of a popularity. At 10, the second room gets a thousandth of the first one's share.
 pub const EXPONENT: RangeInclusive<f64> = 0.001..=10.0;
-/// Arrivals per second, more than one machine can send.
+/// The highest rate, in arrivals per second. It is more than one machine can send.
 pub const MAX_RATE: f64 = 1_000_000.0;
 /// The lowest rate above zero. An hour has a few arrivals at this rate.
 pub const MIN_RATE: f64 = 0.001;
-/// Stages of an arrival, which people or their scripts write.
+/// The most stages of an open loop, which people or their scripts write.
 pub const MAX_STAGES: usize = 1_000;
 /// The speed of a replay: from a second in a quarter of an hour to a day in a minute and a half.
 pub const SPEED: RangeInclusive<f64> = 0.001..=1_000.0;
-/// The busiest stretch of a recording. A longer one exceeds the longest run even at the highest speed.
+/// The bounds of `--busiest`. A longer stretch would exceed the longest run even at the highest replay speed.
 pub const BUSIEST: RangeInclusive<Duration> = MIN_DURATION..=Duration::from_secs(1_000 * 3600);
-/// Operations in a sequence.
+/// The most operations in a workload's `sequence`.
 pub const MAX_SEQUENCE: usize = 1_000;
-/// Faults in one run. Each needs some time to show an effect.
+/// The most faults in one run. Each needs some time to show an effect.
 pub const MAX_FAULTS: usize = 100;
 /// The longest run. It keeps a few rows in memory for each second until its end.
 pub const MAX_DURATION: Duration = Duration::from_secs(3600);
@@ -53,11 +53,11 @@ pub const MIN_DURATION: Duration = Duration::from_millis(1);
 pub const REPLICAS: RangeInclusive<usize> = 1..=99;
 /// Trials: how often every configuration is run.
 pub const TRIALS: RangeInclusive<u32> = 1..=1_000;
-/// Runs of a suite. A report of this many takes 8 s and 300 MB.
+/// The most runs of a suite. A report of this many takes 8 s and 300 MB.
 pub const MAX_RUNS: u64 = 10_000;
-/// The first trial's seed. The last trial's seed, which is higher by up to 999, must fit, too.
+/// The largest seed of a first trial. The last trial's seed, which is higher by up to 999, must fit too.
 pub const MAX_SEED: u64 = u64::MAX - 1_000;
-/// Entries of a suite's lists: workloads, replica counts, parts.
+/// The most entries in one of a suite's lists: workloads, replica counts or parts.
 pub const MAX_LISTED: usize = 1_000;
 
 #[cfg(test)]

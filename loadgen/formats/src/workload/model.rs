@@ -25,7 +25,7 @@ pub struct Workload {
     /// The name of its file without the ending, or its key in a suite.
     #[serde(skip)]
     pub name: String,
-    /// A sentence for people.
+    /// A description of the workload, in one sentence.
     pub description: String,
     /// The consistency that reads ask for.
     pub consistency: Consistency,
@@ -40,8 +40,8 @@ pub struct Workload {
     /// more is `invalid:errors`. `None` is no limit: the default with faults, which make operations
     /// fail on purpose. The default without faults is 0.01.
     pub max_errors: Option<f64>,
-    /// Whether it is meant to overload the replicas. Then a generator that is late does not void a run, and each replica
-    /// takes requests on other threads than that of its consensus actor.
+    /// Whether the workload is meant to overload the replicas. Then a late generator does not invalidate a run, and
+    /// each replica serves HTTP on other threads than its consensus actor's.
     #[serde(skip_serializing_if = "is_default")]
     pub overload: bool,
     /// The users and rooms that exist before the load begins.
@@ -121,7 +121,7 @@ impl Workload {
         }
     }
 
-    /// Returns the number of connections that a replica needs a file for. Clients share their sockets.
+    /// Returns how many file descriptors a replica needs for this workload's connections. Shared WebSockets count as none.
     pub fn open_files(&self, has_socket: bool) -> usize {
         let is_shared =
             has_socket && self.only_sends_and_reads() && self.transport == Transport::WebSocket;
@@ -133,12 +133,12 @@ impl Workload {
         self.listening.map_or(0, |listening| listening.users)
     }
 
-    /// Whether it measures the time until online users have a message.
+    /// Whether the workload measures `seen`: the time until online users have a message.
     pub fn measures_seen(&self) -> bool {
         self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
     }
 
-    /// Returns the time at the end of a run whose messages do not count in `seen`, because no poll would ask for them.
+    /// Returns the length of a run's end whose messages are left out of `seen`, because no poll would ask for them.
     pub fn unpolled(&self) -> Duration {
         /// How long a message may take until a poll can find it.
         const UNTIL_READABLE: Duration = Duration::from_millis(500);
@@ -146,7 +146,7 @@ impl Workload {
         polling.map_or(Duration::ZERO, |polling| polling.every + UNTIL_READABLE)
     }
 
-    /// Says why a run of this length would measure no `seen`, if that is so.
+    /// Returns an error message if a run of this length is too short to measure `seen`.
     pub fn too_short_for_seen(&self, duration: Duration) -> Option<String> {
         let unpolled = self.unpolled();
         (!unpolled.is_zero() && duration <= unpolled).then(|| {
@@ -361,7 +361,7 @@ pub enum Arrival {
         file: PathBuf,
         /// The speed relative to the recording: 2 is twice as fast.
         speed: f64,
-        /// As in `Open`.
+        /// The largest number of open operations, as in [`Arrival::Open`]; 0 for as many as the run needs.
         connections: usize,
     },
 }
@@ -416,10 +416,10 @@ impl Arrival {
 /// The time between an answer and the client's next operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub enum Think {
-    /// None.
+    /// The client starts its next operation at once.
     #[default]
     None,
-    /// Always the same.
+    /// The client always waits for this time.
     Fixed(Duration),
     /// Every time from the first to the second is equally likely.
     Uniform(Duration, Duration),
@@ -436,10 +436,10 @@ pub enum Spacing {
     /// A Poisson process, like the arrivals of many independent users.
     #[default]
     Poisson,
-    /// Random times with bursts and pauses, like those of people who answer each other. The numbers of arrivals vary
-    /// the generator's `BURSTINESS` times as much as in a Poisson process.
+    /// Random times with bursts and pauses, like those of people who answer each other. The number of arrivals varies
+    /// more than in a Poisson process, by the generator's factor `BURSTINESS`.
     Bursts,
-    /// Equal times.
+    /// The same time between all arrivals.
     Constant,
 }
 
@@ -448,7 +448,7 @@ pub enum Spacing {
 pub struct Stage {
     /// The rate at its start, in arrivals per second.
     pub rate: f64,
-    /// The rate at its end. `None` is the rate at its start.
+    /// The rate at the stage's end. With `None`, the rate stays constant.
     pub to: Option<f64>,
     /// The stage's length. Only the last stage may have none.
     pub length: Option<Duration>,
@@ -486,14 +486,14 @@ pub fn weight_of(operations: &Operations, kind: Kind) -> Option<u32> {
 /// The weight of an operation that has no other settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Weight {
-    /// The weight.
+    /// How often the operation is chosen, relative to the other operations.
     pub weight: u32,
 }
 
 /// Reads of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Read {
-    /// The weight.
+    /// How often a read is chosen, relative to the other operations.
     pub weight: u32,
     /// The page to read.
     pub page: ReadPage,
@@ -514,7 +514,7 @@ pub enum ReadPage {
 /// Reads of an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Inbox {
-    /// The weight.
+    /// How often an inbox read is chosen, relative to the other operations.
     pub weight: u32,
     /// The largest number of messages in an answer.
     pub limit: usize,
@@ -523,13 +523,13 @@ pub struct Inbox {
 /// Periodic reads: every online user reads its inbox at a fixed interval, as chat clients do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Polling {
-    /// The interval of each user. The time of a user's first read is drawn.
+    /// The time between two polls of one user. Each user's first poll is at a random time.
     pub every: Duration,
     /// The number of online users, the first ones of the population. `None`: all of them.
     pub users: Option<usize>,
     /// The largest number of messages in an answer.
     pub limit: usize,
-    /// Whether each read of an inbox goes on until a page is short.
+    /// Whether a user keeps reading the inbox until a page is not full.
     #[serde(skip_serializing_if = "is_default")]
     pub catch_up: bool,
     /// Whether to measure the time until the online users have each message.
@@ -541,11 +541,11 @@ pub struct Polling {
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Listening {
-    /// Their number. They are the first ones of the population.
+    /// The number of listeners. They are the first users of the population.
     pub users: usize,
-    /// The replicas that they connect to.
+    /// The replicas that the listeners connect to.
     pub on: ListenOn,
-    /// The share of them that never read their socket. They are the last ones.
+    /// The share of the listeners that never read their socket. These are the last listeners.
     pub slow: f64,
 }
 
@@ -563,12 +563,12 @@ impl Listening {
 #[strum(serialize_all = "lowercase")]
 #[non_exhaustive]
 pub enum ListenOn {
-    /// All of them.
+    /// All replicas.
     #[default]
     Any,
-    /// The one that leads before the load.
+    /// The replica that leads before the load begins.
     Leader,
-    /// The others.
+    /// The replicas that do not lead before the load begins.
     Followers,
 }
 

@@ -78,7 +78,7 @@ pub fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) ->
 /// Returns the name in `known` that is most similar to `name`. At most one letter in three may
 /// differ, or one in a shorter name.
 pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    /// A longer name resembles none of ours, and comparing it would take long.
+    /// The longest name that is compared. A longer one resembles no known name, and comparing it would take long.
     const MAX_BYTES: usize = 64;
     if name.len() > MAX_BYTES {
         return None;
@@ -88,7 +88,7 @@ pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) 
     let tolerance = (name.chars().count() / 3).max(1);
     known
         .into_iter()
-        // Counts two neighbours in the wrong order as one mistake.
+        // This distance counts two swapped neighbouring letters as one mistake.
         .map(|known| (strsim::osa_distance(&name, &normalized(known)), known))
         .filter(|(mistakes, _)| *mistakes <= tolerance)
         .min_by_key(|(mistakes, _)| *mistakes)

@@ -55,7 +55,7 @@ impl Kind {
         self as usize
     }
 
-    /// Whether it changes the chat. A write that fails may have taken effect.
+    /// Whether the operation changes the chat. A write that fails may still have taken effect.
     pub fn is_write(self) -> bool {
         matches!(self, Kind::Send | Kind::Join | Kind::CreateRoom)
     }
@@ -84,7 +84,7 @@ pub struct Step {
     pub latest: bool,
 }
 
-/// One of several equal shares, for a thread or a machine.
+/// One of several equal shares of a load, which one thread or one machine carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
     /// The number of this share, from 0.

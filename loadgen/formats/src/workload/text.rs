@@ -46,8 +46,8 @@ fn unix_lines(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// Finds a character that only looks like TOML, as word processors and web pages write it, and
-/// describes it. Characters in quotes and comments do not count.
+/// Returns an error message for a character that only looks like TOML, such as a typographic quotation mark from a word
+/// processor or web page. Characters in quotes and comments are ignored.
 pub fn look_alike(line: &str) -> Option<String> {
     if line.starts_with("```") {
         return Some("``` belongs to Markdown: remove the line".to_owned());
@@ -84,7 +84,7 @@ pub fn look_alike(line: &str) -> Option<String> {
     None
 }
 
-/// `1 room`, `3 rooms`.
+/// Returns a count with its noun in the singular or plural: `1 room`, `3 rooms`.
 pub fn counted(count: usize, what: &str) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} {what}{plural}")

@@ -4,7 +4,7 @@ use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::line::{Line, number};
 use crate::compare::foreign::operation::PrintedLatency;
 
-/// HTTP statuses from this one on are failures. [`number`] returns floating-point numbers.
+/// HTTP statuses from this one on are failures. It is an `f64` because [`number`] parses statuses as such.
 const FIRST_FAILED_STATUS: f64 = 400.0;
 
 /// oha's error for the requests that it abandons when its time (`-z`) is over.
@@ -15,7 +15,7 @@ const RATE: &str = "Requests/sec:";
 /// The figures from one summary that a load tool has printed.
 #[derive(Default)]
 pub(super) struct ToolSummary {
-    /// The operation.
+    /// The name of the operation that the summary is about, or `all`.
     pub(super) name: &'static str,
     /// The line where the summary begins.
     pub(super) line: u64,

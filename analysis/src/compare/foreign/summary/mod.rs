@@ -10,7 +10,7 @@ use figures::{ToolSummary, is_figure};
 
 use super::error::Unreadable;
 use super::line::Line;
-use super::run::{Content, MAX_RUNS, check_room};
+use super::run::{Content, MAX_RUNS, check_limit};
 use super::warning::Gap;
 use crate::input::op::ALL;
 
@@ -32,8 +32,8 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     let mut summaries: Vec<ToolSummary> = Vec::new();
     let mut stray = None;
     for line in lines {
-        if let Some(name) = begins(line.text, summaries.last()) {
-            check_room(summaries.len(), MAX_RUNS, "summaries", line.number)?;
+        if let Some(name) = summary_begun_by(line.text, summaries.last()) {
+            check_limit(summaries.len(), MAX_RUNS, "summaries", line.number)?;
             summaries.push(ToolSummary::new(name, line.number));
         }
         let taken = match summaries.last_mut() {
@@ -51,7 +51,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     for summary in summaries.into_iter().filter(ToolSummary::has_figures) {
         let name = summary.name;
         let part = outcome::of(summary)?;
-        // A run ends where one of its operations comes again.
+        // A summary continues the current run, unless that run already has this operation or is from another tool.
         match content.runs.last_mut() {
             Some(run) if run.tool == part.tool && run.operation(name).is_none() => run.append(part),
             _ => content.runs.push(part),
@@ -64,7 +64,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
 ///
 /// A title begins a summary. Without a title, the line `Summary:` does. If every operation failed,
 /// `benchmark` prints only the list of errors.
-fn begins(line: &str, last: Option<&ToolSummary>) -> Option<&'static str> {
+fn summary_begun_by(line: &str, last: Option<&ToolSummary>) -> Option<&'static str> {
     if let Some((_, name)) = TITLES.iter().find(|(title, _)| line.starts_with(title)) {
         return Some(name);
     }

@@ -5,7 +5,7 @@ use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::operation::{Operation, PrintedLatency, share};
 use crate::compare::foreign::run::ToolRun;
 use crate::compare::foreign::tool::Tool;
-use crate::compare::foreign::warning::{Gap, Warning, agree};
+use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
 
 /// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
 const HEY_KEEPS: f64 = 1_000_000.0;
@@ -26,8 +26,8 @@ struct ToolOutcome {
 pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
     let (tool, total) = tool_and_time(&summary)?;
     let outcome = match (tool, summary.responses) {
-        (Tool::EtcdBenchmark, _) => of_etcd(&summary, total),
-        (_, Some(responses)) => of_http(&summary, tool, total, responses)?,
+        (Tool::EtcdBenchmark, _) => etcd_outcome(&summary, total),
+        (_, Some(responses)) => http_outcome(&summary, tool, total, responses)?,
         (_, None) => return Err(Reason::NoStatusCodes(tool).at(summary.line)),
     };
     let name = summary.name.to_owned();
@@ -82,9 +82,9 @@ fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>)
     }
 }
 
-/// The rate that `benchmark` prints counts successful operations only. If there are none, it prints
-/// only the errors.
-fn of_etcd(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome {
+/// Derives the outcome of etcd's `benchmark`. Its printed rate counts only successful operations. If there are none, it
+/// prints only the errors.
+fn etcd_outcome(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome {
     let all_failed = !summary.has_heading && summary.errors > 0.0;
     let ok_per_s = summary.requests_per_s.or(all_failed.then_some(0.0));
     let succeeded = ok_per_s.unwrap_or(0.0) * total.map_or(0.0, |total| total.us / US_PER_S);
@@ -97,9 +97,9 @@ fn of_etcd(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome 
     }
 }
 
-/// The rate that hey and oha print counts responses of every status, and errors. Versions of hey
+/// Derives the outcome of hey or oha. Their printed rate counts responses of every status, and errors. Versions of hey
 /// before December 2017 leave the errors out.
-fn of_http(
+fn http_outcome(
     summary: &ToolSummary,
     tool: Tool,
     total: Option<PrintedLatency>,
@@ -133,7 +133,7 @@ fn of_http(
     } else {
         with_errors
     };
-    if !agree(stated, requests) && (stated - requests).abs() > rounding {
+    if !counts_agree(stated, requests) && (stated - requests).abs() > rounding {
         let listed = listed + unanswered;
         return Err(Reason::WrongCount { stated, listed }.at(summary.line));
     }

@@ -9,10 +9,10 @@ use phase::YcsbPhase;
 
 use super::error::Unreadable;
 use super::line::Line;
-use super::run::{Content, MAX_RUNS, check_room};
+use super::run::{Content, MAX_RUNS, check_limit};
 use super::warning::{Gap, Warning};
 
-/// Parts of the lines whose figures are compared.
+/// Substrings that mark the lines of YCSB's output whose figures are compared.
 const FIGURES: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return="];
 
 /// Returns the runs; there are none if YCSB did not write the text.
@@ -30,7 +30,7 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
             .last()
             .is_none_or(|phase| phase.ends_before(section, name))
         {
-            check_room(phases.len(), MAX_RUNS, "runs", line.number)?;
+            check_limit(phases.len(), MAX_RUNS, "runs", line.number)?;
             phases.push(YcsbPhase::new(line.number));
         }
         let phase = phases.last_mut().expect("one was just begun");
@@ -43,8 +43,8 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     Ok(content)
 }
 
-/// Makes a trial of each run of the workload, together with its load if each has one. Without such
-/// runs, the loads are the trials.
+/// Turns each run phase into a trial, together with its load phase if every run has one. If there are no run phases,
+/// the load phases are the trials.
 fn trials(phases: Vec<YcsbPhase<'_>>) -> Content {
     let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(YcsbPhase::only_inserts);
     let mut content = Content::default();

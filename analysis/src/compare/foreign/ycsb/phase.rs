@@ -15,9 +15,9 @@ use super::section::YcsbSection;
 use crate::compare::foreign::error::Unreadable;
 use crate::compare::foreign::line::Line;
 use crate::compare::foreign::operation::{Operation, share};
-use crate::compare::foreign::run::{ToolRun, check_room};
+use crate::compare::foreign::run::{ToolRun, check_limit};
 use crate::compare::foreign::tool::Tool;
-use crate::compare::foreign::warning::{Gap, Warning, agree};
+use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
 use crate::input::op::ALL;
 
 const OVERALL: &str = "OVERALL";
@@ -54,7 +54,7 @@ pub(super) struct YcsbPhase<'a> {
     sections: Vec<YcsbSection<'a>>,
 }
 
-/// Numbers of operations.
+/// How many operations there were in all, and how many of them failed.
 #[derive(Clone, Copy, Default)]
 struct Counts {
     all: f64,
@@ -103,7 +103,7 @@ impl<'a> YcsbPhase<'a> {
                 let count = self.sections.len();
                 let at = self.sections.iter().position(|of| of.name == section);
                 if at.is_none() {
-                    check_room(count, MAX_SECTIONS, "sections in a run", line.number)?;
+                    check_limit(count, MAX_SECTIONS, "sections in a run", line.number)?;
                     self.sections.push(YcsbSection::new(section));
                 }
                 self.sections[at.unwrap_or(count)].take(name, value, line)?;
@@ -112,8 +112,8 @@ impl<'a> YcsbPhase<'a> {
         Ok(())
     }
 
-    /// Whether a section is the second of two measurement types. The first is more precise, or as
-    /// precise, and has the statuses.
+    /// Whether a `Bucket…` or `Raw…` section repeats an earlier `Hdr…` section. The earlier one is at least as precise,
+    /// and has the statuses.
     fn repeats_hdr(&self, section: &str) -> bool {
         let name = section
             .strip_prefix("Bucket")
@@ -164,7 +164,7 @@ impl<'a> YcsbPhase<'a> {
             }
             _ => [name, &format!("{name}-FAILED")].map(|name| operations(name).unwrap_or(0.0)),
         };
-        // A read that returns wrong values has failed, and a failed read fails its check.
+        // `VERIFY` counts the reads with wrong values, and the failed reads too, so take the larger count of failures.
         let checks = self.section(VERIFY).filter(|_| name == READ);
         let wrong = checks.map_or(0.0, |checks| checks.with_status(false));
         let all = succeeded + failed;
@@ -219,7 +219,7 @@ impl<'a> YcsbPhase<'a> {
             let failed = match without_intended(section.name) {
                 name if requests.contains(&name) => self.counts(name).failed_share(),
                 READ_MODIFY_WRITE => self.composites_failed_share(),
-                // The parts of other sections without statuses are unknown.
+                // For other sections without statuses, the requests behind them are unknown, so use the overall share.
                 _ => total.failed_share(),
             };
             let name = format!("{prefix}{}", section.name.to_lowercase());
@@ -241,7 +241,7 @@ impl<'a> YcsbPhase<'a> {
             });
         }
         let name = format!("{prefix}{ALL}");
-        // YCSB prints the time first, so a throughput without it is an extract and not cut off.
+        // YCSB prints the run time first, so output without it is a deliberate extract, and gets no warning.
         if operations.is_empty() && self.runtime_ms.is_some() {
             let op = name.clone();
             warnings.push(Gap::P99 { op, hint: "" }.into());
@@ -280,7 +280,7 @@ impl<'a> YcsbPhase<'a> {
         };
         let succeeded = total.all - total.failed;
         // A load retries a failed insert or stops, and its throughput covers only the successes.
-        if self.only_inserts() && agree(stated, succeeded) && stated < total.all - 0.5 {
+        if self.only_inserts() && counts_agree(stated, succeeded) && stated < total.all - 0.5 {
             return (Some(ops_per_s), None);
         }
         (without_failures, Warning::of_counts(stated, total.all))

@@ -49,7 +49,7 @@ impl<'a> YcsbSection<'a> {
             }
             self.statuses.push((status, number(value, line.number)?));
             // Without a line break, the file may be cut off. It is complete if the counts add up.
-            if !line.whole && !self.adds_up() {
+            if !line.whole && !self.counts_add_up() {
                 return Err(line.cut_off());
             }
         } else if let Some((percent, unit)) = percentile(name) {
@@ -106,7 +106,7 @@ impl<'a> YcsbSection<'a> {
     }
 
     /// Whether the statuses count as many operations as there are latencies.
-    fn adds_up(&self) -> bool {
+    fn counts_add_up(&self) -> bool {
         let succeeded = self.with_status(true);
         let all = succeeded + self.with_status(false);
         self.operations

@@ -12,7 +12,7 @@ pub(super) enum Line<'a> {
     Version(&'a str),
     /// The start of the log, in nanoseconds since the epoch.
     StartTime(i128),
-    /// What timestamps count from, in nanoseconds since the epoch.
+    /// The time that the intervals' timestamps are relative to, in nanoseconds since the epoch.
     BaseTime(i128),
     /// A histogram.
     Interval(Interval<'a>),
@@ -23,7 +23,7 @@ pub(super) enum Line<'a> {
 pub(super) struct Interval<'a> {
     /// The tag, or empty.
     pub(super) tag: &'a str,
-    /// In nanoseconds since the log's base time.
+    /// The interval's start, in nanoseconds since the log's base time.
     pub(super) timestamp: i128,
     /// The interval's length in nanoseconds.
     pub(super) length: u64,
@@ -64,7 +64,7 @@ pub(super) enum IntervalError {
         /// The field.
         text: String,
     },
-    /// The length is negative, or centuries.
+    /// The interval's length is negative, or too large for a `u64` of nanoseconds.
     #[error("an interval cannot be {0} s long")]
     Length(String),
     /// The maximum is not a number.
@@ -97,7 +97,7 @@ fn starts_with(text: &str, word: &str) -> bool {
 fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
     let after = |word: &str| {
         let comment = starts_with(comment, word).then(|| &comment[word.len()..])?;
-        // `1441812279.474 (seconds since epoch), …]`
+        // Take the first word of a text such as `1441812279.474 (seconds since epoch), …]`.
         let mut words = comment.split([' ', '\t', ',', ']']);
         words.find(|word| !word.is_empty()).or(Some(""))
     };
@@ -161,7 +161,7 @@ fn parse_seconds(text: &str) -> Option<i128> {
     if plain(whole) && plain(fraction) && !(whole.is_empty() && fraction.is_empty()) {
         let whole = match whole {
             "" => 0,
-            // A u64 has ten digits more than any date.
+            // A `u64` is enough: it has ten more digits than the seconds of any real date.
             whole => i128::from(whole.parse::<u64>().ok()?),
         };
         let nanos = fraction.bytes().chain(std::iter::repeat(b'0')).take(9);

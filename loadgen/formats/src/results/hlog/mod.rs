@@ -93,7 +93,7 @@ impl HlogWriter {
         if !is_plain_name(tag) {
             return Err(ResultsError::Name(tag.to_owned()));
         }
-        // Whole milliseconds, because the library rounds what it cuts off.
+        // Pass whole milliseconds, because the library would round a finer time instead of truncating it.
         let [start, length] = [start, length].map(whole_millis);
         IntervalLogWriterBuilder::new()
             .begin_log_with(&mut self.file, &mut V2DeflateSerializer::new())
@@ -154,7 +154,7 @@ pub struct HlogInterval {
     pub start: Duration,
     /// The interval's length.
     pub length: Duration,
-    /// In files of this program, latencies in microseconds.
+    /// The recorded values. In Telegraft's own files, they are latencies in microseconds.
     pub histogram: Histogram<u64>,
 }
 

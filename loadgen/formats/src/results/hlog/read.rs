@@ -15,11 +15,11 @@ use super::{Hlog, HlogInterval, HlogRest, VERSION};
 use crate::csv_reader::{Cause, decoded};
 use crate::results::error::{Problem, Reason, ResultsError};
 
-/// A year in nanoseconds. Timestamps that are more than a year before the `StartTime` count from it.
+/// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative to the `StartTime`.
 const YEAR: i128 = 365 * 24 * 3600 * 1_000_000_000;
 
-/// The most memory that the counts of a histogram may need, in bytes. Five digits of an hour in
-/// nanoseconds need less, but a line of 60 bytes can ask for more.
+/// The most memory for one histogram's counts, in bytes. It suffices for an hour in nanoseconds at five significant
+/// digits. Without a limit, a line of 60 bytes could demand more.
 const MAX_COUNTS_BYTES: usize = 32 << 20;
 
 /// The bits of a histogram's cookie, its first four bytes, that hold the size of a word. This and the
@@ -35,10 +35,10 @@ enum Skipped {
     /// The file ends within the line.
     #[error("{}", Cause::HalfWritten)]
     HalfWritten,
-    /// The file has another time of this name.
+    /// The file already has a different `StartTime` or `BaseTime`; the field says which.
     #[error("a second {0} is ignored")]
     SecondTime(&'static str),
-    /// The time follows an interval.
+    /// A `StartTime` or `BaseTime` comes after the first interval.
     #[error("a {0} after the first interval is ignored")]
     LateTime(&'static str),
     /// The timestamp is too late.
@@ -125,11 +125,11 @@ impl Hlog {
         let mut problems = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
             let ended = line.ends_with(b"\n");
-            // Only a comment can have bytes that are not UTF-8, and it may be lost.
+            // Only a comment can have bytes that are not UTF-8, so replacing them loses no data.
             let line = String::from_utf8_lossy(line);
             let read = match Line::parse(&line) {
                 Ok(Line::Interval(interval)) => times.interval(&interval).map(&mut each),
-                // Only an encoded histogram shows that it is whole. Any other line may lack its end.
+                // Without a final line break, only a histogram can be verified as complete. Any other line may be cut off.
                 _ if !ended => Err(Skipped::HalfWritten),
                 Ok(Line::Version(version)) if !is_known(version) => {
                     return Err(ResultsError::unreadable(
@@ -176,14 +176,14 @@ fn is_known(version: &str) -> bool {
 struct CommentTimes {
     start: Option<i128>,
     base: Option<i128>,
-    /// What the timestamps of all intervals mean, once the first one was read.
+    /// The origin of all intervals' timestamps, which is fixed when the first interval is read.
     origin: Option<Origin>,
 }
 
-/// What the timestamps of a file mean.
+/// The reference times of a file's timestamps, in nanoseconds since the epoch.
 #[derive(Clone, Copy, Debug)]
 struct Origin {
-    /// They count from this time.
+    /// The time that the timestamps are relative to.
     base: i128,
     /// The file starts at this time.
     start: i128,
@@ -270,7 +270,7 @@ fn decode(encoded: &str) -> Result<Histogram<u64>, Skipped> {
 /// Returns the name of an encoding that other tools write and `hdrhistogram` does not read.
 fn unsupported_encoding(bytes: &[u8]) -> Option<&'static str> {
     let cookie = u32::from_be_bytes(*bytes.first_chunk()?);
-    // `DoubleHistogram`.
+    // These two cookies mark the Java library's `DoubleHistogram`.
     if matches!(cookie, 0x0c72_124e | 0x0c72_124f) {
         return Some("floating-point numbers");
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::sanity::{MANY_CORES, SanityCheck};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `cluster.csv`: one replica in one second of a run.
 ///
@@ -43,24 +43,24 @@ pub struct ClusterRow {
     pub fdatasyncs_per_s: Option<f64>,
     /// Median time from the client mailbox to the proposal.
     pub queue_p50_us: Option<u64>,
-    /// 99th percentile of the same time.
+    /// 99th percentile of the time from the client mailbox to the proposal.
     pub queue_p99_us: Option<u64>,
     /// Median time from the hand-over to the log writer until the entry is durable.
     pub log_write_p50_us: Option<u64>,
-    /// 99th percentile of the same time.
+    /// 99th percentile of the time from the hand-over to the log writer until the entry is durable.
     pub log_write_p99_us: Option<u64>,
     /// Median time from the proposal to the commit. Only a leader has it.
     pub commit_p50_us: Option<u64>,
-    /// 99th percentile of the same time.
+    /// 99th percentile of the time from the proposal to the commit.
     pub commit_p99_us: Option<u64>,
     /// Median time from the commit until the entry is applied. Only a leader has it.
     pub apply_p50_us: Option<u64>,
-    /// 99th percentile of the same time.
+    /// 99th percentile of the time from the commit until the entry is applied.
     pub apply_p99_us: Option<u64>,
     /// 99th percentile of the messages in the mailbox when the consensus actor woke up.
     #[serde(default)]
     pub mailbox_depth_p99: Option<u64>,
-    /// Mean number of messages that it took at one wake-up.
+    /// Mean number of messages that the consensus actor took at one wake-up.
     #[serde(default)]
     pub batch_mean: Option<f64>,
     /// Requests that were refused because a queue was full, per second.
@@ -76,13 +76,13 @@ impl Row for ClusterRow {
     const ADDED_FROM: Option<&'static str> = Some("mailbox_depth_p99");
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("role", self.role.as_str())?;
-        finite("cpu_cores", self.cpu_cores)?;
-        finite("log_bytes_per_s", self.log_bytes_per_s)?;
-        finite("batch_mean", self.batch_mean)?;
-        finite("refusals_per_s", self.refusals_per_s)?;
-        finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("role", self.role.as_str())?;
+        check_finite("cpu_cores", self.cpu_cores)?;
+        check_finite("log_bytes_per_s", self.log_bytes_per_s)?;
+        check_finite("batch_mean", self.batch_mean)?;
+        check_finite("refusals_per_s", self.refusals_per_s)?;
+        check_finite("fdatasyncs_per_s", self.fdatasyncs_per_s)
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// The operation in `runs.csv` that has the times of [`ElectionRow::elected_ms`].
 pub const ELECTION: &str = "election";
@@ -21,15 +21,16 @@ pub struct ElectionRow {
     pub killed: u64,
     /// The id of the new leader; none if no replica led within the limit.
     pub leader: Option<u64>,
-    /// When a replica first answered that it leads.
+    /// Milliseconds from the kill until a replica first answered that it leads.
     pub elected_ms: Option<f64>,
-    /// How much earlier it may have won: the time since the previous question to it was sent.
+    /// How much earlier the new leader may have won: the time since the previous poll was sent to it.
     pub uncertainty_ms: Option<f64>,
-    /// When the first send after that was acknowledged; none without a leader, or if the send failed.
+    /// Milliseconds from the kill until the first send after the election was acknowledged; none without a leader or a
+    /// successful send.
     pub first_write_ms: Option<f64>,
-    /// How many terms the replicas began until one led, or until the limit.
+    /// How many terms the replicas began until one of them led, or until the time limit.
     pub terms: u64,
-    /// How long the election was given.
+    /// The time limit of the election, in milliseconds.
     pub limit_ms: f64,
 }
 
@@ -37,11 +38,11 @@ impl Row for ElectionRow {
     const FILE: &'static str = "elections.csv";
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        finite("elected_ms", self.elected_ms)?;
-        finite("uncertainty_ms", self.uncertainty_ms)?;
-        finite("first_write_ms", self.first_write_ms)?;
-        finite("limit_ms", Some(self.limit_ms))
+        check_plain_name("run_id", &self.run_id)?;
+        check_finite("elected_ms", self.elected_ms)?;
+        check_finite("uncertainty_ms", self.uncertainty_ms)?;
+        check_finite("first_write_ms", self.first_write_ms)?;
+        check_finite("limit_ms", Some(self.limit_ms))
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::results::keywords::{EventKind, OrOther};
 use crate::results::sanity::{SanityCheck, THREE_DIGITS};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// The event after which no write of the run succeeded, although clients tried. `failover_ms` is then a lower bound.
 pub const LAST_WRITE: &str = "last-write";
@@ -37,9 +37,9 @@ impl Row for EventRow {
     const FILE: &'static str = "events.csv";
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("event", self.event.as_str())?;
-        finite("at_s", Some(self.at_s))
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("event", self.event.as_str())?;
+        check_finite("at_s", Some(self.at_s))
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {

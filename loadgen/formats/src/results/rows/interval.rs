@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::tenths::Tenths;
 use crate::results::keywords::{Operation, OrOther};
-use crate::results::table::{BadValue, Row, plain_name};
+use crate::results::table::{BadValue, Row, check_plain_name};
 
 /// One row of `intervals.csv`: one operation in one second of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -52,7 +52,7 @@ impl Row for IntervalRow {
     const ADDED_FROM: Option<&'static str> = Some("unfinished");
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("op", self.op.as_str())
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("op", self.op.as_str())
     }
 }

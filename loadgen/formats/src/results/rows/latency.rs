@@ -83,14 +83,14 @@ impl Serialize for LatencyUs {
 
 impl<'de> Deserialize<'de> for LatencyUs {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(Latency)
+        deserializer.deserialize_any(LatencyVisitor)
     }
 }
 
 /// Reads a latency from a number or a text.
-struct Latency;
+struct LatencyVisitor;
 
-impl Visitor<'_> for Latency {
+impl Visitor<'_> for LatencyVisitor {
     type Value = LatencyUs;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -13,10 +13,10 @@ use super::{MeasuredColumn, Measures, RunRow};
 use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
 use crate::results::sanity::{SLACK, SanityCheck};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 use crate::settings::{Added, Setting};
 
-/// Ends the `system_version` of a baseline that is the program which measured it.
+/// The suffix of `system_version` when the baseline is the same build as the program that measured it.
 pub const SAME_BUILD: &str = ".same";
 
 /// The most characters that Excel keeps of a cell. Earlier versions wrote longer tables of round trips.
@@ -61,7 +61,7 @@ impl RunLine {
         Places::of(&self.added, self.replicas).ok()?
     }
 
-    /// Returns the processors of each replica, unless it could use all.
+    /// Returns the number of processors that `--cpus` gave each replica; none without a limit.
     #[doc(hidden)]
     pub fn cpus(&self) -> Option<f64> {
         self.added.cpus()
@@ -108,10 +108,10 @@ impl Row for RunLine {
 
     fn check(&self) -> Result<(), BadValue> {
         for (column, text) in self.added_cells() {
-            text.map_or(Ok(()), |text| plain_name(column, text))?;
+            text.map_or(Ok(()), |text| check_plain_name(column, text))?;
         }
         for (column, value) in self.measures.cells() {
-            finite(column, value)?;
+            check_finite(column, value)?;
         }
         self.row.check()
     }
@@ -128,7 +128,7 @@ impl Serialize for RunLine {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let cells = LATER_COLUMNS.iter().map(|column| match *column {
             Column::Setting(setting) => self.added.text(setting).map(str::to_owned),
-            // As text, a count has no decimals.
+            // Write the value as text, so that a whole number gets no `.0`.
             Column::Measured(measure) => self.measures.get(measure).map(|it| it.to_string()),
         });
         (&self.row, Vec::from_iter(cells)).serialize(serializer)
@@ -137,14 +137,14 @@ impl Serialize for RunLine {
 
 impl<'de> Deserialize<'de> for RunLine {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RunLine, D::Error> {
-        deserializer.deserialize_seq(Cells)
+        deserializer.deserialize_seq(RunLineVisitor)
     }
 }
 
 /// Reads the cells of a line in the order of its columns.
-struct Cells;
+struct RunLineVisitor;
 
-impl<'de> Visitor<'de> for Cells {
+impl<'de> Visitor<'de> for RunLineVisitor {
     type Value = RunLine;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -13,18 +13,18 @@ use strum::{IntoStaticStr, VariantArray};
 pub enum MeasuredColumn {
     /// The most connections of an open loop that were busy at a time.
     ConnectionsUsed,
-    /// How many more it needed than a fixed number or the bound allowed.
+    /// How many more connections an open loop needed than its fixed number or its upper bound allowed.
     ConnectionsLacking,
     /// The share of the processors' time that other programs took, from 0 to 1.
     MachineOthers,
-    /// For how long the generator's process stood still.
+    /// For how many milliseconds the generator's process was suspended.
     PausedMs,
     /// How often a listen queue of this machine had no place for a new connection.
     ListenOverflows,
-    /// The fixed number of an open loop's connections, or their bound.
+    /// The most connections that an open loop could have: its fixed number, or else its upper bound.
     ConnectionsAllowed,
-    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack it, and so do earlier versions,
-    /// whose rate is `ok` divided by `duration_s`.
+    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack this column. So do results
+    /// of earlier versions, whose rate is `ok` divided by `duration_s`.
     Overloaded,
     /// The fraction by which a replica exceeded its share of a processor.
     CpusExceeded,
@@ -36,7 +36,7 @@ impl MeasuredColumn {
     }
 
     /// Combines the values of two generators that shared a load.
-    fn of_both(self, one: f64, other: f64) -> f64 {
+    fn combine_shards(self, one: f64, other: f64) -> f64 {
         match self {
             MeasuredColumn::ConnectionsUsed
             | MeasuredColumn::ConnectionsLacking
@@ -50,7 +50,7 @@ impl MeasuredColumn {
     }
 }
 
-/// The values of a run. One that is missing was not measured.
+/// A run's values for the [`MeasuredColumn`]s. A missing value was not measured.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Measures(BTreeMap<MeasuredColumn, f64>);
 
@@ -69,7 +69,7 @@ impl Measures {
     pub fn add_shard(&mut self, other: &Measures) {
         for (&measure, &value) in &other.0 {
             let own = self.get(measure);
-            let both = own.map_or(value, |own| measure.of_both(own, value));
+            let both = own.map_or(value, |own| measure.combine_shards(own, value));
             self.0.insert(measure, both);
         }
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::latency::LatencyUs;
 use crate::results::sanity::{SanityCheck, WIDE_SLACK};
-use crate::results::table::{BadValue, Row, finite};
+use crate::results::table::{BadValue, Row, check_finite};
 
 /// One row of `find-max.csv`: one probe of a search for the highest rate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -35,8 +35,8 @@ impl Row for ProbeRow {
     const FILE: &'static str = "find-max.csv";
 
     fn check(&self) -> Result<(), BadValue> {
-        finite("rate_per_s", Some(self.rate_per_s))?;
-        finite("achieved_per_s", Some(self.achieved_per_s))
+        check_finite("rate_per_s", Some(self.rate_per_s))?;
+        check_finite("achieved_per_s", Some(self.achieved_per_s))
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::results::table::{BadValue, Row, plain_name};
+use crate::results::table::{BadValue, Row, check_plain_name};
 
 /// One row of `refusals.csv`: the requests that one replica refused for one reason during a run.
 #[doc(hidden)]
@@ -16,7 +16,7 @@ pub struct RefusalRow {
     pub replica: u64,
     /// The bound that was reached, as the replica's metrics name it.
     pub reason: String,
-    /// The refused requests, in the seconds that have a rate of refusals in `cluster.csv`.
+    /// The number of refused requests, summed over the seconds that have a `refusals_per_s` in `cluster.csv`.
     pub requests: u64,
 }
 
@@ -24,7 +24,7 @@ impl Row for RefusalRow {
     const FILE: &'static str = "refusals.csv";
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("reason", &self.reason)
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("reason", &self.reason)
     }
 }

@@ -9,7 +9,7 @@ use crate::results::keywords::{
     ReplicaMailbox, RunVerdict, SloResult, SteadyResult,
 };
 use crate::results::sanity::{MANY_CORES, SLACK, SanityCheck, THREE_DIGITS, WIDE_SLACK};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 use crate::systems::{Promise, Promises, System};
 use crate::workload::{SEEN, Targets, Tls, Transport};
 
@@ -121,7 +121,7 @@ pub struct RunRow {
     pub steady: OrOther<SteadyResult>,
     /// Whether the run met its SLOs.
     pub slo: OrOther<SloResult>,
-    /// How many of the `replicas` the audit read, if `audit` is `ok`: the ones that `--target` named.
+    /// If `audit` is `ok`, the number of replicas that the audit read: those that `--target` named.
     pub audited_replicas: Option<usize>,
     /// The share of the time for which the busiest thread of the generator had a processor, from 0 to 1.
     pub generator_busy: Option<f64>,
@@ -129,29 +129,29 @@ pub struct RunRow {
     pub machine_busy: Option<f64>,
     /// The share of all processors' time that the host of this virtual machine gave to others.
     pub machine_stolen: Option<f64>,
-    /// The round trip between replicas that was added to that of the machine. This and the next three are none for
+    /// The simulated round trip between replicas, on top of the real one. This field and the next three are none for
     /// systems without replicas and for clusters that were already running.
     pub rtt_us: Option<u64>,
     /// The largest random delay of a message between replicas.
     pub jitter_us: Option<u64>,
-    /// The limit of each connection between replicas; none without a limit.
+    /// The bandwidth limit of each connection between replicas; none without a limit.
     pub bandwidth_bytes_per_s: Option<u64>,
-    /// The shortest time of a sync; 0 for that of the disk.
+    /// The simulated minimum time of a sync; 0 if syncs take the disk's real time.
     pub sync_time_us: Option<u64>,
-    /// The round trip between clients and replicas that was added.
+    /// The simulated round trip between clients and replicas, on top of the real one.
     pub client_rtt_us: Option<u64>,
     /// The disk's flushes for each write of a single client, which shows whether the system syncs a write before it
     /// acknowledges it; none if the disk does not count them, or if nothing was compared with other systems.
     pub flushes_per_write: Option<f64>,
     /// The version of another system than Telegraft.
     pub system_version: Option<String>,
-    /// What the system promises. Use [`RunRow::promises`], which knows those of older results too.
+    /// What the system promises. Prefer [`RunRow::promises`], which also works for older results without this column.
     pub promises: Option<Promises>,
     /// What made the delay between the replicas; none without a delay. In older results it was always the replicas.
     pub delay_by: Option<OrOther<DelayBy>>,
     /// The shortest time without a leader after which a replica starts an election; none for a system without replicas.
     pub election_min_ms: Option<u64>,
-    /// The longest such time. Replicas draw it at random.
+    /// The longest election timeout. Each replica draws its timeout between `election_min_ms` and this value.
     pub election_max_ms: Option<u64>,
     /// How long a client waited for an answer before it tried again.
     pub attempt_limit_ms: Option<u64>,
@@ -168,10 +168,10 @@ pub struct RunRow {
 }
 
 impl RunRow {
-    /// Returns what the system promised in this run. Older results do not say it, so it follows from the system's name.
+    /// Returns what the system promised in this run. For older results without the column, the system's name decides.
     pub fn promises(&self) -> Promises {
         let older = || match self.system.known() {
-            // Messages had no ids then.
+            // The versions without this column sent messages to NATS without ids, so NATS did not promise `Once`.
             Some(System::Nats) => Promises::of(&[Promise::Stores, Promise::Order]),
             Some(system) => system.promises(),
             None => Promises::of(&[Promise::Stores]),
@@ -189,7 +189,7 @@ impl RunRow {
         }
     }
 
-    /// Whether `telegraft stress` wrote it. A suite or a workload of this name may exist elsewhere.
+    /// Whether `telegraft stress` wrote this row. Mixed consistency tells it from a user's suite that is named `stress`.
     pub fn is_stress(&self) -> bool {
         self.suite == RunRow::STRESS
             && self.workload == RunRow::STRESS
@@ -199,7 +199,7 @@ impl RunRow {
 
 #[doc(hidden)]
 impl RunRow {
-    /// Returns the operations that the rate counts. They are rounded, so that a whole number is exact.
+    /// Returns the number of operations completed in the measured time. Rounding makes a whole number exact.
     pub fn completed(&self) -> f64 {
         (self.ok_per_s * self.duration_s * 1e6).round() / 1e6
     }
@@ -210,15 +210,15 @@ impl RunRow {
         counts.map(|count| count as f64).iter().sum()
     }
 
-    /// Whether the system has one kind of reads, whatever a suite asks for.
+    /// Whether all the system's reads are local, whatever consistency a suite asks for.
     pub fn has_only_local_reads(&self) -> bool {
         self.promises().has(Promise::Stores) && !self.promises().has(Promise::FreshReads)
     }
 
-    /// The suite and the workload of stress runs.
+    /// The value of the columns `suite` and `workload` in stress runs.
     pub const STRESS: &str = "stress";
 
-    /// The targets of stress runs, whose clients differ in them.
+    /// The value of the column `targets` in stress runs, whose clients have different targets.
     pub const MIXED_TARGETS: &str = "mixed";
 }
 
@@ -227,21 +227,21 @@ impl Row for RunRow {
     const ADDED_FROM: Option<&'static str> = Some("failover_ms");
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("op", self.op.as_str())?;
-        finite("warmup_s", Some(self.warmup_s))?;
-        finite("duration_s", Some(self.duration_s))?;
-        finite("target_rate_per_s", self.target_rate_per_s)?;
-        finite("ok_per_s", Some(self.ok_per_s))?;
-        finite("response_mean_us", self.response_mean_us)?;
-        finite("generator_cpu_cores", Some(self.generator_cpu_cores))?;
-        finite("cluster_cpu_cores", Some(self.cluster_cpu_cores))?;
-        finite("failover_ms", self.failover_ms)?;
-        finite("generator_busy", self.generator_busy)?;
-        finite("machine_busy", self.machine_busy)?;
-        finite("machine_stolen", self.machine_stolen)?;
-        finite("clock_offset_ms", self.clock_offset_ms.map(f64::abs))?;
-        finite("flushes_per_write", self.flushes_per_write)
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("op", self.op.as_str())?;
+        check_finite("warmup_s", Some(self.warmup_s))?;
+        check_finite("duration_s", Some(self.duration_s))?;
+        check_finite("target_rate_per_s", self.target_rate_per_s)?;
+        check_finite("ok_per_s", Some(self.ok_per_s))?;
+        check_finite("response_mean_us", self.response_mean_us)?;
+        check_finite("generator_cpu_cores", Some(self.generator_cpu_cores))?;
+        check_finite("cluster_cpu_cores", Some(self.cluster_cpu_cores))?;
+        check_finite("failover_ms", self.failover_ms)?;
+        check_finite("generator_busy", self.generator_busy)?;
+        check_finite("machine_busy", self.machine_busy)?;
+        check_finite("machine_stolen", self.machine_stolen)?;
+        check_finite("clock_offset_ms", self.clock_offset_ms.map(f64::abs))?;
+        check_finite("flushes_per_write", self.flushes_per_write)
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
@@ -257,10 +257,10 @@ impl Row for RunRow {
             Likely("clock_offset_ms", THREE_DIGITS),
         ];
         if self.op.as_str() == SEEN {
-            // Its rate leaves out the end of the run, in which nobody polls any more.
+            // The rate of `seen` leaves out the end of the run, in which nobody polls any more.
             all.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
         } else if self.ok_per_s > 0.0 {
-            // The rate of an overloaded run may be far from its successes, in either direction.
+            // In an overloaded run, rate times duration may be far above or below `ok`, so the bounds use other counts.
             all.push(Certain("ok_per_s", SLACK * rate_of(self.due() + 1.0)));
             let most = (self.completed() + 1.0).max(self.attempts as f64);
             all.push(Certain("ok", SLACK * most));

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::results::sanity::{SanityCheck, THREE_DIGITS, WIDE_SLACK};
-use crate::results::table::{BadValue, Row, finite, plain_name};
+use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `stages.csv`: one stage of one replica over the measured time of a run.
 ///
@@ -32,12 +32,12 @@ pub struct StageRow {
     pub count: u64,
     /// The mean time in microseconds, from the exact sum; none if `count` is 0.
     pub mean_us: Option<f64>,
-    /// The median, interpolated within a bucket of the replica's histogram. Each bound is 1.6 times the
+    /// The median, interpolated within a bucket of the replica's histogram. Each bucket's bound is 1.6 times the
     /// previous one.
     pub p50_us: Option<u64>,
-    /// The 90th percentile, interpolated likewise.
+    /// The 90th percentile, interpolated within a bucket.
     pub p90_us: Option<u64>,
-    /// The 99th percentile, interpolated likewise.
+    /// The 99th percentile, interpolated within a bucket.
     pub p99_us: Option<u64>,
 }
 
@@ -45,9 +45,9 @@ impl Row for StageRow {
     const FILE: &'static str = "stages.csv";
 
     fn check(&self) -> Result<(), BadValue> {
-        plain_name("run_id", &self.run_id)?;
-        plain_name("stage", &self.stage)?;
-        finite("mean_us", self.mean_us)?;
+        check_plain_name("run_id", &self.run_id)?;
+        check_plain_name("stage", &self.stage)?;
+        check_finite("mean_us", self.mean_us)?;
         let percentiles = [self.p50_us, self.p90_us, self.p99_us];
         let known: Vec<u64> = percentiles.into_iter().flatten().collect();
         if self.count == 0 && (self.mean_us.is_some() || !known.is_empty()) {

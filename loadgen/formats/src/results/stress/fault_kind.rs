@@ -88,7 +88,7 @@ impl FaultKind {
         }
     }
 
-    /// Whether it hits links instead of replicas.
+    /// Whether the fault hits links instead of replicas.
     pub fn is_of_links(self) -> bool {
         self.end() == EventKind::Mend
     }

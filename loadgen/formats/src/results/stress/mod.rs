@@ -44,8 +44,8 @@ impl Judgement {
     }
 }
 
-/// The counts of the links between replicas, over the whole run. In network namespaces, only packets that
-/// meet a cut are counted, and only if [`cuts_counted`](StressVerdict::cuts_counted) is true.
+/// What the links between replicas did to frames over the whole run. In network namespaces, only packets that meet a
+/// cut are counted, and only if [`cuts_counted`](StressVerdict::cuts_counted) is true.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkTotals {
     /// Frames that replicas sent.
@@ -102,7 +102,7 @@ pub struct StressVerdict {
     pub replicas: usize,
     /// The number of clients. Each has one operation open at a time.
     pub clients: usize,
-    /// The number of rooms that they wrote to.
+    /// The number of rooms that the clients wrote to.
     pub rooms: usize,
     /// The length of the load and the faults in seconds, without the recovery and the last reads.
     pub duration_s: f64,
@@ -124,7 +124,7 @@ pub struct StressVerdict {
     /// The faults in the schedule that did not begin, because no replica was left to hit or the load was
     /// over.
     pub passed_over: Vec<String>,
-    /// The counts of the links between replicas.
+    /// How many frames the links between replicas carried, lost, delayed and so on.
     pub link_totals: LinkTotals,
     /// Milliseconds from the end of the load and of the last fault until all replicas answered, followed
     /// one leader and had applied the whole log. The clients' last operations may add to the log in that
@@ -138,7 +138,7 @@ pub struct StressVerdict {
     /// not found, a write below the session's window is accepted, a repeated write gets another answer,
     /// or an answer cannot be parsed.
     pub wrong_answers: u64,
-    /// The first of these answers.
+    /// Descriptions of the first wrong answers.
     pub wrong_examples: Vec<String>,
     /// The number of requests that repeated a write with the same key, at once or much later.
     pub retries: u64,
@@ -158,7 +158,7 @@ pub struct StressVerdict {
 }
 
 impl StressVerdict {
-    /// Whether the replicas' data is not needed to explain the run.
+    /// Whether the run found neither a violation nor a failure, so that the replicas' data is not needed to explain it.
     pub fn is_well(&self) -> bool {
         matches!(
             self.judgement,

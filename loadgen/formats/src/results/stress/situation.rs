@@ -9,7 +9,7 @@ use super::FaultKind;
 /// The smallest cluster in which another replica can take over from the leader.
 const FEWEST_FOR_TAKEOVER: usize = 3;
 
-/// A situation of the fixed sequence. They come in this order.
+/// A scripted fault scenario with which a stress run begins. The variants are in the order in which they run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Situation {
@@ -49,7 +49,7 @@ impl Situation {
         }
     }
 
-    /// Returns the fault that brings it about.
+    /// Returns the kind of fault that causes the situation.
     pub fn kind(self) -> FaultKind {
         match self {
             Situation::IsolatedLeader | Situation::LaggingFollower => FaultKind::Partition,
@@ -58,7 +58,7 @@ impl Situation {
         }
     }
 
-    /// Says what a run lacks for this situation, if it lacks anything.
+    /// Returns why a run cannot test this situation: too few replicas, or a missing kind of fault. None if it can.
     pub fn needs(self, replicas: usize, kinds: &[FaultKind]) -> Option<String> {
         if self != Situation::KilledCluster && replicas < FEWEST_FOR_TAKEOVER {
             return Some(format!("needs {FEWEST_FOR_TAKEOVER} replicas"));

@@ -33,14 +33,14 @@ fn keys(model: ArrivalModel) -> &'static [&'static str] {
 pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Selection), Invalid> {
     let table = item.table("a table, as [arrival] with model = \"closed\" and clients = 64")?;
     let Some(model) = table.get("model") else {
-        // `model` may be there, but misspelt. Then that is the better error.
+        // Check for unknown keys first: if `model` is only misspelt, that error is more helpful.
         let mut known: Vec<&str> = vec!["model"];
         for key in ArrivalModel::VARIANTS.iter().flat_map(|model| keys(*model)) {
             if !known.contains(key) {
                 known.push(key);
             }
         }
-        table.only(&known)?;
+        table.allow_only(&known)?;
         return Err(table.invalid(
             "missing `model` in [arrival]: \"closed\" (clients that wait for answers), \
              \"open\" (a rate) or \"trace\" (a recording)",
@@ -74,7 +74,7 @@ fn check_keys(table: &Table<'_>, model: ArrivalModel) -> Result<(), Invalid> {
             return Err(Invalid { offset, message });
         }
     }
-    table.only(&[&["model"], own].concat())
+    table.allow_only(&[&["model"], own].concat())
 }
 
 fn closed(table: &Table<'_>) -> Result<Arrival, Invalid> {
@@ -161,7 +161,7 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
     let last = items.len() - 1;
     let stage = |(nth, item): (usize, &Item<'_>)| {
         let table = item.table(&format!("tables, as {EXAMPLE}"))?;
-        table.only(&["rate", "to", "for"])?;
+        table.allow_only(&["rate", "to", "for"])?;
         let stage = Stage {
             rate: rate(&table.required("rate", "rate = 500")?)?,
             to: table.read("to", rate)?,
@@ -212,7 +212,7 @@ fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
 
 fn column_names(item: &Item<'_>) -> Result<BTreeMap<Meaning, String>, Invalid> {
     let table = item.table("a table, as { time = \"created\", room = \"room_id\" }")?;
-    table.only(<Meaning as strum::VariantNames>::VARIANTS)?;
+    table.allow_only(<Meaning as strum::VariantNames>::VARIANTS)?;
     let names = table.items().map(|(meaning, name)| {
         let meaning = meaning.parse().expect("the key is one of the meanings");
         let name = name.text("a column's name, as \"created\"")?;

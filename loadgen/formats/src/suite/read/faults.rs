@@ -29,7 +29,7 @@ fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
              to = \"leader\"",
         ));
     }
-    table.only(&["at", "action", "to", "for"])?;
+    table.allow_only(&["at", "action", "to", "for"])?;
     let at = table.required("at", "at = \"2s\"")?;
     let action = table.required("action", "action = \"kill\"")?;
     let action: FaultAction = action.name("action")?;

@@ -51,7 +51,7 @@ pub(super) fn workload(
             table.path_of("arrival")
         )));
     }
-    table.only(&KEYS)?;
+    table.allow_only(&KEYS)?;
     let arrival = table.required(
         "arrival",
         "[arrival], with model = \"closed\" and clients = 64",
@@ -184,7 +184,7 @@ fn sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
         }
         "log-normal" => {
             let table = item.table("{ median = 90, sigma = 0.9, max = \"4KiB\" }")?;
-            table.only(&["median", "sigma", "max"])?;
+            table.allow_only(&["median", "sigma", "max"])?;
             let median = table.required("median", "median = 90")?;
             let median = median.bytes(MESSAGE_BYTES, WHY)?;
             let sigma = table.required("sigma", "sigma = 0.9")?.number(SIGMA, "")?;

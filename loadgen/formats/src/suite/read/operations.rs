@@ -17,7 +17,7 @@ pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
     let table = item.table("tables of operations, as [operations.send]")?;
     let mut known = vec!["sequence"];
     known.extend(Kind::ALL.map(Kind::name));
-    table.only(&known)?;
+    table.allow_only(&known)?;
     let mut operations = Operations {
         sequence: table
             .read("sequence", |item| sequence(item, &table))?
@@ -64,7 +64,7 @@ fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Re
         Kind::Inbox => &["weight", "limit"],
     };
     if let Some(table) = table {
-        table.only(keys)?;
+        table.allow_only(keys)?;
     }
     let get = |key| table.and_then(|table| table.get(key));
     let weight = match get("weight") {
@@ -114,7 +114,7 @@ pub(super) fn polling(
     population: &Population,
 ) -> Result<Polling, Invalid> {
     let table = item.table("a table, as [polling] with every = \"5s\"")?;
-    table.only(&["every", "users", "limit", "catch_up", "seen"])?;
+    table.allow_only(&["every", "users", "limit", "catch_up", "seen"])?;
     if !matches!(arrival, Arrival::Open { .. }) {
         return Err(table.invalid(
             "polling needs model = \"open\" in [arrival]: a closed loop has no set times (for \
@@ -142,7 +142,7 @@ pub(super) fn polling(
 
 pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<Listening, Invalid> {
     let table = item.table("a table, as [listening] with on = \"followers\"")?;
-    table.only(&["users", "on", "slow"])?;
+    table.allow_only(&["users", "on", "slow"])?;
     let users = table.read("users", |item| {
         item.count(1..=population.users, ": that is the number of users")
     })?;

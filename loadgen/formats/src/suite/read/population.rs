@@ -19,7 +19,7 @@ pub(in crate::suite) const PLACEHOLDER: Population = Population {
 
 pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
     let table = item.table("a table, as [population] with users, rooms and rooms_per_user")?;
-    table.only(&[
+    table.allow_only(&[
         "users",
         "rooms",
         "rooms_per_user",
@@ -90,7 +90,7 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
     match item.as_text().map(str::to_ascii_lowercase).as_deref() {
         Some("uniform") => return Ok(Popularity::Uniform),
         Some("latest") => return Ok(Popularity::Latest(LATEST)),
-        // These exist, but need a table with a number. Other texts get a suggestion.
+        // `zipf` and `hot` are valid names, but need a table with a number. Other texts get a suggestion.
         Some("zipf" | "hot") | None => {}
         Some(_) => {
             item.name_among("popularity", &NAMES)?;
@@ -104,7 +104,7 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
         ("latest", exponent) => Ok(Popularity::Latest(exponent.number(EXPONENT, "")?)),
         (_, hot) => {
             let table = hot.table("{ rooms = 1, share = 0.9 }")?;
-            table.only(&["rooms", "share"])?;
+            table.allow_only(&["rooms", "share"])?;
             let hot = table.required("rooms", "rooms = 1")?;
             Ok(Popularity::Hot {
                 rooms: hot.count(1..=rooms, ": that is the number of rooms")?,

@@ -18,7 +18,7 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
     let table = item.table(FORM)?;
     let mut known = vec![ALL];
     known.extend(Kind::ALL.map(Kind::name));
-    table.only(&[known.as_slice(), &[SEEN]].concat())?;
+    table.allow_only(&[known.as_slice(), &[SEEN]].concat())?;
     let mut done: Vec<&str> = match workload.arrival {
         // The recording is read later, so any operation may be in it.
         Arrival::Trace { .. } => known,
@@ -55,7 +55,7 @@ fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
     let table = item.table("a table, as [slo.send] with response_p99 = \"20ms\"")?;
     let mut known: Vec<&str> = Slo::default().responses().map(|(name, _)| name).into();
     known.extend(["failed", "ok_per_s"]);
-    table.only(&known)?;
+    table.allow_only(&known)?;
     let response = |key| table.read(key, |item| item.duration(MIN_RESPONSE..=MAX_DURATION));
     let slo = Slo {
         response_p50: response("response_p50")?,

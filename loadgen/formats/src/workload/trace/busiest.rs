@@ -1,4 +1,4 @@
-//! The busiest stretch of a recording.
+//! Cuts a recording down to its busiest time window, for `--busiest`.
 
 use std::time::Duration;
 

@@ -42,13 +42,13 @@ impl DateOrder {
     }
 }
 
-/// A set of orders, with one bit for each.
+/// A set of [`DateOrder`]s, with one bit for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Orders(u8);
 
 impl Orders {
-    /// Returns the orders that pass a test.
-    pub(super) fn that(test: impl Fn(DateOrder) -> bool) -> Orders {
+    /// Returns the set of date orders for which `test` is true.
+    pub(super) fn filter(test: impl Fn(DateOrder) -> bool) -> Orders {
         let all = <DateOrder as VariantArray>::VARIANTS.iter();
         Orders(all.fold(0, |bits, it| bits | u8::from(test(*it)) << *it as u8))
     }
@@ -86,7 +86,7 @@ pub(super) struct WrittenDate {
 impl WrittenDate {
     /// Returns `None` if none of the `orders` gives a valid calendar date.
     pub(super) fn new(numbers: [i16; 3], orders: Orders) -> Option<WrittenDate> {
-        let exists = Orders::that(|order| date(numbers, order).is_some());
+        let exists = Orders::filter(|order| date(numbers, order).is_some());
         let orders = orders.shared(exists)?;
         Some(WrittenDate { numbers, orders })
     }
@@ -96,8 +96,8 @@ impl WrittenDate {
         self.read(self.orders.iter().next().expect("a date has an order"))
     }
 
-    /// Whether it begins with a year of four digits. A spreadsheet writes this form into the rows that it could convert, so it
-    /// says nothing about the order in other rows.
+    /// Whether the date begins with a four-digit year. A spreadsheet writes this form into the rows that it could
+    /// convert, so such a date says nothing about the order in other rows.
     fn begins_with_whole_year(self) -> bool {
         self.numbers[0] >= 100
     }
@@ -128,15 +128,15 @@ pub(super) struct Settled {
 /// Narrows down the order of day, month and year as the dates of a file are read.
 pub(super) struct OrderSearch {
     given: Option<DateOrder>,
-    /// The orders that fit all dates of operations.
+    /// The date orders that fit the dates of all operations so far.
     fitting: Orders,
     /// The last line that has ruled out an order.
     deciding_line: u64,
-    /// The orders that fit all dates of skipped rows; none if these contradict each other.
+    /// The date orders that fit the dates of all skipped rows; none if those dates contradict each other.
     hinted: Option<Orders>,
     /// The line, the time and the date of the first row with a date.
     first: Option<(u64, String, WrittenDate)>,
-    /// The steps whose dates had several readings, by their positions.
+    /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
     /// For each of a date's three positions, a bit set of the values below 128 that occurred there.
     values: [u128; 3],
@@ -146,9 +146,9 @@ impl OrderSearch {
     pub(super) fn new(given: Option<DateOrder>) -> Self {
         OrderSearch {
             given,
-            fitting: Orders::that(|order| given.is_none_or(|given| given == order)),
+            fitting: Orders::filter(|order| given.is_none_or(|given| given == order)),
             deciding_line: 0,
-            hinted: Some(Orders::that(|_| true)),
+            hinted: Some(Orders::filter(|_| true)),
             first: None,
             provisional: Vec::new(),
             values: [0; 3],
@@ -192,7 +192,7 @@ impl OrderSearch {
         }
     }
 
-    /// Chooses the order, and moves the steps to their dates in it. Returns none for a file without dates.
+    /// Chooses the date order, and corrects the steps' times to match it. Returns none for a file without dates.
     ///
     /// # Errors
     /// Several orders remain, and they give different dates. The error comes with its line.
@@ -206,7 +206,7 @@ impl OrderSearch {
         // if nothing changes, both readings give the same replay.
         let counts = self.values.map(u128::count_ones);
         let (is_one_day, year_seems_last) = (counts == [1; 3], counts[0] > counts[2]);
-        let likely = Orders::that(|it| it != DateOrder::Ymd || !(is_one_day || year_seems_last));
+        let likely = Orders::filter(|it| it != DateOrder::Ymd || !(is_one_day || year_seems_last));
         let left = fitting.shared(likely).unwrap_or(fitting);
         let order = left.iter().next().expect("an order fits");
         for (step, date) in self.provisional {

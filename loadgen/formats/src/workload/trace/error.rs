@@ -29,7 +29,7 @@ pub enum TraceError {
         path: PathBuf,
         /// The number of the line at which the record starts, from 1.
         line: u64,
-        /// The column, if the error is in one that Telegraft writes. `reason` names any other one.
+        /// The column, if it is one that Telegraft itself writes. For any other column, `reason` has the name.
         column: Option<&'static str>,
         /// What is wrong, and what is allowed.
         reason: String,
@@ -114,7 +114,7 @@ pub(super) enum FieldError {
     #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
     SizeOutOfRange {
         size: u64,
-        /// What the size counts.
+        /// What the size measures, in the words of the error message, such as "a send has bytes".
         what: &'static str,
         min: u32,
         max: u32,

@@ -10,7 +10,7 @@ use super::{Columns, Meaning};
 use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
-/// The names that each meaning usually has.
+/// The column names that are recognized without `--columns`, for each meaning.
 const USUAL_NAMES: [(Meaning, &[&str]); Meaning::COUNT] = [
     (Meaning::Offset, &["offset"]),
     (Meaning::Time, &["timestamp", "time", "date", "sent", "ts"]),
@@ -32,7 +32,7 @@ pub(super) struct Layout {
     names: Vec<String>,
     /// The position of the column for each meaning.
     places: [Option<usize>; Meaning::COUNT],
-    /// Whether the file has the five columns that Telegraft writes. Spaces then belong to a name.
+    /// Whether the file has the five columns that Telegraft writes. If so, spaces around a user or room name are kept.
     pub(super) is_recording: bool,
 }
 
@@ -183,7 +183,7 @@ impl Layout {
 /// The search for the column of each meaning.
 struct ColumnSearch<'a> {
     names: &'a [String],
-    /// The names as they are compared.
+    /// The column names, normalized for comparison by `normal_name`.
     normal: &'a [String],
     chosen: &'a Columns,
     has_own_columns: bool,
@@ -244,9 +244,9 @@ impl ColumnSearch<'_> {
             return false;
         }
         match meaning {
-            // `date` beside `time` is the other half of that time.
+            // If there is also a column `time`, then `date` holds only the day, and is no candidate for the time.
             Meaning::Time => name != "date" || !self.normal.iter().any(|other| other == "time"),
-            // Whatever else a recording has, its own names win.
+            // In Telegraft's own recordings, `user` and `room` take precedence over columns such as `author` and `channel`.
             Meaning::User | Meaning::Room => !self.has_own_columns || COLUMNS.contains(&name),
             _ => true,
         }

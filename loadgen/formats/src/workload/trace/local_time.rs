@@ -1,7 +1,7 @@
 //! Reads dates with a time of day as phones and spreadsheets write them: `4/30/25, 1:12 PM`, `12.3.2022 klo 14.08.18`.
 //!
-//! Any word that is not known here makes the text no time, because it might move the time by hours. Only the name of a zone may
-//! be unknown, if it follows its offset.
+//! A text with an unknown word is refused, because that word might shift the time by hours. Only the name of a zone may
+//! be unknown, if it follows the zone's offset.
 
 use jiff::civil::Time;
 use jiff::fmt::strtime;
@@ -37,7 +37,7 @@ const JOINERS: [&str; 7] = ["at", "à ", "às", "um", "klo", "kl.", "- "];
 /// The marks for the direction of text, which phones put around times.
 const DIRECTION_MARKS: [char; 2] = ['\u{200e}', '\u{200f}'];
 
-/// The parts of a text.
+/// The date, the time of day and the zone that were parsed from a text.
 pub(super) struct LocalTime {
     pub(super) date: WrittenDate,
     /// The time of day; none if the text ends after the date.
@@ -51,7 +51,7 @@ pub(super) fn parse(text: &str) -> Option<LocalTime> {
         .replace(DIRECTION_MARKS, "")
         .replace('−', "-")
         .to_lowercase();
-    let mut rest = Rest(plain.trim().trim_matches(['[', ']']));
+    let mut rest = Scanner(plain.trim().trim_matches(['[', ']']));
     rest.skip_weekday();
     in_usual_order(rest.0).or_else(|| in_usual_order(&with_year_in_date(rest.0)?))
 }
@@ -67,7 +67,7 @@ fn with_year_in_date(text: &str) -> Option<String> {
 
 /// Reads a date, a time of day and a zone, in this order.
 fn in_usual_order(text: &str) -> Option<LocalTime> {
-    let mut rest = Rest(text);
+    let mut rest = Scanner(text);
     let date = rest.date()?;
     let (time, zone) = match rest.0 {
         "" => (None, None),
@@ -81,12 +81,12 @@ pub(super) fn is_time_of_day(text: &str) -> bool {
     let text = text.trim_start_matches(DIRECTION_MARKS);
     match text.find(':') {
         Some(colon) => colon < 3,
-        None => Rest(text).clock().is_some(),
+        None => Scanner(text).clock().is_some(),
     }
 }
 
-/// Whether the text after an offset only names it. JavaScript writes `(central european summer time)`. Go writes `cest` or `+03`,
-/// and perhaps its monotonic clock, as `m=+0.5`.
+/// Whether the text after a zone offset is only the zone's name. JavaScript writes `(central european summer time)`. Go
+/// writes `cest` or `+03`, and perhaps its monotonic clock, as `m=+0.5`.
 fn is_name_of_offset(text: &str, offset: &str) -> bool {
     let name = text.split_once(" m=").map_or(text, |(name, _)| name);
     let is_letters = name.bytes().all(|it| it.is_ascii_alphabetic());
@@ -125,10 +125,10 @@ fn is_year_month_day(parts: [Part; 3]) -> bool {
 }
 
 /// The text that is not read yet, in lower case.
-struct Rest<'a>(&'a str);
+struct Scanner<'a>(&'a str);
 
-impl<'a> Rest<'a> {
-    /// Skips spaces of any width, and then `word`. Skips nothing if it does not follow.
+impl<'a> Scanner<'a> {
+    /// Skips spaces of any width, and then `word`. If `word` does not follow, skips nothing and returns false.
     fn skip(&mut self, word: &str) -> bool {
         let after = self.0.trim_start().strip_prefix(word);
         self.0 = after.unwrap_or(self.0);
@@ -152,7 +152,7 @@ impl<'a> Rest<'a> {
     }
 
     fn skip_weekday(&mut self) {
-        let mut after = Rest(self.0);
+        let mut after = Scanner(self.0);
         let word = after.take(u8::is_ascii_alphabetic);
         if word.len() >= 3 && WEEKDAYS.iter().any(|name| name.starts_with(word)) {
             after.skip(".");
@@ -163,7 +163,7 @@ impl<'a> Rest<'a> {
 
     fn date(&mut self) -> Option<WrittenDate> {
         let first = self.part(usize::MAX)?;
-        // After a whole year, the day ends with its second digit: a spreadsheet joins two cells as 2026-03-0112:00.
+        // After a four-digit year, read at most two digits of the day: a spreadsheet joins two cells as 2026-03-0112:00.
         let most_digits = if first.value() < 100 { usize::MAX } else { 2 };
         let mut next = |most_digits| {
             self.skip(".");
@@ -175,7 +175,7 @@ impl<'a> Rest<'a> {
         if self.skip(".") && self.0.starts_with(|next: char| next.is_ascii_digit()) {
             return None;
         }
-        let orders = Orders::that(|order| is_year_month_day(order.year_month_day(parts)));
+        let orders = Orders::filter(|order| is_year_month_day(order.year_month_day(parts)));
         WrittenDate::new(parts.map(Part::value), orders)
     }
 
@@ -215,10 +215,10 @@ impl<'a> Rest<'a> {
     fn clock(&mut self) -> Option<Time> {
         let hour = self.digits().parse().ok()?;
         let mark = [":", "."].into_iter().find(|mark| self.skip(mark))?;
-        let minute = self.sixtieths(mark)?;
+        let minute = self.minutes_or_seconds(mark)?;
         let (mut second, mut nanosecond) = (0, 0);
         if self.skip(mark) {
-            second = self.sixtieths(mark)?;
+            second = self.minutes_or_seconds(mark)?;
             if self.skip_one_of(&[".", ","]) {
                 let fraction = Some(self.digits()).filter(|it| (1..=9).contains(&it.len()))?;
                 nanosecond = format!("{fraction:0<9}").parse().ok()?;
@@ -229,13 +229,13 @@ impl<'a> Rest<'a> {
     }
 
     /// Reads minutes or seconds. After a point they need two digits: a spreadsheet saves 18.30 as 18.3.
-    fn sixtieths(&mut self, mark: &str) -> Option<i8> {
+    fn minutes_or_seconds(&mut self, mark: &str) -> Option<i8> {
         let digits = self.digits();
         let is_whole = digits.len() == 2 || (digits.len() == 1 && mark == ":");
         digits.parse().ok().filter(|it| is_whole && *it <= 60)
     }
 
-    /// Reads all the rest as a zone, which may be missing.
+    /// Parses the remaining text as a zone. Returns `Some(None)` if there is no zone, and `None` for an invalid one.
     fn zone(mut self) -> Option<Option<Offset>> {
         let names_utc = self.skip_one_of(&["utc", "gmt", "z"]);
         let text = self.0.trim();

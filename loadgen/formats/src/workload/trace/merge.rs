@@ -16,9 +16,9 @@ use super::columns::{self, COLUMNS};
 use super::spool::Spool;
 use crate::workload::{NO_ROOM, Step};
 
-/// The steps of a run. They take 24 MB, and sorting them half as much again.
+/// The most steps in one sorted run of the merge sort. They take 24 MB, and sorting them takes 12 MB more.
 const RUN_STEPS: usize = 1 << 20;
-/// The steps of each run that are in memory while the runs are merged.
+/// How many steps of each sorted run are held in memory during the merge.
 const READ_STEPS: usize = 4_096;
 /// The size of the write buffer, in bytes.
 const WRITE_BYTES: usize = 1 << 18;
@@ -103,7 +103,7 @@ impl<'n> Lines<'_, 'n> {
     }
 }
 
-/// A sorted range of a part.
+/// One sorted run of the merge sort: a range of steps in a part's temporary file.
 struct SortedRange {
     part: usize,
     /// The indexes in the part of the steps that are not in memory yet.

@@ -63,7 +63,7 @@ pub const MAX_OFFSET_S: u64 = 366 * 24 * 3600;
 pub const MAX_SEND_BYTES: u32 = 60 << 10;
 /// The size of a send without a size, in bytes.
 pub const DEFAULT_SEND_BYTES: u32 = 128;
-/// The largest number of messages in the answer to a read or an inbox without a size.
+/// The page limit, in messages, for a read or an inbox whose row has no size.
 pub const DEFAULT_PAGE: u32 = 50;
 
 /// The contents of a recording.

@@ -45,8 +45,8 @@ impl OtherFormat {
         }
     }
 
-    /// Recognizes a text by its start. ⚠ The title above a table may begin in the same way, so this is only for a file in which
-    /// no table was found.
+    /// Recognizes JSON, markup or a chat transcript by its start. ⚠ The title above a table may begin in the same way,
+    /// so call this only for a file in which no table was found.
     pub(super) fn of_text(start: &[u8]) -> Option<OtherFormat> {
         let mut text = Vec::new();
         csv_reader::decoded(start).read_to_end(&mut text).ok()?;

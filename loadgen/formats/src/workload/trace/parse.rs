@@ -9,7 +9,7 @@ use super::date_order::OrderSearch;
 use super::error::{FieldError, LineError, ParseError};
 use super::layout::{self, Layout};
 use super::other_format::{OtherFormat, START_BYTES};
-use super::row::Values;
+use super::row::RowValues;
 use super::time::{Clock, OFFSET_ZERO_NS, TICKS, TimeError};
 use super::{
     MAX_NAME_BYTES, MAX_NAMES, MAX_SEND_BYTES, Meaning, Selection, Trace, Understood, busiest,
@@ -65,14 +65,14 @@ pub(super) fn parse(
     rows.finish(selection, input.hash.digest(), head_line)
 }
 
-/// The rows so far.
+/// The parser's state: the steps and names from the rows read so far.
 struct ParsedRows {
     understood: Understood,
-    /// The clock of the first row. All others must have the same.
+    /// The kind of time in the first row (offset, UTC or local). All other rows must have the same kind.
     clock: Option<Clock>,
     /// The first line whose time may be .NET's ticks, and that time.
     ticks: Option<(u64, String)>,
-    /// Whether a time can only be Unix nanoseconds. The others are no ticks then.
+    /// Whether some row's time can only be Unix nanoseconds. If so, no other row's time is read as .NET ticks.
     has_nanoseconds: bool,
     dates: OrderSearch,
     users: NameNumbers,
@@ -87,7 +87,7 @@ impl ParsedRows {
         let understood = &mut self.understood;
         let layout = &understood.layout;
         understood.may_be_cut_off = layout.is_recording && row.lacks_line_break();
-        let values = Values { row, layout };
+        let values = RowValues { row, layout };
         if !layout.is_recording && values.hides_rows() {
             understood.hides_rows.get_or_insert(line);
         }

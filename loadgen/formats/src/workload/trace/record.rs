@@ -25,9 +25,9 @@ struct RecordingBounds {
     buffer_steps: usize,
     /// The full buffers that may wait for the writer, of all parts together.
     waiting_buffers: usize,
-    /// The full buffers that each part keeps when no more may wait.
+    /// The most full buffers that each part holds back while the channel to the writer is full.
     kept_buffers: usize,
-    /// The steps of the whole recording.
+    /// The most steps in the whole recording.
     steps: u64,
 }
 
@@ -35,7 +35,7 @@ const LIMITS: RecordingBounds = RecordingBounds {
     // A buffer has about 100 KB, a good size for a write.
     buffer_steps: 4_096,
     waiting_buffers: 64,
-    // These take about 25 MB. At 100,000 operations per second they last for a stall of ten seconds.
+    // 256 buffers take about 25 MB. At 100,000 operations per second they bridge a disk stall of ten seconds.
     kept_buffers: 256,
     steps: MAX_LINES,
 };
@@ -170,7 +170,7 @@ impl Recording {
         if steps > self.limits.steps {
             return Err(RecordError::TooMany { path });
         }
-        // The rename would replace a symbolic link, and not its file.
+        // Resolve a symbolic link first, or the rename would replace the link instead of the file that it points to.
         let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
         let new = target.with_added_extension(format!("new-{}", std::process::id()));
         let file = File::create_new(&new).map_err(RecordError::io("write", &new))?;

@@ -12,13 +12,13 @@ use super::{DEFAULT_PAGE, MAX_SEND_BYTES, Meaning, columns, local_time};
 use crate::csv_reader::{Cause, RawRow, shown};
 use crate::workload::Kind;
 
-/// A row whose columns have meanings.
-pub(super) struct Values<'a> {
+/// A CSV row with its file's layout, so that its fields can be read by their meaning.
+pub(super) struct RowValues<'a> {
     pub(super) row: &'a RawRow<'a>,
     pub(super) layout: &'a Layout,
 }
 
-impl<'a> Values<'a> {
+impl<'a> RowValues<'a> {
     /// Returns a field; none if the file has no such column.
     fn text(&self, meaning: Meaning) -> Option<&'a str> {
         self.layout.place(meaning).map(|at| self.row.text(at))
@@ -33,8 +33,8 @@ impl<'a> Values<'a> {
         (!name.is_empty()).then_some(name)
     }
 
-    /// Returns the time in nanoseconds on the file's `clock`, which the first row sets. `dates` gets the row's date, for the
-    /// step at this position.
+    /// Returns the row's time in nanoseconds on the file's `clock`, which the first row sets. Also records the row's
+    /// date in `dates`, for the step with the index `step`.
     pub(super) fn time_ns(
         &self,
         clock: &mut Option<Clock>,
@@ -56,7 +56,7 @@ impl<'a> Values<'a> {
         time_ns.map_err(self.layout.error_in(self.layout.time().0))
     }
 
-    /// Returns the time and its text, if it is a number as long as Unix nanoseconds and .NET's ticks are.
+    /// Returns the row's time and its text, if the time is a number of 18 digits or more, like Unix nanoseconds or .NET ticks.
     pub(super) fn long_number(&self) -> Option<(f64, Cow<'a, str>)> {
         let text = self.time_text(|at| self.row.text(at));
         if text.contains(':') {
@@ -66,14 +66,14 @@ impl<'a> Values<'a> {
         (number >= 1e17).then_some((number, text))
     }
 
-    /// Returns the date of a row that need not have one.
+    /// Returns the date in a row's time, if it can be parsed. It is used for skipped rows, so it reports no error.
     pub(super) fn date(&self) -> Option<WrittenDate> {
         let text = self.time_text(|at| self.row.text(at));
         time::calendar(&text).ok()?.date
     }
 
-    /// Whether a field has a line that looks like a row itself: it has as many fields, and a time in the right one. A message
-    /// that begins with a quote may then have swallowed the rows up to the next quote.
+    /// Whether a field contains a line that looks like a row: it has a row's number of fields, and a time in the time
+    /// column. A message that begins with a quote may then have swallowed the rows up to the next quote.
     pub(super) fn hides_rows(&self) -> bool {
         let width = self.layout.width();
         let is_row = |line: &str| {
@@ -85,11 +85,11 @@ impl<'a> Values<'a> {
         (0..width).any(|at| self.row.text(at).lines().skip(1).any(is_row))
     }
 
-    /// Returns the time among some fields. A time of day gets the date from its column.
+    /// Returns the text of the time among the fields that `field` gives. A bare time of day is joined with the date column.
     fn time_text<'f>(&self, field: impl Fn(usize) -> &'f str) -> Cow<'f, str> {
         let (meaning, at) = self.layout.time();
         let text = field(at).trim();
-        // In `offset`, 9.30 is a number.
+        // In the column `offset`, `9.30` is a number of seconds, not a time of day.
         let may_be_time_of_day = meaning == Meaning::Time || text.contains(':');
         match self.layout.place(Meaning::Date) {
             Some(date) if may_be_time_of_day && local_time::is_time_of_day(text) => {

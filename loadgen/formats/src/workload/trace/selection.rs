@@ -56,12 +56,12 @@ pub enum Meaning {
     Text,
 }
 
-/// Column names by meaning, parsed from a text like `time=created,room=room_id`. An empty name says
-/// that no column has this meaning. It may also say in which order the dates are written.
+/// Column names by meaning, parsed from a text like `time=created,room=room_id`. An empty name says that no column has
+/// this meaning. The struct also holds the order of day, month and year, if the user gave one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Columns {
-    // ⚠ The hash of a run covers this form. Without an order, it is the map alone.
+    // ⚠ A run's `config_hash` covers this serialized form. Without a date order, the form is the map of names alone.
     #[serde(flatten)]
     #[doc(hidden)]
     pub names: BTreeMap<Meaning, String>,

@@ -17,10 +17,10 @@ const UNIX_S: Range<f64> = 315_532_800.0..4_102_444_800.0;
 /// The units of Unix times, in parts of a second.
 const UNITS_PER_S: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
 
-/// The same years in .NET's ticks, which count 100 ns from the year 1. As Unix nanoseconds, they are the months around 1990.
+/// The years 1980 to 2099 in .NET ticks (100 ns since the year 1). Read as Unix nanoseconds, this is the months around 1990.
 pub(super) const TICKS: Range<f64> = 6.245_112_96e17..6.623_804_16e17;
 
-/// The time of offset 0 on [`Clock::Offset`]. The chat of a stream has negative offsets before the stream begins.
+/// The time of offset 0 on [`Clock::Offset`]. It is above 0, because a live stream's chat can have negative offsets.
 pub(super) const OFFSET_ZERO_NS: u64 = MAX_OFFSET_S * 1_000_000_000;
 
 /// The digits that a Unix time needs to be precise to a second.
@@ -45,16 +45,16 @@ pub(super) enum Clock {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
     pub(super) clock: Clock,
-    /// With the provisional reading of `date`.
+    /// The time in nanoseconds on `clock`. Until the file's date order is known, it uses the provisional reading of `date`.
     pub(super) ns: u64,
     /// The date as the file writes it; none if the time is a plain number.
     pub(super) date: Option<WrittenDate>,
 }
 
-/// A value that is no time. Each variant has the value.
+/// Why a value cannot be read as a time. The first field of each variant is the value.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(super) enum TimeError {
-    /// The value, and the lowest offset.
+    /// The offset is out of range. The second field is the lowest allowed offset.
     #[error(
         "{0} is out of range: an offset is the seconds from the beginning, {1} to {MAX_OFFSET_S}, or a \
          Unix time"
@@ -72,13 +72,13 @@ pub(super) enum TimeError {
     Unix(String),
     #[error("{0:?} may be rounded: save the column with all digits")]
     Rounded(String),
-    /// The first time of the file, and the orders that fit all dates.
+    /// The date order is ambiguous. The fields are the file's first time, and the orders that fit all dates.
     #[error(
         "the date of {0:?} can be ambiguous, and no other row settles the order: choose {options}",
         options = .1.options()
     )]
     AmbiguousDate(String, Orders),
-    /// The value, and the line that has ruled out its order.
+    /// The value's date order contradicts an earlier line, whose number is the second field.
     #[error(
         "{0:?} has another order of day, month and year than line {1}: write all dates in one way"
     )]
@@ -96,12 +96,12 @@ pub(super) enum TimeError {
          milliseconds"
     )]
     Unknown(String),
-    /// The value's clock, and that of the first row.
+    /// The value's clock (the second field) differs from the first row's clock (the third field).
     #[error("{0:?} is {1}, and the first row has {2}: write all times in one way")]
     OtherClock(String, Clock, Clock),
 }
 
-/// Reads a number in the column `offset`: the seconds from the start, or a Unix time. A recording has nothing before its start.
+/// Reads a number in the column `offset`: seconds from the start, or a Unix time. A recording allows no negative offset.
 pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Moment, TimeError> {
     let highest = MAX_OFFSET_S as f64;
     let lowest = if is_recording { 0.0 } else { -highest };
@@ -124,7 +124,7 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
     })
 }
 
-/// Reads a Unix time to the microsecond. Its size shows its unit.
+/// Reads a Unix time to the microsecond. The number's magnitude tells whether it counts s, ms, µs or ns.
 pub(super) fn unix(number: f64, text: &str) -> Result<Moment, TimeError> {
     let per_s = UNITS_PER_S
         .into_iter()
@@ -174,12 +174,12 @@ fn iso_8601(text: &str) -> Result<Option<LocalTime>, TimeError> {
         return Ok(None);
     };
     let date = pieces.date();
-    // A year like 0001 stands for an unknown time, and must not pass for one of two digits.
+    // A year like 0001 stands for an unknown time, and must not be mistaken for a two-digit year.
     if date.year() < 100 {
         return Err(TimeError::Year(shown(text)));
     }
     let numbers = [date.year(), date.month().into(), date.day().into()];
-    let date = WrittenDate::new(numbers, Orders::that(|order| order == DateOrder::Ymd));
+    let date = WrittenDate::new(numbers, Orders::filter(|order| order == DateOrder::Ymd));
     Ok(date.map(|date| LocalTime {
         date,
         time: pieces.time(),

@@ -17,7 +17,7 @@ use crate::workload::units::{duration_text, rounded_duration_text};
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// How a file was read.
+/// How a replayed file was interpreted, for `--explain` and for the warnings before a replay.
 #[derive(Debug, Default)]
 pub struct Understood {
     pub(super) layout: Layout,
@@ -34,11 +34,11 @@ pub struct Understood {
     /// Whether the file is a recording whose last line has no line break.
     pub(super) may_be_cut_off: bool,
     clock: Clock,
-    /// A minute or a second if all times are whole ones, and otherwise zero.
+    /// The resolution of the times: a minute or a second if all times are whole multiples of it, and otherwise zero.
     tick: Duration,
     /// Whether two operations have the same time.
     has_ties: bool,
-    /// See [`Understood::span`].
+    /// The length of time that the replayed operations cover; see [`Understood::span`].
     span: Duration,
     /// Warnings about different names that may be spellings of one.
     alike: Vec<String>,
@@ -46,7 +46,7 @@ pub struct Understood {
     contents: Vec<String>,
 }
 
-/// The rows that lack a value.
+/// Counts the rows that lack a user or a room, and remembers the line of the first.
 #[derive(Debug, Default)]
 pub(super) struct RowCount {
     pub(super) count: usize,
@@ -77,7 +77,7 @@ impl Understood {
         }
     }
 
-    /// Notes what the file has. The steps are in order, and still have their times on `clock`.
+    /// Records the resolution, span and contents of the whole file. The steps must be sorted, with their times still on `clock`.
     pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
         self.clock = clock;
         let times = || trace.steps.iter().map(|step| step.due_ns);
@@ -93,13 +93,13 @@ impl Understood {
         let (first, last) = (trace.steps[0], trace.steps[trace.steps.len() - 1]);
         self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.tick;
         if !self.layout.is_recording {
-            self.alike.extend(alike(Meaning::User, &trace.users));
-            self.alike.extend(alike(Meaning::Room, &trace.rooms));
+            self.alike.extend(lookalikes(Meaning::User, &trace.users));
+            self.alike.extend(lookalikes(Meaning::Room, &trace.rooms));
         }
         self.note("The recording", trace);
     }
 
-    /// Notes what the busiest stretch has.
+    /// Records the span and the contents of the busiest stretch, to which `trace` has been cut.
     pub(super) fn note_stretch(&mut self, trace: &Trace, length: Duration) {
         // With coarse times, a stretch has all operations of each tick that it touches.
         let ticks = length
@@ -113,8 +113,8 @@ impl Understood {
         self.note(&subject, trace);
     }
 
-    /// The time that the replayed operations stand for: the busiest stretch, or the whole file if that is shorter. A time in
-    /// whole minutes stands for all of its minute.
+    /// The length of time that the replayed operations cover: the busiest stretch, or the whole file if that is
+    /// shorter. If times are whole minutes, the last one covers its whole minute.
     pub fn span(&self) -> Duration {
         self.span
     }
@@ -246,8 +246,8 @@ impl Understood {
     }
 }
 
-/// Names the first two names that differ only in case, accents or punctuation.
-fn alike(what: Meaning, names: &[String]) -> Option<String> {
+/// Returns a warning about the first two names that differ only in case, accents or punctuation.
+fn lookalikes(what: Meaning, names: &[String]) -> Option<String> {
     let mut seen = HashMap::new();
     names.iter().find_map(|name| {
         let plain = Some(slug::slugify(name)).filter(|plain| !plain.is_empty())?;
