@@ -34,7 +34,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
     let runtime = runtime::stress()?;
     let served = runtime.block_on(async {
-        let mut interrupts = Interrupts::new()?;
+        let mut interrupts = Interrupts::catch()?;
         let interrupt = interrupts.next();
         let served =
             serve_as_agent(&args.directory, args::binary()?, args::build(), interrupt).await;

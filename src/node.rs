@@ -221,7 +221,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         replica = replica.http_runtime(http.handle().clone());
     }
     let ended = runtime.block_on(async {
-        let mut interrupts = Interrupts::new()?;
+        let mut interrupts = Interrupts::catch()?;
         let shutdown = async move { interrupts.next().await };
         replica.run(shutdown).await.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(

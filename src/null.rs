@@ -66,7 +66,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 async fn serve(address: SocketAddr, access: Access) -> Result<Exit, Failure> {
-    let mut interrupts = Interrupts::new()?;
+    let mut interrupts = Interrupts::catch()?;
     let cannot_listen = || Failure::io(format!("listen for clients on {address}"));
     let listener = TcpListener::bind(address).and_then(with_long_queue);
     let listener = listener.map_err(cannot_listen())?;

@@ -67,7 +67,7 @@ pub(crate) struct Interrupts {
 
 impl Interrupts {
     /// Catches the signals, which would otherwise end the process. Must be called inside a runtime.
-    pub(crate) fn new() -> Result<Self, Failure> {
+    pub(crate) fn catch() -> Result<Self, Failure> {
         let listen = |kind| signal(kind).map_err(Failure::io("handle signals"));
         let hangup = Some(SignalKind::hangup()).filter(|kind| !is_ignored(*kind));
         Ok(Interrupts {
@@ -101,7 +101,7 @@ fn is_ignored(kind: SignalKind) -> bool {
 /// Returns a future that completes at the first signal. A second signal ends the process at once,
 /// and its replicas with it. Must be called inside a runtime.
 pub(crate) fn interrupt() -> Result<impl Future<Output = ()> + Send, Failure> {
-    let mut interrupts = Interrupts::new()?;
+    let mut interrupts = Interrupts::catch()?;
     Ok(async move {
         interrupts.next().await;
         tokio::spawn(async move {

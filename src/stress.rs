@@ -201,7 +201,7 @@ fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
     }
     let runtime = runtime::stress()?;
     let outcome = runtime.block_on(async {
-        let mut interrupts = Interrupts::new()?;
+        let mut interrupts = Interrupts::catch()?;
         let interrupt = async || interrupts.next().await;
         stress::run(job, interrupt).await.map_err(Failure::from)
     })?;
@@ -233,7 +233,7 @@ fn run_situations(request: &situations::Request, format: Format) -> Result<Exit,
         }
     };
     let report = runtime::stress()?.block_on(async {
-        let mut interrupts = Interrupts::new()?;
+        let mut interrupts = Interrupts::catch()?;
         let running = situations::run(request, Box::pin(interrupts.next()), &mut show);
         running.await.map_err(Failure::from)
     })?;

@@ -15,7 +15,7 @@ mod graph;
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
-use self::graph::{Bound, Cause, Node, Unplaced};
+use self::graph::{Cause, IndexBound, Node, Unplaced};
 use crate::found::Found;
 use crate::places::Places;
 use crate::rule::Rule;
@@ -102,10 +102,10 @@ impl Unplaced<'_> {
                     });
                     break;
                 };
-                let mut least = Bound::new(1, NONE, Cause::Free);
+                let mut least = IndexBound::new(1, NONE, Cause::Free);
                 if let Some(before) = swept.before.get(&send) {
                     let after = before.log_index.saturating_add(1);
-                    least.raise(Bound::new(after, before.line, Cause::RealTime));
+                    least.raise(IndexBound::new(after, before.line, Cause::RealTime));
                 }
                 self.nodes.push(Node {
                     room: number,
@@ -113,7 +113,7 @@ impl Unplaced<'_> {
                     send,
                     unseen: !seen,
                     least,
-                    greatest: Bound::new(u64::MAX, NONE, Cause::Free),
+                    greatest: IndexBound::new(u64::MAX, NONE, Cause::Free),
                 });
             }
             self.of_room.push(from..self.nodes.len());

@@ -127,7 +127,7 @@ fn assert_begun_in_time(seconds: u64) {
 
 #[test]
 #[ignore = "needs idle processors: the gate runs it"]
-fn operations_begin_when_they_are_due() {
+fn when_idle_operations_begin_when_they_are_due() {
     let _alone = alone();
     assert_begun_in_time(3);
 }
@@ -271,7 +271,7 @@ fn measure_stall() -> Result<(), String> {
 
 #[test]
 #[ignore = "needs idle processors: the gate runs it"]
-fn response_times_show_the_whole_length_of_a_stall() {
+fn when_idle_response_times_show_the_whole_length_of_a_stall() {
     let _alone = alone();
     // Try three times: if other processes take the processor for a tenth of a second at the wrong
     // moment, the server is slower than it reports.

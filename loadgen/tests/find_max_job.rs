@@ -262,7 +262,7 @@ async fn an_slo_that_no_rate_meets_is_reported() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs idle processors: the gate runs it"]
-async fn each_probe_is_a_run_at_a_rate_up_to_the_highest_allowed() {
+async fn when_idle_each_probe_is_a_run_at_a_rate_up_to_the_highest_allowed() {
     let url = start_server(100_000.0).await;
     let dir = TempDir::new().unwrap();
     let job = Job {

@@ -138,7 +138,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, Failure> {
-    let mut interrupts = Interrupts::new()?;
+    let mut interrupts = Interrupts::catch()?;
     let page = args.page.then(|| Page::bind(args.base_port)).transpose();
     let page = page.map_err(Failure::io("listen for the page"))?;
     let added = args.tuning.added()?;

@@ -138,7 +138,7 @@ async fn stress_and_check_end_as_usual() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs idle processors: the gate runs it"]
-async fn servers_load_and_find_max_end_as_usual() {
+async fn when_idle_servers_load_and_find_max_end_as_usual() {
     // A probe counts only if the generator keeps its schedule.
     let _slots = all_slots().await;
     let dir = TempDir::new().expect("a directory");

@@ -365,7 +365,7 @@ impl Leader {
 
     /// Refuses the pending reads, because this replica no longer leads.
     pub(super) fn dismiss(self, common: &mut Common) {
-        // Later leaders may supersede entries that are not committed.
+        // Remember what each peer has acknowledged, but only up to the commit index: a later leader may supersede the rest.
         let peers = self.peers.iter();
         let acknowledged =
             peers.map(|(id, peer)| (*id, peer.history.acknowledged.min(common.commit)));

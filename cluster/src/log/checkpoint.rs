@@ -130,7 +130,7 @@ fn encode_header((index, term): (LogIndex, Term), received: bool) -> [u8; HEADER
     header
 }
 
-/// Returns the header if its checksum is right.
+/// Returns the header if its magic bytes and its checksum are right.
 fn check_header(header: &[u8; HEADER_BYTES]) -> Option<&[u8; HEADER_BYTES]> {
     let whole = header[..8] == MAGIC[..] && u32_at(header, 8) == crc32c::crc32c(&header[12..]);
     whole.then_some(header)

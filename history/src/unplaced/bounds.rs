@@ -3,7 +3,7 @@
 
 use std::collections::HashSet;
 
-use super::graph::{Bound, Cause, Unplaced};
+use super::graph::{Cause, IndexBound, Unplaced};
 use crate::inboxes::Sections;
 use crate::store::{InboxValue, NONE};
 
@@ -21,9 +21,10 @@ impl Unplaced<'_> {
                 while nodes.get(at).is_some_and(|node| node.seq < seq) {
                     let (node, index) = (&mut nodes[at], slot.log_index - 1);
                     node.greatest
-                        .lower(Bound::new(index, slot.line, Cause::Neighbour));
+                        .lower(IndexBound::new(index, slot.line, Cause::Neighbour));
                     if let Some((index, line)) = last {
-                        node.least.raise(Bound::new(index, line, Cause::Neighbour));
+                        node.least
+                            .raise(IndexBound::new(index, line, Cause::Neighbour));
                     }
                     at += 1;
                 }
@@ -31,7 +32,8 @@ impl Unplaced<'_> {
             }
             for node in nodes.get_mut(at..).unwrap_or(&mut []) {
                 if let Some((index, line)) = last {
-                    node.least.raise(Bound::new(index, line, Cause::Neighbour));
+                    node.least
+                        .raise(IndexBound::new(index, line, Cause::Neighbour));
                 }
             }
         }
@@ -48,13 +50,14 @@ impl Unplaced<'_> {
             if read.count > 0
                 && let Some(at) = self.up_to(read.room, last)
             {
-                let bound = Bound::new(index, read.complete, Cause::Shown);
+                let bound = IndexBound::new(index, read.complete, Cause::Shown);
                 self.nodes[at].greatest.lower(bound);
             }
             if read.is_short()
                 && let Some(at) = self.above(read.room, last)
             {
-                let bound = Bound::new(index.saturating_add(1), read.complete, Cause::NotShown);
+                let bound =
+                    IndexBound::new(index.saturating_add(1), read.complete, Cause::NotShown);
                 self.nodes[at].least.raise(bound);
             }
         }
@@ -76,8 +79,9 @@ impl Unplaced<'_> {
                     let end = inbox.cursor.min(inbox.applied_index);
                     let node = &mut self.nodes[at];
                     let above = inbox.after.saturating_add(1);
-                    node.least.raise(Bound::new(above, line, Cause::Inbox));
-                    node.greatest.lower(Bound::new(end, line, Cause::Inbox));
+                    node.least.raise(IndexBound::new(above, line, Cause::Inbox));
+                    node.greatest
+                        .lower(IndexBound::new(end, line, Cause::Inbox));
                 }
                 match (last, node) {
                     (Some((Some(before), _)), Some(at)) if before != at => {
@@ -85,11 +89,11 @@ impl Unplaced<'_> {
                     }
                     (Some((None, index)), Some(at)) if index > 0 => {
                         let above = index.saturating_add(1);
-                        let bound = Bound::new(above, line, Cause::Inbox);
+                        let bound = IndexBound::new(above, line, Cause::Inbox);
                         self.nodes[at].least.raise(bound);
                     }
                     (Some((Some(before), _)), None) if index > 0 => {
-                        let bound = Bound::new(index - 1, line, Cause::Inbox);
+                        let bound = IndexBound::new(index - 1, line, Cause::Inbox);
                         self.nodes[before].greatest.lower(bound);
                     }
                     _ => {}
@@ -124,7 +128,7 @@ impl Unplaced<'_> {
             bound_sections(store.shown_in_inbox(inbox), &mut sections);
             for (&room, &(first, _)) in &sections {
                 if let Some(at) = self.up_to(room, first.saturating_sub(1)) {
-                    let bound = Bound::new(inbox.after, inbox.complete, Cause::NotInInbox);
+                    let bound = IndexBound::new(inbox.after, inbox.complete, Cause::NotInInbox);
                     self.nodes[at].greatest.lower(bound);
                 }
             }
@@ -164,7 +168,7 @@ impl Unplaced<'_> {
                 };
                 if let Some(at) = above {
                     let index = inbox.end().saturating_add(1);
-                    let bound = Bound::new(index, inbox.complete, Cause::NotInInbox);
+                    let bound = IndexBound::new(index, inbox.complete, Cause::NotInInbox);
                     self.nodes[at].least.raise(bound);
                 }
             }

@@ -41,24 +41,24 @@ impl fmt::Display for Cause {
 
 /// The least or greatest log index that a message may have.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Bound {
+pub(super) struct IndexBound {
     pub(super) index: u64,
     pub(super) line: u32,
     pub(super) cause: Cause,
 }
 
-impl Bound {
+impl IndexBound {
     pub(super) fn new(index: u64, line: u32, cause: Cause) -> Self {
-        Bound { index, line, cause }
+        IndexBound { index, line, cause }
     }
 
-    pub(super) fn raise(&mut self, other: Bound) {
+    pub(super) fn raise(&mut self, other: IndexBound) {
         if other.index > self.index {
             *self = other;
         }
     }
 
-    pub(super) fn lower(&mut self, other: Bound) {
+    pub(super) fn lower(&mut self, other: IndexBound) {
         if other.index < self.index {
             *self = other;
         }
@@ -74,8 +74,8 @@ pub(super) struct Node {
     pub(super) send: u32,
     /// Whether no page that a client read shows this message.
     pub(super) unseen: bool,
-    pub(super) least: Bound,
-    pub(super) greatest: Bound,
+    pub(super) least: IndexBound,
+    pub(super) greatest: IndexBound,
 }
 
 /// All messages without a known log index.

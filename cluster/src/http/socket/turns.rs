@@ -120,7 +120,7 @@ struct Socket<'a> {
     /// The stage that was last reported to `phase`.
     stage: Stage,
     wire: Wire,
-    /// Counts the requests whose answer has not begun. The socket is not read while this budget is used up.
+    /// The bytes of the requests whose answer has not begun. The socket is not read while this budget is used up.
     requests: Budget,
     /// A long frame that another thread parses. The next frame waits for it, so that sends keep their order.
     parsing: Option<(JoinHandle<Parsed>, Charge)>,

@@ -1,7 +1,7 @@
 //! Begins the next segment.
 //!
-//! If a segment of the usual size does not fit, the log may make short ones. Writing a short segment's header lets the
-//! log remove dropped segments. With retention, short segments also take the entries that lead to a drop.
+//! A header names the log's oldest segment, so the log can remove dropped segments only after it has written a new header. If a
+//! usual segment does not fit, a short one carries that header. With retention, short segments also take the entries that lead to a drop.
 
 use super::{DropsMessages, Log, Segment};
 use crate::log::ballast::Ballast;

@@ -108,6 +108,8 @@ pub(crate) struct Consensus {
     recent_commits: freshness::RecentCommits,
     /// The earliest time at which trouble with this replica's disk may start another transfer of leadership.
     next_hand_over: Time,
+    /// The last term in which this replica asked for votes. An election counts once, although it asks each voter.
+    campaign_term: Term,
     /// What the links were last updated for: the index of the members' entry, whether it is committed, and the leader.
     followed: (LogIndex, bool, Option<NodeId>),
     /// The change of members that has not begun yet.
@@ -138,6 +140,7 @@ impl Consensus {
             recent_commits: freshness::RecentCommits::default(),
             next_housekeeping: context.now(),
             next_hand_over: Time::ZERO,
+            campaign_term: 0,
             followed: (0, false, None),
             asked_change: None,
             changes: Vec::new(),
@@ -396,13 +399,10 @@ impl Consensus {
         }
         self.feed_writer();
         for envelope in messages {
-            if matches!(
-                envelope.message.body,
-                Body::RequestVote {
-                    pre_vote: false,
-                    ..
-                }
-            ) {
+            let asks_for_vote =
+                matches!(envelope.message.body, Body::RequestVote { pre_vote, .. } if !pre_vote);
+            if asks_for_vote && self.campaign_term < envelope.message.term {
+                self.campaign_term = envelope.message.term;
                 self.context.metrics.elections.inc();
             }
             self.heartbeats.sent(&envelope.message, now);

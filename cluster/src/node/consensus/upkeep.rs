@@ -235,7 +235,7 @@ pub(super) fn merged(mut backlog: Work, work: Work, durable: LogIndex) -> Work {
             }
         };
         backlog.committed = Some((committed, at));
-        backlog.lag = work.lag;
+        (backlog.durable, backlog.lag) = (work.durable, work.lag);
     }
     backlog.writes.extend(work.writes);
     backlog.reads.extend(work.reads);

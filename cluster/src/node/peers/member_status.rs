@@ -2,7 +2,7 @@
 //!
 //! ⚠ A peer can be wrong. It may have lost its own directory, have met an emptied replica first, or belong to another
 //! cluster with the same id. So a replica believes only a voter whose directory does not contradict the replica's
-//! records. The peer's own claim to be a voter is not enough: [`is_witness`] has the further conditions.
+//! records. The peer's own claim to be a voter is not enough: [`is_witness`] has the exact conditions.
 
 use super::addresses;
 use super::directories::{self, Record};

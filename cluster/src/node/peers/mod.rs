@@ -160,7 +160,7 @@ impl Peers {
 
 /// Records an address. If there are too many, it forgets that of the lowest id, which is usually the oldest.
 fn remember(met: &mut BTreeMap<NodeId, String>, id: NodeId, address: String) {
-    if met.len() >= MAX_MEMBERS {
+    if met.len() >= MAX_MEMBERS && !met.contains_key(&id) {
         met.pop_first();
     }
     met.insert(id, address);

@@ -85,7 +85,7 @@ impl LocalCluster {
         }
     }
 
-    /// Stops a replica with SIGSTOP. Its connections stay open until [`resume`](Self::resume).
+    /// Pauses a replica with SIGSTOP until [`resume`](Self::resume). Its connections stay open.
     ///
     /// # Errors
     /// If there is no such replica, or if it does not run.

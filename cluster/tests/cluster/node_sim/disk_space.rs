@@ -1,4 +1,4 @@
-//! Followers whose disks are slow or full, and what that does to the room on the other disks.
+//! Followers whose disks are slow or full, and what that does to the free space on the other disks.
 
 use telegraft_cluster::env::Disk;
 use telegraft_cluster::http::NewSend;
@@ -105,7 +105,7 @@ fn a_slow_follower_does_not_fill_the_leaders_disk() {
 }
 
 #[test]
-fn a_leader_with_room_lets_a_follower_catch_up_from_one_checkpoint_under_load() {
+fn a_leader_with_free_space_lets_a_follower_catch_up_from_one_checkpoint_under_load() {
     simulate(async {
         let (mut cluster, leader, [away, _]) = Cluster::of_three(retaining(20)).await;
         cluster.disks[&leader].set_capacity(16 * MIB);
@@ -162,7 +162,7 @@ fn a_leader_refuses_writes_only_while_it_needs_a_full_follower() {
 }
 
 #[test]
-fn a_full_leader_hands_over_only_to_a_majority_with_room() {
+fn a_full_leader_hands_over_only_to_a_majority_with_free_space() {
     simulate(async {
         let (cluster, leader, [follower, _]) = Cluster::of_three(node::Limits::default()).await;
         for id in [leader, follower] {
@@ -317,7 +317,7 @@ fn equally_slow_disks_do_not_pass_the_lead_around() {
 }
 
 #[test]
-fn a_burst_leaves_a_nearly_full_disk_the_room_to_free_itself() {
+fn a_burst_leaves_a_nearly_full_disk_the_space_to_free_itself() {
     simulate(async {
         let cluster = Cluster::start_with(1, 1, Mailbox::Lanes, retaining(60)).await;
         cluster.disks[&1].set_capacity(8 * MIB);
@@ -337,7 +337,7 @@ fn a_burst_leaves_a_nearly_full_disk_the_room_to_free_itself() {
 }
 
 #[test]
-fn a_burst_leaves_followers_the_room_to_free_their_disks_although_their_leader_has_more() {
+fn a_burst_leaves_followers_the_space_to_free_their_disks_although_their_leader_has_more() {
     simulate(async {
         let (mut cluster, leader, followers) = Cluster::of_three(retaining(60)).await;
         cluster.leave_free(leader, 60 * MIB);

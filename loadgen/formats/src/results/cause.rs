@@ -435,6 +435,13 @@ mod tests {
     }
 
     #[test]
+    fn a_replica_far_above_its_share_of_a_processor_is_a_cause() {
+        let with = |excess| causes(&line(|_| {}, &[(MeasuredColumn::CpusExceeded, excess)]));
+        assert_eq!(with(0.01), []);
+        assert_eq!(with(0.96), [Cause::OverShare(0.96)]);
+    }
+
+    #[test]
     fn a_late_generator_gets_the_cause_that_was_measured() {
         let full = |row: &mut RunRow| row.machine_busy = Some(0.97);
         let others = [(MeasuredColumn::MachineOthers, 0.72)];

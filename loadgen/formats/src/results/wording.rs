@@ -19,7 +19,7 @@ pub const NOTHING: &str = "-";
 pub enum SettingValue {
     /// A number in the unit that the setting's [`head`](crate::settings::Names::head) names.
     Number(f64),
-    /// A word.
+    /// Text that is shown as it is, such as a choice's name or `150–300 ms`.
     Word(String),
 }
 

@@ -80,7 +80,7 @@ pub enum Setting {
     ClientSite,
     /// The shortest time of a sync at one replica.
     SlowSyncTime,
-    /// That replica.
+    /// The replica whose syncs take `SlowSyncTime`.
     SlowReplica,
     /// The share of a processor that each replica gets.
     Cpus,
@@ -254,7 +254,7 @@ impl Setting {
             Setting::Build => Definition {
                 usual: Some(Value::Word("current")),
                 sweeps: true,
-                reaches: |system| system == System::Telegraft,
+                reaches: System::runs_own_replicas,
                 about: "The replicas of bench --baseline-bin, and then this build's",
                 ..row("build", Topic::Subject, BUILDS)
             },
@@ -493,7 +493,7 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
 fn tuning_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
-        reaches: |system| system == System::Telegraft,
+        reaches: System::runs_own_replicas,
         is_node_option: true,
         label,
         names: names(key, label, label, label),

@@ -127,7 +127,7 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
     if item.as_text().is_some() {
         let names = [Distance::VARIANTS, &[WORLD][..]].concat();
         let distance = item.name_among("distance", &names)?.parse::<Distance>();
-        // `world` is not a distance and adds no delay here: the sweep holds the round trips of its sites.
+        // `world` has a round trip for each pair of sites, which `sweep.rs` sets. So it adds no common delay here.
         return Ok(distance.map_or(Network::default(), Distance::network));
     }
     let table = item.table(NETWORK_EXAMPLE)?;

@@ -190,7 +190,7 @@ impl TomlText {
         if !workload.description.is_empty() {
             self.key("description", quoted(&workload.description));
         }
-        self.key("message_bytes", sizes(&workload.message_bytes));
+        self.key("message_bytes", message_sizes(&workload.message_bytes));
         self.key("consistency", quoted(workload.consistency));
         self.key("targets", quoted(workload.targets));
         if workload.transport != Transport::default() {
@@ -389,7 +389,7 @@ impl TomlText {
     }
 }
 
-fn sizes(sizes: &Sizes) -> String {
+fn message_sizes(sizes: &Sizes) -> String {
     match sizes {
         Sizes::Fixed(bytes) => size(*bytes),
         Sizes::Uniform(from, to) => format!("{{ uniform = {} }}", list([size(*from), size(*to)])),

@@ -133,6 +133,11 @@ impl System {
         self == System::Nats
     }
 
+    /// Whether the replicas are processes of this program, and so take the options of `telegraft node`.
+    pub(crate) fn runs_own_replicas(self) -> bool {
+        self == System::Telegraft
+    }
+
     /// Returns the system file of a user's own program; none for a built-in system.
     pub fn file(self) -> Option<&'static SystemFile> {
         match self {

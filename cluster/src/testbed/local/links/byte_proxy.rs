@@ -81,7 +81,7 @@ pub(super) async fn connect(
     let (there, back) = (link(from, route.id), link(route.id, from));
 
     let mut replica = None;
-    let passing = pass(there, back, &mut dialer, route.replica, &mut replica);
+    let passing = connect_and_relay(there, back, &mut dialer, route.replica, &mut replica);
     let broken_by = |link: &Link| {
         count(&link.counters.broken, 1);
         Err(Halt::Broken)
@@ -110,7 +110,7 @@ pub(super) async fn connect(
 }
 
 /// Connects to the replica at `address`, and carries both directions to their ends.
-async fn pass(
+async fn connect_and_relay(
     there: &Link,
     back: &Link,
     dialer: &mut TcpStream,

@@ -156,13 +156,13 @@ const WHY: &str = " bytes: a message must hold its id, and fit the server's limi
 
 fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid> {
     match table.get("message_bytes") {
-        Some(item) => sizes(&item),
+        Some(item) => message_sizes(&item),
         None if matches!(arrival, Arrival::Trace { .. }) => Ok(Sizes::Fixed(RECORDED_BYTES)),
         None => Err(table.invalid("missing `message_bytes`: as message_bytes = 128")),
     }
 }
 
-fn sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
+fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
     if item.is_number_or_text() {
         return Ok(Sizes::Fixed(item.bytes(MESSAGE_BYTES, WHY)?));
     }
