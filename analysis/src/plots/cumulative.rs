@@ -48,7 +48,9 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
         "The share of the elections that had ended, by the time since the kill. Ended in all: {}.",
         list(&described, MOST_SERIES)
     );
-    let caption = ["A line that stays below 100 % ends at the limit of its elections.".to_owned()];
+    let has_unended = shown.iter().any(|it| it.ended_ms.len() < it.count);
+    let note = "A line that stays below 100 % ends at the limit of its elections.";
+    let caption = Vec::from_iter(has_unended.then(|| note.to_owned()));
     heading.plot(canvas, alt, &caption)
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::faults::{self, Faults};
 use super::floor::{self, Floor};
 use super::lag::{self, Lag};
-use super::offered::{self, Offered};
+use super::offered::{self, OfferedLoad};
 use super::percentiles::{self, Percentiles};
 use super::stages::{self, StageMeans, Stages};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
@@ -177,7 +177,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
     }
 }
 
-pub(super) fn offered_input() -> Offered {
+pub(super) fn offered_input() -> OfferedLoad {
     let series = |label: &str, colour, capacity: f64, base: f64| {
         let rates = [
             1_000.0, 2_000.0, 4_000.0, 6_000.0, 8_000.0, 10_000.0, 12_000.0, 14_000.0,
@@ -206,7 +206,7 @@ pub(super) fn offered_input() -> Offered {
             points: points.collect(),
         }
     };
-    Offered {
+    OfferedLoad {
         heading: heading("offered", "Response time against offered load"),
         series: vec![
             series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
@@ -484,7 +484,7 @@ pub(super) fn extremes() -> Vec<Plot> {
             kind: MarkKind::Leader,
         })
         .collect();
-    let single = Offered {
+    let single = OfferedLoad {
         heading: heading("extreme-single", "One point"),
         series: vec![offered::Series {
             label: "one".to_owned(),
@@ -503,7 +503,7 @@ pub(super) fn extremes() -> Vec<Plot> {
         sweep::draw(&labels),
         sweep::draw(&Sweep::default()),
         offered::draw(&single),
-        offered::draw(&Offered::default()),
+        offered::draw(&OfferedLoad::default()),
         timeline::draw(&marked),
         timeline::draw(&TimelinePlot::default()),
         stages::draw(&Stages::default()),

@@ -11,7 +11,7 @@ use super::{Colour, Heading, Latency, Plot};
 
 /// The data for the plot of response time by offered load.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Offered {
+pub(crate) struct OfferedLoad {
     pub(crate) heading: Heading,
     /// One series per system or configuration, with p50 and p99 in the same colour. Only the first
     /// ten are drawn.
@@ -72,7 +72,7 @@ pub(crate) fn knee(points: &[Point]) -> Option<Knee> {
 }
 
 /// Draws the plot.
-pub(crate) fn draw(input: &Offered) -> Plot {
+pub(crate) fn draw(input: &OfferedLoad) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let points = || shown.iter().flat_map(|series| &series.points);
@@ -110,7 +110,12 @@ pub(crate) fn draw(input: &Offered) -> Plot {
     input.heading.plot(canvas, alt, &caption)
 }
 
-fn entries(input: &Offered, looks: &[Look], beyond: bool, invalid: bool) -> Vec<(Symbol, String)> {
+fn entries(
+    input: &OfferedLoad,
+    looks: &[Look],
+    beyond: bool,
+    invalid: bool,
+) -> Vec<(Symbol, String)> {
     let mut entries = Vec::new();
     for (series, look) in input.series.iter().zip(looks) {
         let symbol = |dash| Symbol::Line(look.line.dashed(dash), Some(look.shape));

@@ -14,7 +14,7 @@ use super::gallery::{
     timeline_input,
 };
 use super::lag::{self, Lag};
-use super::offered::{self, Offered};
+use super::offered::{self, OfferedLoad};
 use super::percentiles::{self, Percentiles};
 use super::stages::{self, StageMeans, Stages};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
@@ -182,7 +182,7 @@ fn empty_plots_say_so() {
     for plot in [
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&Sweep::default()),
-        offered::draw(&Offered::default()),
+        offered::draw(&OfferedLoad::default()),
         timeline::draw(&TimelinePlot::default()),
         stages::draw(&Stages::default()),
         lag::draw(&Lag::default()),
@@ -441,7 +441,7 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&offered::draw(&Offered { heading, series: series.collect() }));
+        check(&offered::draw(&OfferedLoad { heading, series: series.collect() }));
     }
 
     #[test]

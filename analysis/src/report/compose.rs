@@ -73,7 +73,8 @@ const METHOD: [&str; 3] = [
      others take, so a stall shows in all operations that were due meanwhile.",
     "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
      percentile is that of all response times. Slow trials count like the others. The 95 % intervals come from the \
-     trials' own figures, by Student's t, and need three trials. If a stall puts a percentile outside its interval, the \
+     logarithms of the trials' figures, by Student's t, and need three trials. A run without faults or a planned overload has *stalled* if an \
+     operation waited at least 100 ms, and 20 times the best median. If a stall puts a percentile outside its interval, the \
      interval is widened to reach it. Numbers have three digits.",
     "Two configurations are compared in pairs of trials that ran close together, so a slow moment of the machine hits both. \
      Trials without a partner are left out; if there are no pairs at all, the interval is Welch's. One stall can move a percentile \
@@ -90,7 +91,7 @@ The tables below show all operations together. The files in `tables/` also have 
 /// Follows the name of the baseline.
 const BASELINE: &str = "is the same HTTP server without consensus and log. It parses the same requests and sends answers \
      of the same size, so its throughput is the ceiling that the transport and the load generator set on this \
-     machine.";
+     machine, for the same clients and workload.";
 
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
 pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {

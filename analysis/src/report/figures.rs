@@ -114,7 +114,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     let figure = |(nth, series): (usize, &[plots::offered::Series])| {
         let mut series = series.to_vec();
         colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
-        let input = plots::offered::Offered {
+        let input = plots::offered::OfferedLoad {
             heading: heading(
                 numbered("offered-load", nth),
                 "Response time against offered load",

@@ -168,9 +168,10 @@ pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     }
 }
 
-/// Returns the fraction of a workload's operations that are sends: by its weights, or else as measured.
+/// Returns the fraction of a workload's operations that are sends: by the weights of a closed loop, or else as measured.
 pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
-    if let Some(share) = context.workload(group).and_then(weight_of_sends) {
+    let workload = context.workload(group).filter(|_| !group.is_open());
+    if let Some(share) = workload.and_then(weight_of_sends) {
         return share;
     }
     let of = |op| group.ok_per_s(op).unwrap_or(0.0);

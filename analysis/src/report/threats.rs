@@ -125,7 +125,12 @@ fn short_trials(context: &Context<'_>) -> Threat {
     let mut groups = context.all();
     groups.retain(|group| !group.is_stress());
     let extent = trials::extent(&groups);
-    let mut found = Vec::from_iter(extent.map(|it| format!("A configuration has {it}.")));
+    let subject = if groups.len() < context.groups.len() {
+        "Apart from stress runs, a"
+    } else {
+        "A"
+    };
+    let mut found = Vec::from_iter(extent.map(|it| format!("{subject} configuration has {it}.")));
     let is_young = |run: &&Run| run.any().duration_s < STEADY_FROM_S && !run.is_external();
     let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
     if are_young && !found.is_empty() {
@@ -208,7 +213,7 @@ fn checks(context: &Context<'_>) -> Threat {
     }
     if !context.data.stress.is_empty() {
         found.push(
-            "A stress run misses a wrong state that no read and no digest covered.".to_owned(),
+            "A stress run misses a wrong state that no read showed, and that no comparison of the replicas' hashes covered.".to_owned(),
         );
     }
     ("Gaps in the checks", found)

@@ -6,6 +6,7 @@ use super::cells::ms;
 use super::context::Context;
 use super::lists::{distinct, listed, span};
 use super::text::Text;
+use super::warnings::Reader;
 use crate::groups::group::Group;
 use crate::groups::stalls::Waits;
 use crate::input::run::Run;
@@ -60,8 +61,8 @@ pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
 }
 
-/// Returns a warning for each kind of trouble in the runs that count. `refer` names an example.
-pub(super) fn warnings(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<String> {
+/// Returns a warning for each kind of trouble in the runs that count.
+pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     let counted: Vec<&Run> = groups.flat_map(|it| it.counted.iter().copied()).collect();
     let of_all = |count: usize| format!("{count} of {} runs", context.data.runs.len());
@@ -74,7 +75,7 @@ pub(super) fn warnings(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<
             "{} stalled, for up to {} ms{}.",
             of_all(stalls.len()),
             sig3(*wait_ms),
-            refer(&run.name)
+            reader.reference(&run.name)
         ));
     }
 
@@ -83,7 +84,7 @@ pub(super) fn warnings(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<
         found.push(format!(
             "{} did not reach a steady state, so the figures depend on the length of the run{}.",
             of_all(unsteady.len()),
-            refer(&first.name)
+            reader.reference(&first.name)
         ));
     }
 

@@ -15,14 +15,33 @@ use crate::input::run::Run;
 /// How the note of [`left_out`] begins.
 pub(super) const LEFT_OUT: &str = "Left out of";
 
+/// Who reads the warnings.
+#[derive(Clone, Copy)]
+pub(super) enum Reader {
+    /// Has the report and its runs, and can measure again.
+    User,
+    /// Has only the paper, and so gets no references and no advice.
+    Examiner,
+}
+
+impl Reader {
+    /// Returns a reference to a run or to a section of the report.
+    pub(super) fn reference(self, place: &str) -> String {
+        match self {
+            Reader::User => format!(" ({place})"),
+            Reader::Examiner => String::new(),
+        }
+    }
+}
+
 /// Returns the warnings of a report.
 pub(super) fn all(context: &Context<'_>) -> Vec<Text> {
-    let sentences = sentences(context, |place| format!(" ({place})"));
+    let sentences = sentences(context, Reader::User);
     sentences.into_iter().map(warning).collect()
 }
 
-/// Returns the warnings without their marks. `refer` writes a reference to a run or a section, which only a report has.
-pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec<String> {
+/// Returns the warnings without their marks.
+pub(super) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let runs = &context.data.runs;
     let total = runs.len();
     let mut found = Vec::new();
@@ -33,13 +52,16 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
     let (overloads, causes): (Vec<_>, Vec<_>) = summarise(runs.iter())
         .into_iter()
         .partition(|it| matches!(it.0, Cause::Overload(_)));
-    let in_runs = |(_, count, text)| format!("In {count} of {total} runs, {text}");
+    let in_runs = |(cause, count, advised): (Cause, _, _)| match reader {
+        Reader::User => format!("In {count} of {total} runs, {advised}"),
+        Reader::Examiner => format!("In {count} of {total} runs, {cause:#}."),
+    };
     found.extend(overloads.into_iter().map(in_runs));
     found.extend(mixed_rates(runs.iter()).map(|text| phrases::sentence(&text) + "."));
     if lost_many(context) {
         let invalid = runs.iter().filter(|run| !run.valid()).count();
         let verb = if invalid == 1 { "does" } else { "do" };
-        let see = refer("see “Which runs count”");
+        let see = reader.reference("see “Which runs count”");
         found.push(format!("{invalid} of {total} runs {verb} not count{see}."));
     }
     let imprecise = precision::shortfalls(context.data).into_iter();
@@ -78,7 +100,7 @@ pub(super) fn sentences(context: &Context<'_>, refer: fn(&str) -> String) -> Vec
             "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         ));
     }
-    found.extend(trials::warnings(context, refer));
+    found.extend(trials::warnings(context, reader));
     found
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use telegraft_analysis::report;
 use telegraft_formats::results::{
-    ClusterRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
+    ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
 };
 use telegraft_formats::settings::{Added, Setting};
 
@@ -195,6 +195,28 @@ fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
             assert!(text.contains(lesson), "{lesson} in {text}");
         }
     }
+}
+
+#[test]
+fn a_new_leader_gets_a_warning_only_among_replicas_with_a_share_of_a_processor() {
+    let results = results_of(&[USUAL, with(Setting::Cpus, "0.1", 100)]);
+    let path = results.path().join("results");
+    let elected = |run: &str| EventRow {
+        schema_version: SCHEMA_VERSION,
+        run_id: run.to_owned(),
+        at_s: 0.1,
+        event: "leader".into(),
+        replica: 2,
+        detail: "term 2".to_owned(),
+    };
+    let events = ["variant-0-t1", "variant-1-t2"].map(elected);
+    ResultDir::open(&path)
+        .unwrap()
+        .append_events(&events)
+        .unwrap();
+    let markdown = report::write(&path).unwrap().markdown;
+    let warning = "In 1 of 6 runs, replicas with a share of a processor changed their leader";
+    assert!(markdown.contains(warning), "{markdown}");
 }
 
 #[test]

@@ -149,7 +149,7 @@ fn the_data_select_the_lessons() {
         (
             3,
             replicas(3, 465),
-            "A cluster of three survives the loss of one.",
+            "A cluster of three keeps a majority after the loss of one.",
         ),
         (
             3,
@@ -243,6 +243,23 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         assert!(conclusions.contains(condition), "{conclusions}");
     }
 
+    for (name, reason) in [
+        (
+            "abstract",
+            "less than the same server handles without consensus and log",
+        ),
+        (
+            "consistency-answer",
+            "one order of the messages that explains every answer",
+        ),
+        ("consistency-answer", "The kinds of faults were kill, "),
+        ("elections-answer", "splits the votes: an election takes 2."),
+        ("replicas-answer", "no clear change from three to five"),
+    ] {
+        assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
+    }
+    assert!(!plain("elections-table").contains("p99"));
+
     let method = plain("method");
     let (before, _) = method.split_once(" workloads (").unwrap();
     let (_, rows) = method.split_once("\\midrule").unwrap();
@@ -313,6 +330,12 @@ fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
         assert!(text.contains(caveat), "{name}: {text}");
     }
     assert!(generated("abstract").contains("have caveats"));
+    // An examiner cannot measure again.
+    let threats = generated("threats");
+    assert!(
+        threats.contains("host took") && !threats.contains("Measure again"),
+        "{threats}"
+    );
 }
 
 #[test]

@@ -93,8 +93,9 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
         (Some(true), false) => "Under the faults that were tried, the replicas agree on one order.",
     };
     let is_shown = summary.consistent == Some(true) && !context.data.stress.is_empty();
-    let why = "Any two majorities share a replica, so a new leader has every acknowledged message. But a follower learns of \
-               a commit later than its leader, and not at all while it is cut off. So only a read that asks a majority is sure to be fresh.";
+    let why = "A replica votes only for a log that is as up to date as its own, and any two majorities share a replica. \
+               So a new leader has every acknowledged message. But a follower learns of a commit later than its leader, \
+               and not at all while it is cut off. So only a read that asks a majority is sure to be fresh.";
     let reasons = [
         is_shown.then(|| why.to_owned()),
         Some(summary.verdict.clone()),
@@ -127,11 +128,28 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
     )
 }
 
-/// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
-pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
+/// Returns the usual cluster, with its share of the ceiling.
+fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
     // The ceiling is Telegraft's server, so another system differs from it in more than consensus.
     let group = usual(context).filter(|it| is_default(it.any()))?;
-    let found = share_of_ceiling(group, whole(group), context)?;
+    Some((group, share_of_ceiling(group, whole(group), context)?))
+}
+
+/// Gives the loss against the ceiling, if the trials show one. The sentence follows one with the usual cluster's rate.
+pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
+    let (_, found) =
+        beside_ceiling(context).filter(|(_, it)| it.is_seen() && it.ratio.value < 1.0)?;
+    let interval = found.ratio.interval?;
+    let [loss, least, most] = [found.ratio.value, interval.high, interval.low].map(percent_off);
+    Some(format!(
+        "That is {loss} % ({least} to {most} %) less than the same server handles without consensus and log{}.",
+        phrases::basis(found)
+    ))
+}
+
+/// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
+pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
+    let (group, found) = beside_ceiling(context)?;
     let [with, without] = found.figures.map(sig3);
     let rates = format!(
         "With {}, the cluster handles {with} operations a second, and the same server without consensus and log {without}.",
@@ -145,8 +163,9 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let parts = alone.map(|it| {
         let shared = if sharing::competed(group) { ", and from followers that take the same processors" } else { "" };
         format!(
-            "A single replica, which stores its log but agrees with no one, already loses {} of these points. The rest comes from \
-             replication{shared}.",
+            "A single replica, which stores its log but agrees with no one, handles {}, and so loses {} % already. The rest \
+             comes from replication{shared}.",
+            sig3(it.figures[0]),
             percent_off(it.ratio.value)
         )
     });
@@ -229,7 +248,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
         )
     };
     let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
-        format!("The faults of the stress test can stop a majority, and there writes stopped for up to {longest}.")
+        format!("Under the faults of the stress test, writes stopped for up to {longest}.")
     });
     let lesson = format!("After {}, writes {effect}.", failover::faults(group));
     Conclusion::new(
@@ -254,12 +273,17 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
             let [from, to] = [from, to].map(sig3);
-            format!("The leader sends each entry to every follower, so its own time for an operation grows from {from} to {to} µs.")
+            format!("The leader sends each entry to every follower, and its own time for an operation grows from {from} to {to} µs.")
         }),
         _ => Some("The leader sends each entry to every follower, and handles each answer.".to_owned()),
     };
     let spare = Some((large.any().replicas - 1) / 2).filter(|it| *it > 0);
-    let spare = spare.map(|it| format!("A cluster of {more} survives the loss of {}.", number(it)));
+    let spare = spare.map(|it| {
+        format!(
+            "A cluster of {more} keeps a majority after the loss of {}.",
+            number(it)
+        )
+    });
     let lesson = effect(context, large, &change, found);
     let reasons = [why, replicas::on_sharing(context), spare];
     Conclusion::new(context, &[small, large], lesson, reasons)

@@ -5,7 +5,7 @@ use crate::groups::group::Group;
 use crate::report::cells;
 use crate::report::context::{Context, of_first_directory};
 use crate::report::phrases::mix;
-use crate::report::results::latency::{generator_delay, of_group};
+use crate::report::results::latency::{generator_delay, of_load};
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
@@ -34,8 +34,13 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Gives the response times of a load.
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let (times, mix) = (of_group(context, group)?, mix(context, group));
-    Some(format!("{times} That load has {mix}."))
+    let label = format!("{}, {}", group.any().workload, mix(context, group));
+    of_load(context, group, &label)
+}
+
+/// Gives the same to a reader who does not know the workloads yet.
+pub(super) fn without_name(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    of_load(context, group, &mix(context, group))
 }
 
 /// Has a row for each operation of each load.

@@ -25,6 +25,7 @@ use super::summary::{Question, Summary};
 use super::table::Table;
 use super::table::latex::escape;
 use super::text::Text;
+use super::warnings::Reader;
 use super::{caveats, own_files, site, threats, values, warnings};
 use crate::input::data::{Data, Source};
 use crate::input::system::{has_system_file, is_default};
@@ -37,6 +38,10 @@ const GENERATED: &str = "generated";
 
 /// The first line of each of these files.
 const MARK: &str = "% Written by `telegraft report --paper`, which replaces this file.\n";
+
+/// Explains the words of the verdicts on the actors, for the abstract.
+const BETS: &str = "The actors are meant to gain from writes that share a sync (group commit), from a small mailbox that refuses \
+    load early, and from lanes that put heartbeats before clients.";
 
 /// What was written.
 #[derive(Clone, Debug)]
@@ -166,7 +171,7 @@ fn lessons(conclusions: &[Conclusion]) -> String {
 
 /// Returns the threats to validity, and then the warnings without their references to a report.
 fn limits(context: &Context<'_>) -> String {
-    let warnings = warnings::sentences(context, |_| String::new());
+    let warnings = warnings::sentences(context, Reader::Examiner);
     list(&threats::threats(context)) + &paragraph(&Text::plain(warnings.join(" ")))
 }
 
@@ -241,9 +246,9 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let [consensus, replicas, bets] = lessons.map(|it| Some(it?.lesson));
     let load = latency::loads(context).first().copied();
     let cost = present([
-        consensus,
         speed::answer(context),
-        load.and_then(|it| latency::sentence(context, it)),
+        conclusions::below_ceiling(context).or(consensus),
+        load.and_then(|it| latency::without_name(context, it)),
         replicas.or_else(|| answer(Question::Replicas)),
     ]);
     let first = context.data.runs.first();
@@ -268,7 +273,7 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let rest = present([
         Some(format!("{consistency} {}", summary.verdict)),
         answer(Question::Failover),
-        bets.map(|it| format!("The actors' design makes bets on speed. {it}")),
+        bets.map(|it| format!("{BETS} {it}")),
     ]);
     let caveats = if has_caveats {
         " Some of these figures have caveats, which stand beside the results."
@@ -365,9 +370,15 @@ fn figures(part: &Part) -> impl Iterator<Item = (String, &Figure)> {
 }
 
 fn float(name: &str, figure: &Figure) -> String {
+    // A stress run has three rows for each replica.
+    let width = if figure.name.starts_with("stress-") {
+        0.72
+    } else {
+        0.62
+    };
     format!(
         "\\begin{{figure}}[htbp]\n\\centering\n\
-         \\includegraphics[width=0.72\\linewidth,height=0.47\\textheight,keepaspectratio]{{{GENERATED}/{name}.pdf}}\n\
+         \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{GENERATED}/{name}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
         escape::escape(&figure.title),
         escape::text(figure.caption.spans())

@@ -5,6 +5,7 @@ use telegraft_formats::places::Places;
 use super::{latency, replicas, speed};
 use crate::report::context::Context;
 use crate::report::document::{Block, Document, Figure};
+use crate::report::lists::listed;
 use crate::report::results::{self, consistency, failover, floor, places, stress, transports};
 use crate::report::summary::{Question, Summary};
 use crate::report::table::{Cell, Table};
@@ -13,6 +14,8 @@ use crate::report::{english, sweep_figures};
 
 const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
     before it. `telegraft bench exam` has a stress run with faults.";
+
+const ONE_ORDER: &str = "The checker found one order of the messages that explains every answer.";
 
 const NO_CONDITIONS: &str =
     "These results have no slower network or disk. `telegraft bench exam` measures them.";
@@ -83,6 +86,19 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let mut stressed = stress::short(context).into_iter();
     let outage = stress::longest_outage(&context.data.stress);
     let outage = outage.map(|it| Text::plain(format!("Writes stopped for up to {it}.")));
+    let order =
+        (summary.consistent == Some(true) && outage.is_some()).then(|| Text::plain(ONE_ORDER));
+    let kinds = Vec::from_iter(
+        stress::effective_faults(&context.data.stress)
+            .iter()
+            .map(ToString::to_string),
+    );
+    let kinds = (!kinds.is_empty()).then(|| {
+        Text::plain(format!(
+            "The kinds of faults were {}.",
+            listed(&kinds, "and")
+        ))
+    });
     let plain = |texts: Vec<String>| texts.into_iter().map(Text::plain);
     let of_section = |name, switch| Part {
         name,
@@ -106,8 +122,16 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         name_places(context, table);
     }
     let mut elections = of_section("elections", Some("HasElections"));
-    elections.answer =
-        joined(plain(Vec::from_iter(results::elections::extent(context))).chain(elections.answer));
+    let explained = present([
+        results::elections::split_votes(context),
+        results::elections::extent(context),
+    ]);
+    elections.answer = joined(elections.answer.into_iter().chain(plain(explained)));
+    elections.tables = elections
+        .tables
+        .into_iter()
+        .map(without_p99_of_few)
+        .collect();
     let loads = latency::loads(context);
     let workload = loads.first().map_or("", |it| &it.any().workload);
     let percentiles = format!("percentiles-{workload}");
@@ -127,8 +151,13 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         Part {
             name: "consistency",
             answer: [
-                stressed.next().into_iter().collect(),
-                joined(stressed.chain(outage).chain(consistency::findings(context))),
+                joined(stressed.next().into_iter().chain(order)),
+                joined(
+                    stressed
+                        .chain(kinds)
+                        .chain(outage)
+                        .chain(consistency::findings(context)),
+                ),
             ]
             .concat(),
             lack: (context.data.stress.is_empty() && summary.consistent != Some(false))
@@ -194,7 +223,11 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         Part {
             name: "replicas",
             lack: None,
-            answer: answers(&[Question::Replicas]),
+            answer: joined(
+                answers(&[Question::Replicas])
+                    .into_iter()
+                    .chain(replicas::flat_steps(context).map(Text::plain)),
+            ),
             details: Vec::new(),
             figures: figure(&["cost-replicas", "throughput-replicas", "latency-replicas"]),
             tables: present([own(replicas::table(context)).or_else(|| table(&["replicas"]))]),
@@ -268,6 +301,14 @@ fn name_transports(table: &mut Table) {
             }
         }
     }
+}
+
+/// Drops the p99 if it is the maximum in every row, as it is with fewer than 100 elections.
+fn without_p99_of_few(table: Table) -> Table {
+    let columns = table.position("p99_ms").zip(table.position("max_ms"));
+    let is_max =
+        columns.is_some_and(|(p99, max)| table.rows.iter().all(|row| row[p99] == row[max]));
+    table.without_columns(|column, _| is_max && column.key == "p99_ms")
 }
 
 /// Drops the column with the names of the runs if they are all the same.

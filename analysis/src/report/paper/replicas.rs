@@ -8,7 +8,8 @@ use crate::groups::pairing::difference;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
-use crate::report::phrases::whole;
+use crate::report::lists::listed;
+use crate::report::phrases::{number, whole};
 use crate::report::results::replicas::curves;
 use crate::report::results::sharing::leader_us;
 use crate::report::table::{Cell, Column, Table};
@@ -27,6 +28,24 @@ const COLUMNS: [Column; 8] = [
     Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
     Column::number("leader_cpu_us", "leader", "µs"),
 ];
+
+/// Names the steps between neighbouring sizes that show no clear change. The answer skips sizes, and would hide them.
+pub(super) fn flat_steps(context: &Context<'_>) -> Option<String> {
+    let curves = curves(context);
+    let sizes = curves.first().filter(|it| it.len() > 3)?;
+    let subject = if sizes[0].any().cpus().is_some() {
+        "With a share for each replica, the"
+    } else {
+        "The"
+    };
+    let flat = sizes.windows(2).filter_map(|pair| {
+        let range = difference(pair[1], pair[0], whole(pair[1]), Metric::OkPerS)?.unseen_range()?;
+        let [from, to] = [pair[0], pair[1]].map(|it| number(it.any().replicas));
+        Some(format!("from {from} to {to} ({range})"))
+    });
+    let flat = listed(&Vec::from_iter(flat), "and");
+    (!flat.is_empty()).then(|| format!("{subject} throughput shows no clear change {flat}."))
+}
 
 /// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to compare.
 pub(super) fn table(context: &Context<'_>) -> Table {

@@ -30,7 +30,7 @@ const COLUMNS: [Column; 8] = [
 ];
 
 /// Returns the throughput of a closed loop. That of an open one is given.
-fn reached(group: &Group<'_>) -> Option<f64> {
+fn closed_loop_rate(group: &Group<'_>) -> Option<f64> {
     group.ok_per_s(whole(group)).filter(|_| !group.is_open())
 }
 
@@ -74,7 +74,7 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<
     };
     let others = context.groups.iter().filter(is_same_cluster);
     others.fold(usual, |best, it| {
-        if reached(it) > reached(best) {
+        if closed_loop_rate(it) > closed_loop_rate(best) {
             it
         } else {
             best

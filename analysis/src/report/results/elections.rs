@@ -3,6 +3,7 @@
 use telegraft_formats::results::{ElectionRow, RunLine};
 use telegraft_formats::settings::Setting;
 
+use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::number::{Number, count, plain, sig3};
@@ -40,6 +41,9 @@ const COLUMNS: [Column; 13] = [
     Column::number("uncertainty_ms", "precision", "ms"),
     Column::text("trials", "trials"),
 ];
+
+/// The difference in the mean number of terms from which on split votes are named as a cause.
+const CLEARLY_MORE_TERMS: f64 = 0.5;
 
 /// The most configurations in the answer.
 const MAX_NAMED: usize = 8;
@@ -80,6 +84,12 @@ impl Elections<'_, '_> {
     fn unended(&self) -> u64 {
         let rows = self.rows.iter();
         rows.filter(|row| row.elected_ms.is_none()).count() as u64
+    }
+
+    /// Returns the mean number of terms that an election began, if all had a winner.
+    fn mean_terms(&self) -> Option<f64> {
+        let terms = Vec::from_iter(self.rows.iter().map(|row| row.terms as f64));
+        (self.unended() == 0).then(|| mean(&terms))
     }
 
     fn limit_ms(&self) -> f64 {
@@ -222,13 +232,33 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
+/// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms than those of the widest.
+pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
+    let mut all = of_first_directory(measured(context), |it| it.group.directory());
+    // The last configuration is the reference. The others may differ from it only in their timeouts.
+    let last = all.last()?.group;
+    all.retain(|it| it.unended() == 0 && same_but(it.group, last, &[Setting::ElectionTimeout]));
+    let width = |it: &&Elections<'_, '_>| match timeout(it.group) {
+        [Some(least), Some(most)] => most.saturating_sub(least),
+        _ => 0,
+    };
+    let (narrow, wide) = (all.iter().min_by_key(width)?, all.iter().max_by_key(width)?);
+    let (many, few) = (narrow.mean_terms()?, wide.mean_terms()?);
+    (width(&narrow) < width(&wide) && many >= few + CLEARLY_MORE_TERMS).then(|| {
+        format!(
+            "A narrow range lets several replicas campaign at once, which splits the votes: an election takes {} terms with {}, and {} with {}.",
+            sig3(many), narrow.label, sig3(few), wide.label
+        )
+    })
+}
+
 /// Says how the experiment was set up, in the terms in which the authors of Raft describe theirs.
 pub(crate) fn extent(context: &Context<'_>) -> Option<String> {
     let all = of_first_directory(measured(context), |it| it.group.directory());
     let rows = all.iter().map(|it| it.group.any());
     let added = rows.map(|row| row.rtt_us.unwrap_or(0) + row.sync_time_us.unwrap_or(0));
     Some(format!(
-        "Here, delays of {} ms stand in for that round trip and sync, and each timeout has {} elections.",
+        "Delays add {} ms to a round trip and a sync together, and each timeout has {} elections.",
         span(added.map(cells::ms), plain)?,
         span(all.iter().map(|it| it.rows.len() as f64), plain)?
     ))
@@ -249,7 +279,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     };
     for it in &all {
         let elected = it.elected();
-        let terms: Vec<f64> = it.rows.iter().map(|row| row.terms as f64).collect();
         let mut late = it.times(|row| row.uncertainty_ms);
         late.retain(|ms| ms.is_finite());
         table.row(vec![
@@ -261,7 +290,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             it.means_of_trials()
                 .map_or(Cell::Unknown, |means| cells::range(&means)),
             time(percentile(&elected, 100)),
-            Cell::number((it.unended() == 0).then(|| mean(&terms))),
+            Cell::number(it.mean_terms()),
             time(percentile(&it.times(|row| row.first_write_ms), 50)),
             Cell::count(it.unended()),
             Cell::Number(Number::setting(it.limit_ms())),

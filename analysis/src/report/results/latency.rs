@@ -232,7 +232,12 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// Gives the load of a group, and its response times.
 pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let text = within(context, group)?;
+    of_load(context, group, &group.any().workload)
+}
+
+/// Like [`of_group`], but calls the load by `label`.
+pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
+    let text = within(context, group, label)?;
     Some(phrases::ended(context, &text, group, &said(context, group)))
 }
 
@@ -248,7 +253,7 @@ fn said(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
 }
 
 /// Names the load of a group, and its p50 and p99 as the tables have them.
-fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = whole(group);
     let load = if group.is_open() {
         let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
@@ -280,8 +285,7 @@ fn within(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         _ => return None,
     };
     Some(format!(
-        "{load} ({}), {} {times}",
-        group.any().workload,
+        "{load} ({label}), {} {times}",
         phrases::with_verb(context, group, "answer")
     ))
 }

@@ -26,8 +26,8 @@ use crate::report::text::Text;
 const CAPTION: &str = "\
 The *floor* is the time that network and disks take alone. It has the client's way to its replica, and the way on to the \
 leader. A send then waits for the syncs of the fastest majority, and a linearizable read for the answers of the nearest one. \
-A lease saves these answers only at the leader. A local read waits for no other replica. *Slowest replica*: when the last \
-replica has stored a send.";
+A lease saves these answers only at the leader. A local read waits for no other replica. *Slowest replica*: the computed time \
+until the last replica has stored a send.";
 
 /// One operation of a configuration with places.
 struct Row<'c, 'a> {

@@ -156,7 +156,12 @@ impl<'c, 'a> Control<'c, 'a> {
         let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
         let doubt = |it| phrases::unseen(it).unwrap_or_else(|| phrases::untested(it.ratio.trials));
         let doubt = self.difference(measure).map(doubt).unwrap_or_default();
-        let text = format!("{subject} {with} {unit} instead of {without}{doubt}.");
+        let is_percentile = matches!(measure, RunMetric::P99);
+        let typical = self
+            .difference(measure)
+            .filter(|it| is_percentile && !it.is_seen());
+        let basis = typical.map(phrases::basis).unwrap_or_default();
+        let text = format!("{subject} {with} {unit} instead of {without}{doubt}{basis}.");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
 
@@ -241,15 +246,16 @@ impl<'c, 'a> Control<'c, 'a> {
         let is_open = !pays && outcome != Some(stats::Verdict::Slower);
         Some(match self.bet {
             Bet::Batches if pays && self.is_synced() => format!(
-                "Sends that wait share one sync: a batch has {} messages on average, and the leader needs only {} syncs a \
-                 second for {} operations.",
-                of(BATCH)?,
+                "Sends that wait share one sync: the leader needs only {} syncs a second for {} operations. Its actor takes \
+                 {} messages at once on average, and one sync can cover several such batches.",
                 of(SYNCS)?,
-                of(RunMetric::Throughput)?
+                of(RunMetric::Throughput)?,
+                of(BATCH)?
             ),
             Bet::SmallMailbox if is_slower => format!(
-                "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.",
-                of(REFUSALS)?
+                "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.{}",
+                of(REFUSALS)?,
+                self.quicker_heartbeats().unwrap_or_default()
             ),
             Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
                 "Even in one queue, 99 % of the heartbeats of the worst second get their answer within {} ms. No election began, so this load cannot show whether lanes prevent one.",
@@ -259,7 +265,14 @@ impl<'c, 'a> Control<'c, 'a> {
         })
     }
 
-    /// Late heartbeats may cause elections.
+    /// Names what a small mailbox gains although it loses throughput, if the trials show it.
+    fn quicker_heartbeats(&self) -> Option<String> {
+        let is_quicker = self.difference(HEARTBEAT)?.verdict() == stats::Verdict::Faster;
+        let clause = self.clause(DELAY).filter(|_| is_quicker)?;
+        Some(format!(" It does keep the queue short: {clause}"))
+    }
+
+    /// Says how many elections began with lanes and with one queue. Late heartbeats may cause them.
     fn elections(&self) -> String {
         match [self.with, self.without].map(elections) {
             [0, 0] => "Neither mailbox causes an election.".to_owned(),
@@ -328,7 +341,7 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
     let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
     let what = format!(
-        "Each column changes one thing. From left to right, the columns have {} clients.",
+        "The bars of one colour in a column differ in one setting. From left to right, the columns have {} clients.",
         listed(&loads.collect::<Vec<_>>(), "and")
     );
     Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))

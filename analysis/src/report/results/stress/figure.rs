@@ -47,13 +47,14 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
             kind => format!(" {letter}: {kind}."),
         };
         let letters: String = used.map(explained).collect();
+        let lanes = if input.lanes.is_empty() { "" } else { " The other faults have a row each, below the replicas." };
         let what = match input.replicas.as_slice() {
             [] => "The faults by kind, above the successful sends.".to_owned(),
             _ => format!(
                 "Each replica has three rows. The first shows its role and term once a second, with a gap where it did \
                  not answer. The second shows its faults.{letters} The third shows how many entries it is behind the \
                  foremost replica, on the logarithmic scale at the right. Dark bars count the entries that its log \
-                 lacks, and light bars those that it has stored but not yet applied."
+                 lacks, and light bars those that it has stored but not yet applied.{lanes}"
             ),
         };
         Figure::from_plot(faults::draw(&input), &what)
