@@ -13,7 +13,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable
-      - run: .ci/run lint test
+      - run: .ci/run idle test lint
 
   archive:
     if: github.ref_type == 'tag'
