@@ -2,6 +2,7 @@
 //!
 //! `cargo test --lib real_trials -- --ignored --nocapture` prints the shares of 2,000 draws each.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::comparison::{Compared, Comparison};
@@ -138,20 +139,21 @@ fn simulate(draws: usize, slack: f64) {
         ),
     ];
     for (nth, (name, change)) in changes.into_iter().enumerate() {
-        let mut draw = |_| {
-            recipe(
-                products[random.below(products.len())],
-                change,
-                None,
-                &mut random,
-            )
+        let mut wrong = BTreeMap::new();
+        let draw = |_| {
+            let one = products[random.below(products.len())];
+            let end = recipe(one, change, None, &mut random);
+            if (end.0 == Judgement::Passed) != (nth == 0) {
+                *wrong.entry((&one.workload, &one.system)).or_insert(0) += 1;
+            }
+            end
         };
-        let ends: Vec<(Judgement, usize)> = (0..draws).map(&mut draw).collect();
+        let ends: Vec<(Judgement, usize)> = (0..draws).map(draw).collect();
         let share = |judgement| percent(ends.iter().filter(|it| it.0 == judgement).count());
         let (passed, regressed) = (share(Judgement::Passed), share(Judgement::Regressed));
         let rounds = ends.iter().map(|it| it.1).sum::<usize>() / draws;
         let found = format!(
-            "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average"
+            "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average. Wrong: {wrong:?}"
         );
         eprintln!("{found}");
         let is_right = if nth == 0 {
