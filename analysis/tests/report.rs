@@ -443,6 +443,7 @@ fn files(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
 /// Spreadsheets and later versions save the file in other forms. If it can be read, the report is
 /// the same. Otherwise the error names the file, and nothing changes.
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_report_survives_an_unreadable_runs_csv() {
     let utf_16 = |text: &str| {
         let units = "\u{feff}".encode_utf16().chain(text.encode_utf16());

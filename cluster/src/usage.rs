@@ -139,28 +139,38 @@ fn unreadable(pid: u32, file: &str) -> io::Error {
 
 #[cfg(test)]
 mod tests {
+    use std::io::Write as _;
+    use std::process::{Command, Stdio};
+
     use super::*;
 
     #[test]
     fn work_and_allocations_of_a_process_are_measured() {
-        let pid = std::process::id();
-        let before = cpu_seconds(pid).expect("this process exists");
-        let memory_before = anonymous_memory_bytes(pid).expect("this process exists");
-        let mut kept = vec![0_u8; 64 << 20];
-        let mut round = 0_u8;
-        while cpu_seconds(pid).expect("this process exists") < before + 0.05 {
-            round = round.wrapping_add(1);
-            kept.fill(round);
+        // Other tests free memory of this process meanwhile, so the test measures a child. `tail` keeps all that it reads.
+        let mut child = Command::new("tail")
+            .args(["-c", "1000000000"])
+            .stdin(Stdio::piped())
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap();
+        let (pid, mut input) = (child.id(), child.stdin.take().unwrap());
+        let memory = || anonymous_memory_bytes(pid).unwrap();
+        // This is more than a pipe holds, so the child has begun to read.
+        let mebibyte = vec![b'x'; 1 << 20];
+        input.write_all(&mebibyte).unwrap();
+        let (memory_before, cpu_before) = (memory(), cpu_seconds(pid).unwrap());
+        let mut written = 0;
+        while written < 32 || cpu_seconds(pid).unwrap() < cpu_before + 0.02 {
+            assert!(written < 900, "the child seems to take no processor time");
+            input.write_all(&mebibyte).unwrap();
+            written += 1;
         }
-        let memory = anonymous_memory_bytes(pid).expect("this process exists");
+        let grown = (memory() - memory_before) >> 20;
+        drop(input);
+        child.wait().unwrap();
         assert!(
-            std::hint::black_box(&kept)
-                .iter()
-                .all(|byte| *byte == round)
-        );
-        assert!(
-            memory >= memory_before + (32 << 20),
-            "{memory_before} before, {memory} with 64 MiB more"
+            (written - 2..2 * written).contains(&grown),
+            "{grown} MiB for {written}"
         );
     }
 

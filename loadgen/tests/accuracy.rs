@@ -157,6 +157,7 @@ fn exponential_p_value(mut gaps: Vec<f64>) -> f64 {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn gaps_are_exponential() {
     // If the rate is off by 3 %, the two distributions are 0.03 / e = 0.011 apart. With 40,000 gaps
     // (20 s), a distance of 0.0098 is significant, so the test detects the error for some seeds only.
@@ -280,6 +281,7 @@ fn when_idle_response_times_show_the_whole_length_of_a_stall() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn operations_without_a_free_connection_are_unfinished() {
     let _alone = alone();
     // 500 operations a second are due, and two connections get at most 20 answers a second each.

@@ -159,6 +159,7 @@ async fn a_pause_during_the_load_is_named() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn an_election_that_the_command_slept_through_is_held_again() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

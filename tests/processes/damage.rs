@@ -48,6 +48,7 @@ fn flip_a_bit(path: &Path, offset: usize) {
 const TORN: &str = "a torn batch at the end of the log was cut";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn a_torn_batch_at_the_end_of_a_followers_log_is_cut_and_reported() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;

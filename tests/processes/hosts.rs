@@ -45,6 +45,7 @@ async fn nothing_stays(dir: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn a_generator_host_measures_and_the_results_come_back() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();

@@ -272,6 +272,7 @@ async fn a_single_replica_with_a_hanging_disk_answers_in_time_and_stops() {
 /// The leader's syncs and reads hang, and a follower returns that lacks more than the leader keeps in memory. No write can be
 /// committed until the other follower leads.
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: the gate runs it"]
 async fn a_leader_whose_reads_hang_gives_way_to_a_sound_majority() {
     let programs = TempDir::new().expect("a directory");
     let library = format!("{HANGING_FDATASYNC}{HANGING_READS}");

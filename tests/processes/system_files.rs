@@ -143,6 +143,7 @@ async fn a_program_that_refuses_all_sends_under_faults_does_not_pass() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_program_that_reads_from_an_old_copy_has_stale_reads() {
     let read = r#"            room = self.rooms.get(room_id, [])
             page = room[-limit:] if after is None else room[after : after + limit]
@@ -173,6 +174,7 @@ async fn a_program_that_reads_from_an_old_copy_has_stale_reads() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_program_that_applies_a_write_twice_has_duplicates() {
     let twice = format!(
         "            if self.index % 20 == 19:\n                self.apply(room_id, author, body)\n{APPLY}"
@@ -187,6 +189,7 @@ async fn a_program_that_applies_a_write_twice_has_duplicates() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
     // It applies each write, and answers some with 500. Pages have three messages at most.
     let edits = [
@@ -213,6 +216,7 @@ async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn results_have_the_file_and_never_start_it() {
     let Some(project) = Project::single(&[]) else {
         return;

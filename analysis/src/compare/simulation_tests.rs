@@ -30,7 +30,8 @@ fn real_configurations() -> Vec<Configuration> {
         }
     }
     // A comparison with a baseline leaves the shares of a processor out.
-    all.retain(|one| one.trials.len() >= 8 && !one.system.contains("cpus"));
+    let has_share = |one: &Configuration| one.row.as_ref().is_some_and(|row| row.cpus().is_some());
+    all.retain(|one| one.trials.len() >= 8 && !has_share(one));
     all
 }
 

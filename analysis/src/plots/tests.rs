@@ -420,6 +420,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_sweep_can_be_drawn(
         heading in heading(),
         (what, axis, bars) in (label(), label(), any::<bool>()),
@@ -431,6 +432,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_offered_load_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), latency(), latency(), any::<bool>()), 0..8)), 0..12),
@@ -503,6 +505,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "slow: the gate runs it"]
     fn any_lag_can_be_drawn(
         heading in heading(),
         replicas in vec((label(), colour(), vec((amount(), option::of(amount()), option::of(amount())), 0..30)), 0..12),

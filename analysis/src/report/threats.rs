@@ -28,7 +28,7 @@ Slow networks, far sites and slow disks are delays that Telegraft adds. These la
 
 const SHARES: &str = "\
 A replica with a share of a processor is stopped whenever it has used that up, and all its measured times include these stops. \
-No run on separate machines has confirmed the ratios that follow.";
+No run on separate machines has confirmed the ratios that such shares give.";
 
 /// A title, and the sentences below it. A threat without sentences does not apply to the results.
 type Threat = (&'static str, Vec<String>);

@@ -145,6 +145,7 @@ fn the_first_directory_decides_the_headlines_and_the_terminal_has_the_main_ones(
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_crowded_terminal_keeps_the_caveats() {
     let mut summary = report::draft(&[committed("exam")])
         .unwrap()

@@ -549,6 +549,7 @@ fn pause<const LAST: u32>(row: &mut RunRow) {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
     let dir = tempfile::tempdir().unwrap();
     for (trials, expected, text) in [

@@ -107,6 +107,7 @@ fn extra_columns_and_other_line_ends_change_nothing() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn rows_of_a_later_version_are_left_out_one_by_one() {
     each_file(
         |bytes| text(bytes).replacen("\n1,", "\n9,", 1).into_bytes(),
@@ -120,6 +121,7 @@ fn rows_of_a_later_version_are_left_out_one_by_one() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_partial_last_line_is_skipped() {
     each_file(
         |mut bytes| {
@@ -136,6 +138,7 @@ fn a_partial_last_line_is_skipped() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
     each_file(
         |bytes| bytes.trim_ascii_end().to_vec(),
@@ -148,6 +151,7 @@ fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn malformed_lines_are_skipped_one_by_one() {
     each_file(
         |mut bytes| {
@@ -177,6 +181,7 @@ fn an_empty_file_is_reported() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn directories_in_place_of_files_are_reported() {
     for file in FILES.into_iter().chain(["suite.toml", "environment.json"]) {
         let copy = copy("well");
@@ -191,6 +196,7 @@ fn directories_in_place_of_files_are_reported() {
 /// Reading a device would never end.
 #[cfg(unix)]
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_device_is_not_read() {
     for file in FILES.into_iter().chain(["suite.toml", "environment.json"]) {
         let copy = copy("well");
@@ -254,6 +260,7 @@ fn runs_without_rows_and_operations_have_a_report() {
 
 /// Some numbers are impossible. The largest possible ones must not overflow sums.
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn numbers_out_of_range() {
     for (from, to, reason) in [
         (
@@ -387,6 +394,7 @@ fn intervals_of_unknown_operations_are_reported() {
 
 /// A run that was interrupted while its rows were written must not pass for a complete one.
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn runs_with_missing_rows_do_not_count() {
     let cut = |dir: &Path, lost: &[&str]| {
         edit(&dir.join("runs.csv"), |text| {

@@ -88,6 +88,7 @@ fn noise_is_steady() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_drift_is_found_and_named() {
     // The limit for 20 seconds is lower, because 20 values do not show well whether they are correlated.
     for drift in [0.15, -0.15, 0.2, -0.2] {

@@ -153,6 +153,7 @@ fn full_disks_are_freed_although_the_leader_lags() {
 
 /// The leader's disk is small and slow, but no single write takes as long as a stall.
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_leader_gives_way_if_its_disk_holds_writes_up_again_and_again() {
     let plan = Plan::draw(1_125, 3);
     assert!(plan.disk_bytes.is_some(), "the seed has another plan now");

@@ -92,6 +92,7 @@ async fn a_term_that_goes_down_is_a_violation() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_late_refusal_that_lowers_the_term_is_found() {
     if let Some(ended) = play("takes-terms-of-refusals", "late-vote-refusal").await {
         ended.exits_with(3).says(&["term-went-down: "]);
@@ -146,6 +147,7 @@ async fn a_heartbeat_that_commits_nothing_is_named() {
 }
 
 #[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn a_correct_program_passes_and_a_situation_that_needs_more_replicas_is_skipped() {
     if !has_python() {
         return;

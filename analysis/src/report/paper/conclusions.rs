@@ -4,6 +4,7 @@ use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
 use super::latency::{loads, sentence};
+use super::replicas::flat_steps;
 use super::speed::{clients, usual};
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
@@ -137,13 +138,14 @@ fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Di
 
 /// Gives the loss against the ceiling, if the trials show one. The sentence follows one with the usual cluster's rate.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
-    let (_, found) =
+    let (group, found) =
         beside_ceiling(context).filter(|(_, it)| it.is_seen() && it.ratio.value < 1.0)?;
     let interval = found.ratio.interval?;
     let [loss, least, most] = [found.ratio.value, interval.high, interval.low].map(percent_off);
     Some(format!(
-        "That is {loss} % ({least} to {most} %) less than the same server handles without consensus and log{}.",
-        phrases::basis(found)
+        "That is {loss} % ({least} to {most} %) less than the same server handles without consensus and log{}.{}",
+        phrases::basis(found),
+        other_losses(context, group).1
     ))
 }
 
@@ -169,23 +171,31 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
             percent_off(it.ratio.value)
         )
     });
+    let (mut others, losses) = other_losses(context, group);
+    let lesson = effect(context, group, "consensus with its log", found) + &losses;
+    others.push(group);
+    Conclusion::new(context, &others, lesson, [Some(rates), parts])
+}
+
+/// Returns the other loads that have a ceiling, and a sentence with their losses, which begins with a space or is empty.
+fn other_losses<'c, 'a>(
+    context: &'c Context<'a>,
+    usual: &Group<'a>,
+) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
-    others.retain(|it| !std::ptr::eq(*it, group) && is_default(it.any()));
+    others.retain(|it| !std::ptr::eq(*it, usual) && is_default(it.any()));
     let loss = |it: &&Group<'_>| {
         let found = share_of_ceiling(it, whole(it), context)?;
         let (mix, transport) = (phrases::mix(context, it), transports::phrase(it));
-        let text = format!(
-            "{} % with {mix} {transport}",
-            percent_off(found.ratio.value)
-        );
-        (found.is_seen() && found.ratio.value < 1.0).then_some(text)
+        let percent = percent_off(found.ratio.value);
+        (found.is_seen() && found.ratio.value < 1.0)
+            .then(|| format!("{percent} % with {mix} {transport}"))
     };
-    let mut lesson = effect(context, group, "consensus with its log", found);
-    if let losses @ [_, ..] = &Vec::from_iter(others.iter().filter_map(loss))[..] {
-        lesson += &format!(" The loss is {}.", listed(losses, "and"));
-    }
-    others.push(group);
-    Conclusion::new(context, &others, lesson, [Some(rates), parts])
+    let sentence = match &Vec::from_iter(others.iter().filter_map(loss))[..] {
+        [] => String::new(),
+        losses => format!(" The loss is {}.", listed(losses, "and")),
+    };
+    (others, sentence)
 }
 
 /// Judges the wait of the usual load, and then that with the slowest network or disk.
@@ -285,7 +295,12 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         )
     });
     let lesson = effect(context, large, &change, found);
-    let reasons = [why, replicas::on_sharing(context), spare];
+    let reasons = [
+        why,
+        flat_steps(context),
+        replicas::on_sharing(context),
+        spare,
+    ];
     Conclusion::new(context, &[small, large], lesson, reasons)
 }
 

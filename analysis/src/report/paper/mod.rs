@@ -21,6 +21,8 @@ use questions::{Part, present};
 use super::context::Context;
 use super::document::{Block, Document, Figure};
 use super::lists::{distinct, listed};
+use super::phrases::counted;
+use super::results::stress;
 use super::summary::{Question, Summary};
 use super::table::Table;
 use super::table::latex::escape;
@@ -255,9 +257,16 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
     let site = first.map_or(String::new(), |run| site::sentence(context.data, run));
     // An audit after the load says nothing about the time before it.
     let consistency = if context.data.stress.is_empty() {
-        "No stress run was made. Do the replicas agree after the load?"
+        "No stress run was made. Do the replicas agree after the load?".to_owned()
     } else {
-        "Are all replicas really consistent at any time?"
+        let stress = &context.data.stress;
+        let (runs, faults) = (
+            counted(stress.len(), "stress run"),
+            stress::happened(stress),
+        );
+        format!(
+            "Are all replicas really consistent at any time? The answer rests on {runs} with {faults} faults."
+        )
     };
     let subject = match subject(context).filter(|row| !is_default(row)) {
         Some(row) if has_system_file(row) => {

@@ -154,6 +154,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 joined(stressed.next().into_iter().chain(order)),
                 joined(
                     stressed
+                        .chain(stress::unknown(&context.data.stress))
                         .chain(kinds)
                         .chain(outage)
                         .chain(consistency::findings(context)),
@@ -163,7 +164,7 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
             lack: (context.data.stress.is_empty() && summary.consistent != Some(false))
                 .then_some(NO_STRESS),
             details: Vec::new(),
-            figures: figure(&["stress-", "lag-"]),
+            figures: figure(&["stress-"]),
             tables: Vec::from_iter(
                 table(&["stress-staleness", "stress-runs", "consistency"]).map(without_only_run),
             ),

@@ -82,6 +82,7 @@ fn a_unit_is_uniform() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn an_exponential_has_mean_one() {
     let mut draws = draws(3);
     let law = |mean: f64| move |x: f64| 1.0 - (-x / mean).exp();
@@ -94,6 +95,7 @@ fn an_exponential_has_mean_one() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_normal_has_mean_zero_and_deviation_one() {
     let mut draws = draws(4);
     let law = |mean: f64, sigma: f64| move |x: f64| normal_cdf((x - mean) / sigma);
@@ -106,6 +108,7 @@ fn a_normal_has_mean_zero_and_deviation_one() {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn a_log_normal_has_its_median_and_sigma() {
     let mut draws = draws(5);
     let law = |median: f64, sigma: f64| move |x: f64| normal_cdf((x / median).ln() / sigma);
@@ -304,6 +307,7 @@ fn first(seed: u64, stream: u64, index: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "slow: the gate runs it"]
 fn every_bit_of_seed_stream_and_index_changes_half_of_the_first_draw() {
     /// The number of pairs for each bit.
     const PAIRS: u64 = 4_096;

@@ -88,6 +88,7 @@ async fn connections_are_open_before_the_load() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: the gate runs it"]
 async fn a_stop_in_the_warm_up_ends_the_load() {
     let scenario = sends(2, 2_000.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;

@@ -177,7 +177,7 @@ impl<'c, 'a> Control<'c, 'a> {
             Some((rates, own, shared)) => {
                 let [of_batches, of_sync] = [own, shared].map(times);
                 let text = format!(
-                    " If neither side syncs, {rates} So the batches themselves give a factor of {of_batches}, and the \
+                    " With syncs off in both configurations, {rates} So the batches themselves give a factor of {of_batches}, and the \
                      shared sync a further factor of {of_sync}."
                 );
                 (
@@ -258,7 +258,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 self.quicker_heartbeats().unwrap_or_default()
             ),
             Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
-                "Even in one queue, 99 % of the heartbeats of the worst second get their answer within {} ms. No election began, so this load cannot show whether lanes prevent one.",
+                "Even in one queue, the delay of heartbeats is only {} ms. No election began, so this load cannot show whether lanes prevent one.",
                 shown(self.without, HEARTBEAT)?
             ),
             _ => return None,

@@ -102,7 +102,7 @@ fn total(stress: &[Stress], figure: impl Fn(&StressVerdict) -> u64) -> u64 {
 }
 
 /// Returns the number of faults that had an effect.
-fn happened(stress: &[Stress]) -> u64 {
+pub(crate) fn happened(stress: &[Stress]) -> u64 {
     total(stress, |it| sum(it.faults.values().map(|of| of.happened)))
 }
 
@@ -314,8 +314,8 @@ fn local(stress: &[Stress]) -> Option<Text> {
     ];
     let most = format!("99 % were at most {} behind", time(ms.p99));
     let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
-        Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed nothing"),
-        Some((share, _)) => format!("at least {share} missed nothing, and {most}"),
+        Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed no message"),
+        Some((share, _)) => format!("at least {share} missed no message, and {most}"),
         None => format!("half were at most {} behind, and {most}", time(ms.p50)),
     };
     Some(Text::plain(format!(
@@ -349,7 +349,7 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
 }
 
 /// Describes the sends whose outcome is unknown.
-fn unknown(stress: &[Stress]) -> Option<Text> {
+pub(crate) fn unknown(stress: &[Stress]) -> Option<Text> {
     let sends = total(stress, |it| it.check.unknown_sends);
     let appeared = total(stress, |it| it.check.unknown_appeared);
     let implied = total(stress, |it| it.check.unknown_implied);

@@ -13,7 +13,9 @@ mod figure;
 mod tables;
 mod violations;
 
-pub(crate) use answer::{effective_faults, longest_outage, short, values, verdict};
+pub(crate) use answer::{
+    effective_faults, happened, longest_outage, short, unknown, values, verdict,
+};
 
 use crate::report::context::Context;
 use crate::report::document::Section;
