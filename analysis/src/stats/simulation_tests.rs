@@ -1,6 +1,6 @@
 //! Simulates thousands of experiments to measure how well intervals and tests work. Seeds are
 //! fixed, so the printed results are the same on every machine (`cargo test -p telegraft-analysis
-//! simulation -- --nocapture`).
+//! simulation -- --include-ignored --skip manual_ --nocapture`).
 
 use std::f64::consts::TAU;
 use std::sync::Arc;

@@ -9,7 +9,7 @@
 //! ```sh
 //! proofs/bugs/check                                     # does every edit still fit the sources?
 //! proofs/bugs/cargo test --test raft                    # runs cargo in the copy
-//! TELEGRAFT_KNOWN_BUG=sync-skipped proofs/bugs/cargo test --test cluster log_crashes
+//! TELEGRAFT_KNOWN_BUG=sync-skipped proofs/bugs/cargo test --test cluster log_crashes -- --include-ignored
 //! scripts/known-bugs --help                             # measures how soon each bug is found
 //! ```
 //!
