@@ -183,13 +183,8 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
 
 #[test]
 fn the_page_has_the_fields_of_the_environment() {
-    let text = read("results/20261224T082505Z-conditions/environment.json");
-    let earlier: Environment = serde_json::from_str(&text).unwrap();
-    let environment = Environment {
-        boot_id: Some("3f0e".to_owned()),
-        fdatasync_overwrite: Some(earlier.fdatasync),
-        ..earlier
-    };
+    let text = read("results/20261229T231216Z-conditions/environment.json");
+    let environment: Environment = serde_json::from_str(&text).unwrap();
     check_fields("## `environment.json`", &fields(&environment));
 
     let later = fields(&LaterEnvironment {
