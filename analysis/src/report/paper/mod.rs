@@ -260,12 +260,10 @@ fn in_short(context: &Context<'_>, summary: &Summary) -> String {
         "No stress run was made. Do the replicas agree after the load?".to_owned()
     } else {
         let stress = &context.data.stress;
-        let (runs, faults) = (
-            counted(stress.len(), "stress run"),
-            stress::happened(stress),
-        );
+        let runs = counted(stress.len(), "stress run");
+        let faults = counted(stress::happened(stress) as usize, "fault");
         format!(
-            "Are all replicas really consistent at any time? The answer rests on {runs} with {faults} faults."
+            "Are all replicas really consistent at any time? The answer rests on {runs} with {faults}."
         )
     };
     let subject = match subject(context).filter(|row| !is_default(row)) {

@@ -29,7 +29,7 @@ const COLUMNS: [Column; 8] = [
     Column::number("leader_cpu_us", "leader", "µs"),
 ];
 
-/// Names the steps between neighbouring sizes that show no clear change. The answer skips sizes, and would hide them.
+/// Names the steps between neighbouring sizes that show no clear change. The main answer compares at most three sizes.
 pub(super) fn flat_steps(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let sizes = curves.first().filter(|it| it.len() > 3)?;
