@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use telegraft_cluster::local::{
     CpuLimiter, Extras, LinkCounts, LinkFault, LocalCluster, LocalError, LocalOptions, Replica,
@@ -57,7 +58,7 @@ impl Launcher for Local {
     }
 
     fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
-        self.cluster.limit_cpus(cpus)
+        self.cluster.limit_cpus(cpus, Duration::from_millis(350))
     }
 
     fn kill(&mut self, id: NodeId) -> Launching<'_> {

@@ -1,7 +1,10 @@
 //! Gives each replica a share of a processor, without root and without code in the replica.
 //!
-//! A thread reads the processor clocks of the replicas. Each replica earns its share of the time that passes, and spends
-//! what its clocks show. While it is in debt, it is stopped with SIGSTOP.
+//! A thread reads the processor clocks of the replicas. At the start of each period, every replica earns its share of that
+//! period. It spends what its clocks show. While it is in debt, it is stopped with SIGSTOP.
+//!
+//! A stop costs the replica processor time: it wakes all its threads, and lets its caches go cold. That cost is the same in a
+//! cluster of any size, and so hides the cost of replication. Therefore the periods are as long as elections allow.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
@@ -15,10 +18,14 @@ use crate::usage;
 
 /// The time between two readings of the clocks.
 const TICK: Duration = Duration::from_millis(1);
-/// An idle replica saves up its processor share for at most this many seconds. The savings make up for a late tick.
+/// The most processor time that a replica earns in a period, in seconds. Suites allow only election timeouts of three such periods.
+const SLICE_S: f64 = 0.01;
+/// The longest period, in seconds. A user's program may have the election timeout of the Raft paper, 150 ms.
+const LONGEST_PERIOD_S: f64 = 0.1;
+/// An idle replica saves up its share of one period, or of this many seconds if that is more. The savings make up for a late tick.
 const SAVED_S: f64 = 0.05;
 /// After a stop of this length, a replica runs for a tick even if it is still over its share. So a late tick causes no election.
-const LONGEST_STOP: Duration = Duration::from_millis(80);
+const LONGEST_STOP: Duration = Duration::from_millis(110);
 /// The time between two searches for the processes of other programs. A search reads all of `/proc`.
 const SEARCH: Duration = Duration::from_millis(500);
 
@@ -46,19 +53,24 @@ impl Drop for CpuLimiter {
 }
 
 impl LocalCluster {
-    /// Gives each running replica at most `cpus` processors.
+    /// Gives each running replica at most `cpus` processors. Whole periods fit into the `measured` time, so a replica
+    /// gets its share of it wherever it begins.
     ///
     /// # Errors
     /// The system has no processor clock for a replica, or cannot start a thread.
     #[doc(hidden)]
-    pub fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
+    pub fn limit_cpus(&self, cpus: f64, measured: Duration) -> io::Result<CpuLimiter> {
+        let measured_s = measured.as_secs_f64();
+        let period_s = measured_s / (measured_s / LONGEST_PERIOD_S.min(SLICE_S / cpus)).ceil();
+        let most_saved_s = SAVED_S.max(period_s) * cpus;
         let processes = self.members.iter().filter_map(|it| it.process.as_ref());
         let accounts = processes.map(|it| Account::open(it.pid()));
         let mut accounts = accounts.collect::<io::Result<Vec<_>>>()?;
         let has_children = self.options.program.is_some();
         let (sender, end) = mpsc::channel();
         let limit = move || {
-            let (mut last, mut next_search) = (None, Instant::now());
+            let began = Instant::now();
+            let (mut last, mut next_search) = (None, began);
             while end.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
                 if has_children && Instant::now() >= next_search {
                     let all = Vec::from_iter(usage::children_seconds());
@@ -66,14 +78,16 @@ impl LocalCluster {
                     next_search = Instant::now() + SEARCH;
                 }
                 let now = Instant::now();
-                let elapsed = last.replace(now).map(|last| now - last);
+                let period = ((now - began).as_secs_f64() / period_s).floor();
+                let earned_s = last
+                    .replace(period)
+                    .map(|last| (period - last) * period_s * cpus);
                 for account in &mut accounts {
                     let spent_s = account.spent_s();
                     // Ignore the first reading, which includes the time used before the limit began.
-                    if let Some(elapsed) = elapsed {
-                        let balance_s = account.balance_s + elapsed.as_secs_f64() * cpus - spent_s;
-                        account.set_balance(balance_s.min(SAVED_S * cpus), now);
-                    }
+                    let balance_s =
+                        earned_s.map_or(period_s * cpus, |it| account.balance_s + it - spent_s);
+                    account.set_balance(balance_s.min(most_saved_s), now);
                 }
             }
             accounts.iter().map(|it| -it.balance_s).fold(0.0, f64::max)
