@@ -62,6 +62,9 @@ Examples:
   Compare Telegraft with etcd and NATS, if these are installed:
     telegraft bench peers
 
+  Measure and test your own program for a paper:
+    telegraft bench exam --system-file my-raft.toml --out results/my-raft
+
   Compare your own program with Telegraft:
     telegraft bench write-heavy --system-file my-raft.toml --systems telegraft
 
@@ -85,7 +88,8 @@ Examples:
 /// Options with ",…" take a list, and the suite runs each value. Several lists multiply.
 ///
 /// A suite can list further runs in its `also` tables. They are left out if you choose your own with
-/// --systems, --system-file, --replicas, --workload, --replay or a list.
+/// --systems, --replicas, --workload, --replay or a list. With --system-file, your program takes
+/// Telegraft's place in them.
 ///
 /// Most built-in suites run closed loops in many short trials. With --duration or --warmup, all
 /// workloads get a few trials of that length.
@@ -285,7 +289,7 @@ fn exit(outcome: &SuiteTotals) -> Exit {
         Exit::Failed
     } else if outcome.interrupted {
         Exit::Interrupted
-    } else if outcome.not_audited + outcome.failed > 0 || outcome.has_failed_before {
+    } else if outcome.not_audited + outcome.failed > 0 || outcome.has_failed_check {
         Exit::Failed
     } else {
         outcome.goals.into()

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::document::{Invalid, Item, Table};
 use super::load::{is_suite, workload};
 use super::source::{Source, WORKLOADS};
-use super::{SuiteError, read};
+use super::{Overrides, SuiteError, read};
 use crate::systems::System;
 use crate::workload::Workload;
 use crate::workload::bounds::{MAX_LISTED, REPLICAS, TRIALS};
@@ -18,13 +18,23 @@ pub(super) const INLINE: &str = "workload";
 /// An example of a list of workloads, for error messages.
 pub(super) const EXAMPLE: &str = "[\"write-heavy\"]";
 
-pub(super) fn systems(item: &Item<'_>) -> Result<Vec<System>, Invalid> {
-    distinct(item, "[\"telegraft\", \"null\"]", |item| {
+/// Reads the `systems` of a suite or a part, unless a user's own program replaces them. A result directory's suite names that
+/// program, and no name parses to one.
+pub(super) fn systems(
+    table: &Table<'_>,
+    overrides: &Overrides,
+) -> Result<Option<Vec<System>>, Invalid> {
+    let system = |item: &Item<'_>| {
         item.name("system").map_err(|mut error| {
             error.message += ". A system of your own starts only with --system-file";
             error
         })
-    })
+    };
+    let list = table
+        .get("systems")
+        .filter(|_| !overrides.has_own_program());
+    list.map(|it| distinct(&it, "[\"telegraft\", \"null\"]", system))
+        .transpose()
 }
 
 pub(super) fn replicas(item: &Item<'_>) -> Result<Vec<usize>, Invalid> {

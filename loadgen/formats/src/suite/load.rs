@@ -10,8 +10,8 @@ use super::document::{Invalid, Table};
 use super::listed::{INLINE, from_command_line, inline, listed, replicas, systems, trials};
 use super::source::{SUITES, Source, WORKLOADS};
 use super::{
-    Conditions, Overrides, Short, Stress, Suite, SuiteError, Sweep, conditions, overrides, parts,
-    places, read, short, stages, stress, sweep,
+    Conditions, Overrides, Short, Stress, Suite, SuiteError, Sweep, conditions, overrides,
+    own_program, parts, places, read, short, stages, stress, sweep,
 };
 use crate::settings::{Setting, Topic};
 use crate::systems::System;
@@ -82,6 +82,8 @@ pub struct Loaded {
     pub note: Option<String>,
     /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
     pub has_duration: bool,
+    /// Whether the user has given the warm-up, in the same ways.
+    pub has_warmup: bool,
     /// The target half-width of confidence intervals, as a fraction. `bench` adds trials until they are this narrow.
     pub precision: Option<f64>,
 }
@@ -108,9 +110,14 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     let why = "their shares of a processor do not suit --rate, --cpus or --baseline-bin";
     let without_shares = (has_no_use && source.directory.is_none())
         .then(|| suite.leave_out_parts(|it| it == Setting::Cpus, why));
+    // A workload that the user has named keeps its load, and so does a suite in a file.
+    let may_adapt = overrides.has_own_program() && source.directory.is_none();
+    let may_ease = may_adapt && is_suite(&table) && overrides.workloads.is_none();
+    let eased = may_ease.then(|| own_program::ease(&mut suite));
     overrides::apply(&mut suite, overrides)?;
-    let has_duration = overrides.duration.is_some()
-        || source.directory.is_some() && table.get("duration").is_some();
+    let without_inboxes = may_adapt.then(|| own_program::replace_inboxes(&mut suite));
+    let is_in_file = |key| source.directory.is_some() && table.get(key).is_some();
+    let has_duration = overrides.duration.is_some() || is_in_file("duration");
     if !has_duration {
         stages::lengthen(&mut suite)?;
     }
@@ -131,12 +138,18 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     };
     let notes = note
         .into_iter()
-        .chain(without_shares.flatten())
+        .chain(
+            [without_shares, eased, without_inboxes]
+                .into_iter()
+                .flatten()
+                .flatten(),
+        )
         .chain(leave_out_unfit_parts(&mut suite, overrides));
     Ok(Loaded {
         note: notes.reduce(|first, next| format!("{first}\n{next}")),
         suite,
         has_duration,
+        has_warmup: overrides.warmup.is_some() || is_in_file("warmup") || is_in_file(short::KEY),
         precision: source.located(table.read("precision", |item| item.share()))?,
     })
 }
@@ -144,6 +157,9 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
 /// Removes the parts that cannot run with these overrides, and returns notes. So options keep working if a suite gains a part.
 fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
     let mut notes = Vec::new();
+    if overrides.has_own_program() {
+        notes = own_program::leave_out_parts(suite);
+    }
     if overrides.sweep.lists().any(|(it, _)| it == Setting::Build) {
         let is_new = |it: Setting| matches!(it.definition().topic, Topic::Places | Topic::Tuning);
         notes.extend(suite.leave_out_parts(is_new, "the baseline may lack their options"));
@@ -169,12 +185,7 @@ impl Suite {
         }
         let parts = self.also.extract_if(.., |part| has_such(&part.sweep));
         let names: Vec<String> = parts.map(|part| part.name).collect();
-        (!names.is_empty()).then(|| {
-            format!(
-                "these parts are left out, because {why}: {}",
-                names.join(", ")
-            )
-        })
+        (!names.is_empty()).then(|| parts::left_out(&names, why))
     }
 }
 
@@ -359,7 +370,7 @@ fn suite(
     }
     let mut parts_left_out = 0;
     if overrides.product_options().is_empty() {
-        (suite.also, offsets.parts) = parts::parts(source, table, &suite, &inline)?
+        (suite.also, offsets.parts) = parts::parts(source, table, &suite, &inline, overrides)?
             .into_iter()
             .unzip();
     } else {
@@ -405,15 +416,10 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
     let (sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
-    // A result directory's suite may name a system from a system file, which cannot be parsed. The overrides replace that list.
-    let systems = match &overrides.systems {
-        Some(given) if given.iter().any(|system| system.file().is_some()) => None,
-        _ => table.read("systems", systems)?,
-    };
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
-        systems: systems.unwrap_or(vec![System::default()]),
+        systems: systems(table, overrides)?.unwrap_or(vec![System::default()]),
         replicas: table.read("replicas", replicas)?.unwrap_or(vec![THREE]),
         workloads: Vec::new(),
         warmup: warmup.unwrap_or(WARMUP),

@@ -19,6 +19,7 @@ mod listed;
 mod load;
 mod outline;
 mod overrides;
+mod own_program;
 mod parts;
 mod places;
 mod precision;
@@ -110,13 +111,17 @@ pub struct Overrides {
 }
 
 impl Overrides {
+    /// Whether a user's own program is among the systems. These then replace the systems of the suite's parts too.
+    fn has_own_program(&self) -> bool {
+        self.systems.iter().flatten().any(|it| it.file().is_some())
+    }
+
     /// Returns the command line options that replace the suite's own combinations of systems, replica
     /// counts, workloads and swept settings. With one of them, the suite's [`Part`]s are left out.
     fn product_options(&self) -> Vec<String> {
-        let systems = || self.systems.iter().flatten();
+        let has_systems = self.systems.is_some() && !self.has_own_program();
         let options = [
-            ("--systems", systems().any(|it| it.file().is_none())),
-            ("--system-file", systems().any(|it| it.file().is_some())),
+            ("--systems", has_systems),
             ("--replicas", self.replicas.is_some()),
             ("--workload", self.workloads.is_some()),
             ("--replay", self.trace.is_some()),

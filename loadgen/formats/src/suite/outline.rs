@@ -76,6 +76,9 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
             rounded_duration_text(stress.duration),
             counted(stress.replicas, "replica")
         );
+        if suite.systems.iter().any(|it| it.file().is_some()) {
+            text += "Each of your programs gets that run, and then some minutes of situations.\n";
+        }
     }
     Ok(text)
 }

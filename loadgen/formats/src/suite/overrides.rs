@@ -120,6 +120,7 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     override_workloads(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
         override_workloads(&mut part.workloads, overrides)?;
+        set(&mut part.systems, &overrides.systems);
         set(&mut part.trials, &overrides.trials);
         set(&mut part.durability, &overrides.durability);
         set(&mut part.mailbox, &overrides.mailbox);

@@ -6,7 +6,7 @@ use super::design::Part;
 use super::document::{Invalid, Item, Table};
 use super::listed::{listed, replicas, systems, trials};
 use super::source::Source;
-use super::{Suite, SuiteError, Sweep, conditions, places, sweep};
+use super::{Overrides, Suite, SuiteError, Sweep, conditions, places, sweep};
 use crate::settings::Setting;
 use crate::workload::Workload;
 use crate::workload::bounds::MAX_LISTED;
@@ -47,6 +47,12 @@ pub(super) fn count(table: &Table<'_>) -> usize {
     listed.map_or(0, |parts| parts.len())
 }
 
+/// Returns the note that the parts with these names are left out.
+pub(super) fn left_out(names: &[String], why: &str) -> String {
+    let names = names.join(", ");
+    format!("these parts are left out, because {why}: {names}")
+}
+
 /// Reads the parts of `suite`, whose other settings have been read already.
 ///
 /// With each part it returns a byte offset for each of its workloads: that of the workload's name in
@@ -56,6 +62,7 @@ pub(super) fn parts(
     table: &Table<'_>,
     suite: &Suite,
     inline: &[Workload],
+    overrides: &Overrides,
 ) -> Result<Vec<(Part, Vec<usize>)>, SuiteError> {
     let Some(item) = table.get(KEY) else {
         return Ok(Vec::new());
@@ -65,6 +72,7 @@ pub(super) fn parts(
         source,
         suite,
         inline,
+        overrides,
         workloads: suite.workloads.clone(),
         configurations: configurations.map(|each| each.name).collect(),
         parts: Vec::new(),
@@ -79,6 +87,7 @@ struct PartReader<'a> {
     source: &'a Source,
     suite: &'a Suite,
     inline: &'a [Workload],
+    overrides: &'a Overrides,
     /// The workloads of the suite and of the parts so far. Different ones have different names.
     workloads: Vec<Workload>,
     /// The names of all configurations so far.
@@ -143,7 +152,7 @@ impl PartReader<'_> {
             return Err(item.invalid(format!("two parts have the name {name}")));
         }
         let suite = self.suite;
-        let systems = table.read("systems", systems)?;
+        let systems = systems(table, self.overrides)?;
         let replicas = table.read("replicas", replicas)?;
         let (sweep, singles) = Sweep::read(table, &suite.sweep, &OWN)?;
         Ok(Part {

@@ -44,6 +44,14 @@ impl Sweep {
         self.0.iter().map(|(setting, list)| (*setting, &list[..]))
     }
 
+    /// Keeps the values that `keep` accepts, which may also change them.
+    pub(super) fn retain(&mut self, mut keep: impl FnMut(Setting, &mut Value) -> bool) {
+        self.0.retain(|setting, list| {
+            list.retain_mut(|value| keep(*setting, value));
+            !list.is_empty()
+        });
+    }
+
     /// Returns the lists of one topic.
     pub(super) fn about(&self, topic: Topic) -> Sweep {
         let mut lists = self.0.clone();

@@ -20,6 +20,8 @@ use crate::launch::local::Local;
 const POLL: Duration = Duration::from_millis(20);
 /// How long a leader may refuse requests, and how long the replicas may take to apply a few entries.
 const TIMEOUT: Duration = Duration::from_secs(10);
+/// A single replica that has begun this many terms without leading will win no later election either.
+const LOST_TERMS: u64 = 5;
 const STATUS: &str = r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
 
 pub(super) struct Cluster<'a> {
@@ -115,6 +117,7 @@ impl<'a> Cluster<'a> {
     }
 
     async fn find_leader(&mut self, deadline: Instant) -> Result<(), Mistake> {
+        let mut first_term = None;
         loop {
             let mut statuses = Vec::new();
             for replica in 0..self.urls.len() {
@@ -137,6 +140,12 @@ impl<'a> Cluster<'a> {
             if let Some((leader, (_, status))) = leaders.last() {
                 (self.leader, self.term) = (*leader, status.term);
                 return Ok(());
+            }
+            let term = statuses[0].1.term;
+            let is_in_vain = term.saturating_sub(*first_term.get_or_insert(term)) >= LOST_TERMS;
+            if statuses.len() == 1 && (is_in_vain || Instant::now() >= deadline) {
+                let what = Wrong::NoLeaderAlone;
+                return Err(Mistake { replica: 1, what });
             }
             statuses[0].0.expect(
                 Instant::now() < deadline,

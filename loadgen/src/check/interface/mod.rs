@@ -68,6 +68,16 @@ pub enum InterfaceError {
     },
 }
 
+impl InterfaceError {
+    /// Returns the cluster's directory, if the error is only that a single replica does not elect itself.
+    pub(crate) fn data_of_lone_replica(&self) -> Option<&Path> {
+        let InterfaceError::Replica { mistake, kept, .. } = self else {
+            return None;
+        };
+        matches!(mistake.what, Wrong::NoLeaderAlone).then_some(kept)
+    }
+}
+
 /// The first thing that a replica has done wrong.
 #[derive(Debug)]
 pub struct Mistake {
@@ -90,6 +100,10 @@ enum Wrong {
          before the election timeout, and must reset the followers' timers"
     )]
     Deposed,
+    #[error(
+        "does not take the role \"leader\" when it is alone. Count its own vote before any reply comes, or use --replicas 3"
+    )]
+    NoLeaderAlone,
     #[error("does not reach applied_index = last_index, although nothing is being sent:{0}")]
     Stalled(String),
     #[error(

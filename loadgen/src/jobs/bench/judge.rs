@@ -78,7 +78,7 @@ impl SuiteTotals {
                 Ok(verdict) => verdict.reasons.join("; "),
                 Err(error) => error.to_string(),
             };
-            self.has_failed_before = true;
+            self.has_failed_check = true;
             self.notes
                 .push(format!("{id}: it did not pass before the resume: {why}"));
         }

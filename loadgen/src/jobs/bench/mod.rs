@@ -26,7 +26,6 @@ pub use rounds::MeasureWidth;
 use rounds::Rounds;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
-use telegraft_cluster::local::Links;
 use telegraft_cluster::say;
 use telegraft_formats::places::Places;
 use telegraft_formats::results::{BuildInfo, ResultDir};
@@ -99,8 +98,8 @@ pub struct SuiteTotals {
     pub not_audited: usize,
     /// The number of runs that failed, or whose replicas did not end cleanly. The notes say why.
     pub failed: usize,
-    /// Whether the stress run from before a resume has failed: exit code 1.
-    pub has_failed_before: bool,
+    /// Whether the situations, or a stress run from before a resume, did not pass: exit code 1.
+    pub has_failed_check: bool,
     /// Whether the runs meet their goals, including the runs from before a resume.
     pub goals: GoalOutcome,
     /// The number of runs that had been finished before a resumed suite went on.
@@ -150,7 +149,16 @@ fn boxed(
     nonce: String,
     stop: Stop,
 ) -> BoxFuture<'static, Result<SuiteTotals, JobError>> {
-    Box::pin(run_all(job, suite, nonce, stop))
+    Box::pin(async move {
+        let stressed = stress::jobs(&suite.suite, &job);
+        let mut totals = run_all(job, suite, nonce, stop.clone()).await?;
+        for job in stressed {
+            if job.system.file().is_some() && !totals.interrupted {
+                stress::play_situations(job, &stop, &mut totals).await?;
+            }
+        }
+        Ok(totals)
+    })
 }
 
 fn not_resumed(directory: &Path) -> impl FnOnce(ResumeError) -> JobError + '_ {
@@ -253,7 +261,7 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
     lengths::fit(&mut suite, &mut runs, overrides, has_duration)
         .inspect_err(|_| crate::jobs::show_span(&recordings))?;
-    stress::plan(&suite, None, true)?;
+    stress::plan(&suite, job)?;
     Ok(suite::outline(&suite)? + &further + &recordings)
 }
 
@@ -312,7 +320,7 @@ async fn run_all(
     if let Some(directory) = &job.resume {
         replayed.check(directory).map_err(not_resumed(directory))?;
     }
-    let mut stress = stress::plan(&suite, job.hosts.as_ref(), job.quiet)?;
+    let mut stress = stress::plan(&suite, &job)?;
     let baseline = baseline::find(&job, &runs).await?;
     check_places(&job, &runs)?;
     check_tls(&job, &runs)?;
@@ -330,14 +338,14 @@ async fn run_all(
     // A new suite without its hosts or programs must not leave an empty result directory. A resumed one needs only those of the
     // runs that it lacks.
     let known = match job.resume {
-        None => Some(get_ready(&job, &runs, stress.as_ref(), &stop).await?),
+        None => Some(get_ready(&job, &mut suite, &mut runs, &stress, &stop).await?),
         Some(_) => None,
     };
     let Prepared {
         results,
         finished,
         data_dir,
-    } = prepare(&job, &suite, &ids(&runs, stress.as_ref()))?;
+    } = prepare(&job, &suite, &ids(&runs, &stress))?;
     let (directory, resumed) = (results.path().to_owned(), finished.len());
     let Some(data_dir) = data_dir else {
         let outcome = SuiteTotals {
@@ -352,15 +360,15 @@ async fn run_all(
     }
     let all_runs = runs.clone();
     runs.retain(|run| !finished.contains(&run.id));
-    stress.take_if(|work| finished.contains(&work.run_id));
+    stress.retain(|work| !finished.contains(&work.run_id));
     let (machines, Found { installed, missing }) = match known {
         Some(known) => known,
-        None => get_ready(&job, &runs, stress.as_ref(), &stop).await?,
+        None => get_ready(&job, &mut suite, &mut runs, &stress, &stop).await?,
     };
     runs.retain(|run| !missing.contains(&run.system));
     let length = runs.iter().map(|run| run.lengths.duration).sum();
     let probed = machines.environment(&data_dir, &job.build, length).await?;
-    let ids = ids(&runs, stress.as_ref());
+    let ids = ids(&runs, &stress);
     if job.resume.is_some() {
         resume::record_environment(&results, &probed, &ids, &finished)?;
         resume::record_hosts(&results, &machines, &ids, &finished)?;
@@ -385,7 +393,7 @@ async fn run_all(
         resumed,
         installed: installed.into_iter().chain(baseline).collect(),
         record: job.record,
-        stress: stress.map(Box::new),
+        stress,
         outlook: None,
     };
     let place = Workplace {
@@ -431,9 +439,9 @@ async fn run_all(
     judge::all(outcome, &place.results, &suite, &all_runs, &finished).map_err(JobError::from)
 }
 
-fn ids(runs: &[Planned], stress: Option<&StressRun>) -> BTreeSet<String> {
+fn ids(runs: &[Planned], stress: &[StressRun]) -> BTreeSet<String> {
     let ids = runs.iter().map(|run| &run.id);
-    ids.chain(stress.map(|work| &work.run_id))
+    ids.chain(stress.iter().map(|work| &work.run_id))
         .cloned()
         .collect()
 }
@@ -472,17 +480,14 @@ fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
 /// Checks the machines and the programs that the runs need.
 async fn get_ready(
     job: &Job,
-    runs: &[Planned],
-    stress: Option<&StressRun>,
+    suite: &mut Suite,
+    runs: &mut Vec<Planned>,
+    stress: &[StressRun],
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Found), JobError> {
-    // The program of a system file is checked once for each number of replicas, from the lowest.
-    let clusters: BTreeSet<_> = runs.iter().map(|run| (run.system, run.replicas)).collect();
+    programs::check_own(job, suite, runs, stop).await?;
     let (binary, quiet) = (&job.binary, job.quiet);
-    for (system, replicas) in clusters {
-        system_files::check(system, replicas, Links::Direct, binary, stop, quiet).await?;
-    }
-    let stressed = stress.map_or(1, |work| work.extent().0);
+    let stressed = stress.first().map_or(1, |work| work.extent().0);
     let sizes = runs.iter().map(|run| run.replicas);
     let is_secure = job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure);
     let tls = is_secure || runs.iter().any(|run| run.tls == Tls::On);

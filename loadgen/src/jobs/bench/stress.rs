@@ -1,33 +1,34 @@
-//! The stress run of a suite.
+//! The stress runs of a suite, and the situations that follow them for a user's own program.
 
-use std::path::PathBuf;
-
-use telegraft_formats::results::BuildInfo;
+use telegraft_cluster::say;
 use telegraft_formats::results::stress::Judgement;
-use telegraft_formats::suite::{HostList, Suite, SuiteError};
+use telegraft_formats::suite::{Suite, SuiteError};
 use telegraft_formats::systems::System;
+use telegraft_generator::engine::Stop;
 use tokio::runtime::Builder;
 
-use super::SuiteTotals;
+use super::{Job, SuiteTotals};
 use crate::hosts::blocking;
 use crate::jobs::stress::StressError;
+use crate::jobs::stress::situations::{self, Outcome, Request};
 use crate::jobs::{JobError, Workplace, stress};
 
 /// The clients and the rooms, which are the defaults of `telegraft stress`.
 const CLIENTS: usize = 30;
 const ROOMS: usize = 8;
 
-/// Plans the suite's stress run, if it has one.
-pub(super) fn plan(
-    suite: &Suite,
-    hosts: Option<&HostList>,
-    quiet: bool,
-) -> Result<Option<stress::StressRun>, SuiteError> {
+/// Returns a job for each of the user's programs, or else for Telegraft; none if the suite has no stress run.
+pub(super) fn jobs(suite: &Suite, bench: &Job) -> Vec<stress::Job> {
     let Some(wanted) = &suite.stress else {
-        return Ok(None);
+        return Vec::new();
     };
-    let job = stress::Job {
-        system: System::Telegraft,
+    let mut systems = suite.systems.clone();
+    systems.retain(|it| it.file().is_some());
+    if systems.is_empty() {
+        systems.push(System::Telegraft);
+    }
+    let job = |system| stress::Job {
+        system,
         replicas: wanted.replicas,
         duration: wanted.duration,
         seed: Some(suite.seed),
@@ -39,15 +40,73 @@ pub(super) fn plan(
         retain_messages: None,
         namespaces: false,
         out: None,
-        // The suite has prepared the machines, and has recorded the build.
-        binary: PathBuf::new(),
-        build: BuildInfo::of_version(""),
-        hosts: hosts.cloned(),
-        quiet,
+        binary: bench.binary.clone(),
+        build: bench.build.clone(),
+        hosts: bench.hosts.clone(),
+        quiet: bench.quiet,
     };
-    let work = stress::StressRun::of(job);
+    systems.into_iter().map(job).collect()
+}
+
+/// Plans the suite's stress runs.
+pub(super) fn plan(suite: &Suite, bench: &Job) -> Result<Vec<stress::StressRun>, SuiteError> {
+    let runs = jobs(suite, bench).into_iter().map(stress::StressRun::of);
     let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
-    work.map(Some).map_err(wrong)
+    runs.collect::<Result<_, _>>().map_err(wrong)
+}
+
+/// Does the work on several threads, because the proxies of the links must go on while the faults block one.
+async fn on_own_runtime<T: Send + 'static>(
+    id: &str,
+    work: impl AsyncFnOnce() -> T + Send + 'static,
+) -> Result<T, JobError> {
+    let threads = std::thread::available_parallelism().map_or(1, usize::from);
+    let done = blocking(move || {
+        let mut runtime = Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(threads.max(2)).enable_all().build();
+        runtime.map(|runtime| runtime.block_on(work()))
+    });
+    (done.await).map_err(|error| JobError::in_run(id)(error.to_string()))
+}
+
+/// Plays the situations that the suite's directory lacks for a program. They count as one run of the suite.
+pub(super) async fn play_situations(
+    job: stress::Job,
+    stop: &Stop,
+    totals: &mut SuiteTotals,
+) -> Result<(), JobError> {
+    let (id, quiet) = (format!("situations-{}", job.system), job.quiet);
+    let (request, own_stop) = (
+        Request::resuming(totals.directory.join(&id), job),
+        stop.clone(),
+    );
+    let playing = on_own_runtime(&id, async move || {
+        let mut has_played = false;
+        let mut show = |line: &str| {
+            has_played = true;
+            if !quiet {
+                say!("{}", line.trim_end());
+            }
+        };
+        let report = situations::run(&request, Box::pin(own_stop.stopped()), &mut show).await;
+        report.map(|report| (report, has_played))
+    });
+    match playing.await? {
+        Ok((report, has_played)) => {
+            let outcome = report.outcome();
+            totals.runs += usize::from(has_played);
+            totals.violated += usize::from(outcome == Outcome::Violated);
+            totals.has_failed_check |= outcome != Outcome::Passed;
+            (totals.notes).extend((outcome != Outcome::Passed).then(|| report.text()));
+        }
+        Err(_) if stop.is_stopped() => {}
+        Err(error) => {
+            totals.failed += 1;
+            totals.notes.push(format!("{id}: {error}"));
+        }
+    }
+    totals.interrupted |= stop.is_stopped();
+    Ok(())
 }
 
 /// Makes the run, and adds it to the outcome.
@@ -61,16 +120,7 @@ pub(super) async fn carry_out(
         data_dir: place.data_dir.join(&id),
         ..place.clone()
     };
-    // The proxies of the links must go on while the faults block a thread.
-    let threads = std::thread::available_parallelism().map_or(1, usize::from);
-    let done = blocking(move || {
-        let mut runtime = Builder::new_multi_thread();
-        let runtime = runtime.worker_threads(threads.max(2)).enable_all().build();
-        runtime.map(|runtime| runtime.block_on(work.carry_out(&own)))
-    });
-    let done = done
-        .await
-        .map_err(|error| JobError::in_run(&id)(error.to_string()))?;
+    let done = on_own_runtime(&id, async move || work.carry_out(&own).await).await?;
     place.hand_over()?;
     outcome.interrupted |= place.stop.is_stopped();
     match done {

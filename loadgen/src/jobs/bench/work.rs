@@ -31,8 +31,8 @@ pub(in crate::jobs) struct SuiteRuns {
     pub(super) installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     pub(super) record: Option<PathBuf>,
-    /// The stress run that follows the other runs.
-    pub(super) stress: Option<Box<stress::StressRun>>,
+    /// The stress runs that follow the other runs.
+    pub(super) stress: Vec<stress::StressRun>,
     /// The progress towards the precision, if these runs are an added round.
     pub(super) outlook: Option<Outlook>,
 }
@@ -47,14 +47,14 @@ pub(super) struct Outlook {
 }
 
 impl SuiteRuns {
-    /// Splits off the work for `runs`. The first part also gets the stress run.
+    /// Splits off the work for `runs`. The first part also gets the stress runs.
     pub(super) fn next_part(&mut self, runs: &[Planned]) -> SuiteRuns {
         let part = SuiteRuns {
-            ids: super::ids(runs, self.stress.as_deref()),
+            ids: super::ids(runs, &self.stress),
             resumed: self.resumed,
             installed: self.installed.clone(),
             record: None,
-            stress: self.stress.take(),
+            stress: std::mem::take(&mut self.stress),
             outlook: self.outlook.take(),
         };
         self.resumed += part.ids.len();
@@ -114,16 +114,17 @@ impl SuiteRuns {
         runs: &[Planned],
         place: &Workplace,
     ) -> Result<SuiteTotals, JobError> {
-        let stressed = self.stress.as_ref().map(|work| Lengths {
+        let stressed = |work: &stress::StressRun| Lengths {
             warmup: Duration::ZERO,
             duration: work.extent().1,
-        });
+        };
         // For the time left, elections are like the warm-up: they take time outside the measured window.
         let expected = |run: &Planned| Lengths {
             warmup: run.lengths.warmup + run.added.time_of_elections(),
             ..run.lengths
         };
-        let lengths: Vec<Lengths> = runs.iter().map(expected).chain(stressed).collect();
+        let last = self.stress.iter().map(stressed);
+        let lengths: Vec<Lengths> = runs.iter().map(expected).chain(last).collect();
         let (lengths, reached) = match self.outlook {
             Some(outlook) => (
                 lengths.repeat(outlook.rounds.max(1)),
@@ -163,15 +164,15 @@ impl SuiteRuns {
                 break;
             }
         }
-        let last = self.stress.zip(stressed).filter(|_| !outcome.interrupted);
-        if let Some((work, lengths)) = &last {
-            progress.begin(&work.run_id, *lengths);
+        for work in self.stress {
+            if !outcome.interrupted {
+                progress.begin(&work.run_id, stressed(&work));
+                // A stress run shows its own progress.
+                progress.finish();
+                super::stress::carry_out(work, place, &mut outcome).await?;
+            }
         }
-        // A stress run shows its own progress.
         progress.finish();
-        if let Some((work, _)) = last {
-            super::stress::carry_out(*work, place, &mut outcome).await?;
-        }
         Ok(outcome)
     }
 }

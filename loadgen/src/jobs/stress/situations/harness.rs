@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use telegraft_cluster::local::{Hold, LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
@@ -67,7 +67,7 @@ pub(in crate::jobs::stress) fn require(is_planned: bool, otherwise: &'static str
 }
 
 /// Something that a script has done or seen.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Step {
     /// The time since the first line of the history.
     pub(super) at_ms: u128,

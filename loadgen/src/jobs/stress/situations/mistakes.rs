@@ -1,9 +1,9 @@
 //! The mistakes that the situations expose, each with the rule that it breaks. Figures and sections are those of the extended
 //! Raft paper.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Serialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Mistake {
     pub(super) what: &'static str,
     pub(super) rule: &'static str,

@@ -18,19 +18,21 @@ mod seen;
 mod tries;
 
 use std::fs;
+use std::path::PathBuf;
 
 use futures_util::future::LocalBoxFuture;
 pub(super) use harness::{Miss, Played, require};
+use report::SituationResult;
 pub use report::{Outcome, Report};
 pub(super) use scripts::ALL;
 use scripts::Script;
 use telegraft_cluster::local::Links;
-use telegraft_formats::results::ResultsError;
+use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_generator::engine::Stop;
 use tries::Runner;
 
 use super::{Job, StressError};
-use crate::jobs::{create_data_dir, new_nonce, result_dir, system_files};
+use crate::jobs::{DATA, new_nonce, result_dir, system_files};
 
 /// The name that stands for all situations.
 const EVERY: &str = "all";
@@ -49,6 +51,8 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub struct Request {
     scripts: Vec<&'static Script>,
     job: Job,
+    /// Whether the job's directory has an earlier run, whose finished situations stay.
+    resumes: bool,
 }
 
 impl Request {
@@ -58,7 +62,21 @@ impl Request {
         Request {
             scripts: ALL.iter().filter(is_named).collect(),
             job,
+            resumes: false,
         }
+    }
+
+    /// Takes all situations that `directory` lacks.
+    pub(in crate::jobs) fn resuming(directory: PathBuf, job: Job) -> Request {
+        let mut request = Request::new(&[EVERY.to_owned()], job);
+        (request.resumes, request.job.out) = (directory.exists(), Some(directory));
+        request
+    }
+
+    fn missing(&self, finished: &[SituationResult]) -> Vec<&'static Script> {
+        let mut scripts = self.scripts.clone();
+        scripts.retain(|script| finished.iter().all(|it| it.name != script.name));
+        scripts
     }
 
     /// Lists the situations with their mistakes.
@@ -89,22 +107,32 @@ pub fn run<'a>(
 ) -> LocalBoxFuture<'a, Result<Report, StressError>> {
     Box::pin(async move {
         let (job, system, stop) = (&request.job, request.job.system, Stop::default());
+        let (mut begun, mut finished) = (None, Vec::new());
+        if let Some(path) = job.out.as_ref().filter(|_| request.resumes) {
+            finished = report::read(begun.insert(ResultDir::open_to_write(path)?))?;
+            if request.missing(&finished).is_empty() {
+                return Ok(Report::new(request, &finished, false, path));
+            }
+        }
         let replicas = request.usual_replicas();
         let checking = system_files::check(system, replicas, LINKS, &job.binary, &stop, job.quiet);
         stop.on(&mut interrupt, checking).await?;
         if stop.is_stopped() {
             return Err(StressError::Interrupted);
         }
-        let results = result_dir(job.out.as_deref(), "situations")?;
+        let results = begun.map_or_else(|| result_dir(job.out.as_deref(), "situations"), Ok)?;
         system_files::copy(&[system], &results)?;
-        let histories = results.path().join("history");
-        fs::create_dir(&histories).map_err(ResultsError::io("make", &histories))?;
-        let data = create_data_dir(&results)?;
+        let [histories, data] = ["history", DATA].map(|it| results.path().join(it));
+        for path in [&histories, &data] {
+            fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
+        }
         let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
-        let mut finished = Vec::new();
         let playing = async {
             runner.measure_pace().await?;
-            for script in &request.scripts {
+            for script in request.missing(&finished) {
+                // If this process is killed, the file has the outcomes so far.
+                let so_far = Report::new(request, &finished, true, results.path());
+                results.write_json(report::FILE, &so_far)?;
                 let result = runner.result(script).await?;
                 show(&result.line());
                 finished.push(result);
@@ -116,12 +144,12 @@ pub fn run<'a>(
             played = playing => Some(played),
             () = interrupt => None,
         };
-        let report = Report::new(request, finished, played.is_none(), results.path());
+        let report = Report::new(request, &finished, played.is_none(), results.path());
         // These stay only if they have something.
         for directory in [data, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
-        results.write_json("situations.json", &report)?;
+        results.write_json(report::FILE, &report)?;
         played.transpose().map(|_| report)
     })
 }

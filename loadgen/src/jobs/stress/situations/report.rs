@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use serde::Serialize;
-use telegraft_formats::results::SCHEMA_VERSION;
+use serde::{Deserialize, Serialize};
+use telegraft_formats::results::{ResultDir, ResultsError, SCHEMA_VERSION};
 use telegraft_formats::workload::{counted, printable};
 
 use super::Request;
@@ -12,13 +12,25 @@ use super::mistakes::Mistake;
 use super::scripts::Script;
 use crate::jobs::stress::summary::field;
 
+/// The file with the [`Report`].
+pub(super) const FILE: &str = "situations.json";
 /// What no situation can show.
 const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a killed process wrote (`telegraft bench` shows it); \
                           snapshots, unless your program takes them after a few entries; changes of the members; races that need load (`telegraft stress` without --situations)";
 
 /// How a situation or a whole run has ended, the worst first.
 #[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, strum::Display, Default,
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    strum::Display,
+    Default,
 )]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
@@ -40,9 +52,9 @@ pub enum Outcome {
 }
 
 /// The result of a situation. The steps and the files are those of its last try.
-#[derive(Debug, Serialize, Default)]
+#[derive(Clone, Debug, Serialize, Deserialize, Default)]
 pub(super) struct SituationResult {
-    name: &'static str,
+    pub(super) name: &'static str,
     text: &'static str,
     #[serde(rename = "standing")]
     pub(super) outcome: Outcome,
@@ -55,7 +67,7 @@ pub(super) struct SituationResult {
     pub(super) duration_s: f64,
     pub(super) steps: Vec<Step>,
     pub(super) violations: Vec<String>,
-    exposes: &'static [Mistake],
+    exposes: Vec<Mistake>,
     /// Those of these mistakes that fit the first violation.
     pub(super) causes: Vec<Mistake>,
     #[serde(serialize_with = "lossy")]
@@ -63,6 +75,17 @@ pub(super) struct SituationResult {
     /// The replicas' logs and data, if something went wrong.
     #[serde(serialize_with = "lossy")]
     pub(super) data: Option<PathBuf>,
+}
+
+/// Reads the situations that an earlier run has finished.
+pub(super) fn read(results: &ResultDir) -> Result<Vec<SituationResult>, ResultsError> {
+    let path = results.path().join(FILE);
+    if !path.exists() {
+        return Ok(Vec::new());
+    }
+    // The results borrow their texts for ever, as they do from the scripts. A command reads the file once.
+    let json: &'static serde_json::Value = Box::leak(results.read_json(FILE)?);
+    Vec::deserialize(&json["situations"]).map_err(|it| ResultsError::io("read", &path)(it.into()))
 }
 
 /// Writes a path even if it is not UTF-8.
@@ -76,7 +99,7 @@ impl SituationResult {
         SituationResult {
             name: script.name,
             text: script.text,
-            exposes: script.exposes,
+            exposes: script.exposes.to_vec(),
             ..SituationResult::default()
         }
     }
@@ -165,21 +188,21 @@ pub struct Report {
 }
 
 impl Report {
-    /// Takes the outcomes of the request's first situations. The others did not end.
+    /// Takes the outcomes of the situations that have ended.
     pub(super) fn new(
         request: &Request,
-        situations: Vec<SituationResult>,
+        situations: &[SituationResult],
         interrupted: bool,
         directory: &Path,
     ) -> Report {
-        let rest = request.scripts[situations.len()..].iter().map(|it| it.name);
+        let rest = request.missing(situations).into_iter().map(|it| it.name);
         let wrong = situations.iter().filter(|it| it.needs_attention());
         let names: Vec<&str> = wrong.map(|it| it.name).chain(rest).collect();
         Report {
             schema_version: SCHEMA_VERSION,
             system: request.job.system.to_string(),
             interrupted,
-            situations,
+            situations: situations.to_vec(),
             again: (!names.is_empty()).then(|| request.command(&names)),
             directory: directory.display().to_string(),
         }

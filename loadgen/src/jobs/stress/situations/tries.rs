@@ -70,6 +70,8 @@ impl<'a> Runner<'a> {
         history: &Path,
         data: &Path,
     ) -> Result<Harness, StressError> {
+        // An interrupted run may have begun this try.
+        let _ = (fs::remove_file(history), fs::remove_dir_all(data));
         let job = &self.request.job;
         let spec = Spec {
             system: job.system,
