@@ -24,6 +24,8 @@ pub enum Hold {
     Holding,
     /// The sender's side of the connection is reset too. A sender that has only this connection then dials again.
     Detached,
+    /// The bytes are delivered, and the sender gets the answer, whatever has happened to the link.
+    Answered,
     /// Nothing is held. Bytes that were held are delivered.
     #[default]
     Released,
@@ -33,13 +35,18 @@ pub enum Hold {
 pub(super) async fn keep(
     hold: &watch::Sender<Hold>,
     bytes: &[u8],
-    sender: TcpStream,
+    mut sender: TcpStream,
     mut receiver: TcpStream,
 ) -> std::io::Result<()> {
     advance(hold, Hold::Collecting, Hold::Holding);
     // The channel cannot close, because `hold` is its sender.
     let mut steps = hold.subscribe();
     let _ = steps.wait_for(|step| *step >= Hold::Detached).await;
+    if *hold.borrow() == Hold::Answered {
+        receiver.write_all(bytes).await?;
+        let _ = timeout(LAST_ANSWER, copy(&mut receiver, &mut sender)).await;
+        return Ok(());
+    }
     // The sender may have ended long ago.
     let _ = sender.set_zero_linger();
     drop(sender);

@@ -105,6 +105,7 @@ fn fits(mistake: Mistake, rule: &str) -> bool {
         m::OLD_SNAPSHOT,
     ];
     match rule.parse() {
+        _ if mistake == m::VOTES_WITHOUT_SNAPSHOT => rule == "outdated-leader",
         Ok(rule) if is_old_read(rule) => reads,
         Ok(FailedAppeared) => mistake == m::REFUSES_OPEN_WRITES,
         Ok(Duplicate) => moves.contains(&mistake),

@@ -262,11 +262,15 @@ impl Harness {
 
     /// Commits a message on all these replicas, and returns their leader.
     pub(super) async fn steady(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let what = format!("{} have applied their leader's log", list(among));
         let leader = self.serve(among).await?;
+        self.caught_up(leader, among).await.map(|()| leader)
+    }
+
+    /// Waits until these replicas have applied the leader's whole log.
+    pub(super) async fn caught_up(&mut self, leader: NodeId, among: &[NodeId]) -> Played {
+        let what = format!("{} have applied their leader's log", list(among));
         self.until_led(leader, &what, |now| now.follow(leader, among))
-            .await?;
-        Ok(leader)
+            .await
     }
 
     /// Commits a first message everywhere. Returns all replicas, the leader first.
@@ -405,6 +409,18 @@ impl Harness {
         let live = Arc::clone(&self.clients.readers.live);
         let is_clear = |now: &Seen| !now.has_rivals() || !live.wrong().is_empty();
         self.within(3 * CONFIRMATION, is_clear).await.map(drop)
+    }
+
+    /// Reports a violation if a replica that has missed acknowledged sends leads a later term without them. A voter with a
+    /// snapshot accepts no entry of such a leader, so no client would ever see the loss.
+    pub(super) fn check_outdated(&self, id: NodeId, (term, committed): (u64, u64)) {
+        let last = self.seen.last(id);
+        if self.seen.leads(id) && self.seen.term(id) > term && last < committed {
+            self.clients.readers.live.add_wrong(|| format!(
+                "outdated-leader: Replica {id} was elected with a log that ends at {last}, but entry {committed} was committed before.\n  \
+                 The rule: A leader has all entries that were committed in earlier terms."
+            ));
+        }
     }
 
     /// Reads from the newest leader, without waiting for a recovery that may never come. This tells a stale read from a loss.

@@ -111,11 +111,20 @@ pub(super) const SNAPSHOT_NOT_STORED: Mistake = Mistake {
 };
 pub(super) const INSIDE_SNAPSHOT: Mistake = Mistake {
     what: "A follower mishandles an AppendEntries that begins inside its snapshot.",
-    rule: "§7: the entries of a snapshot are committed, so they match the leader's. Keep them, and the entries after them.",
+    rule: "§7: the entries of a snapshot are committed, so they match the leader's. Keep them and the entries after them, and store the \
+           request's later entries before you answer with success.",
 };
 pub(super) const OLD_SNAPSHOT: Mistake = Mistake {
     what: "A follower installs a snapshot that is older than its own state, and drops later entries.",
     rule: "Figure 13, 6 and §7: keep the entries that follow a snapshot, and ignore one whose entries are already committed.",
+};
+pub(super) const VOTES_WITHOUT_SNAPSHOT: Mistake = Mistake {
+    what: "A voter whose log ends at its snapshot takes the log for empty, or it never compares the logs.",
+    rule: "§7: if no entry follows the snapshot, its last included index and term are those of the log.",
+};
+pub(super) const MATCH_AFTER_SNAPSHOT: Mistake = Mistake {
+    what: "A leader sets matchIndex too high after it has sent a snapshot.",
+    rule: "Figure 2, State and Figure 13: matchIndex is known to be replicated. Take lastIncludedIndex of that request.",
 };
 /// No script aims at this one. Any situation can show it.
 pub(super) const APPLIES_DIFFERENTLY: Mistake = Mistake {

@@ -12,6 +12,7 @@ use telegraft_history::USUAL_CAUSE;
 
 use super::harness::{Harness, MANY, Miss, Played, UNCOMMITTED, require};
 use super::mistakes::{self as m, Mistake};
+use super::seen::Seen;
 use crate::jobs::stress::sequence::Actions as _;
 
 /// A situation, and how to bring it about.
@@ -180,7 +181,11 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "snapshot-restart",
         text: "a follower installs a snapshot, restarts, and leads",
         replicas: 3,
-        exposes: &[m::SNAPSHOT_NOT_STORED, m::WRONG_CATCH_UP],
+        exposes: &[
+            m::SNAPSHOT_NOT_STORED,
+            m::WRONG_CATCH_UP,
+            m::VOTES_WITHOUT_SNAPSHOT,
+        ],
         play: |h| Box::pin(snapshot_restart(h)),
     },
     Script {
@@ -194,14 +199,22 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "snapshot-late-entries",
         text: "an AppendEntries arrives after a newer snapshot",
         replicas: 3,
-        exposes: &[m::INSIDE_SNAPSHOT, m::ALWAYS_TRUNCATES],
+        exposes: &[
+            m::INSIDE_SNAPSHOT,
+            m::ALWAYS_TRUNCATES,
+            m::MATCH_AFTER_SNAPSHOT,
+        ],
         play: |h| Box::pin(late_request(h, Late::CoveredEntries)),
     },
     Script {
         name: "snapshot-late",
         text: "a snapshot arrives after a newer one",
         replicas: 3,
-        exposes: &[m::OLD_SNAPSHOT, m::ALWAYS_TRUNCATES],
+        exposes: &[
+            m::OLD_SNAPSHOT,
+            m::ALWAYS_TRUNCATES,
+            m::MATCH_AFTER_SNAPSHOT,
+        ],
         play: |h| Box::pin(late_request(h, Late::Snapshot)),
     },
     Script {
@@ -504,7 +517,57 @@ async fn late_request(h: &mut Harness, late: Late) -> Played {
         // The follower's state machine may still have what its log has lost. The other replica has only that log.
         h.promote(outdated, follower).await?;
     }
+    if late == Late::CoveredEntries {
+        entries_across_snapshot(h).await?;
+    }
     Ok(())
+}
+
+/// §7. A request has the last entry of a snapshot and one more, and the snapshot overtakes it. The leader may commit that further
+/// entry only if the follower has stored it.
+async fn entries_across_snapshot(h: &mut Harness) -> Played {
+    h.link_only(&h.all())?;
+    let [old, follower, third] = h.begin().await?;
+    h.send_to_snapshot(old, 1).await?;
+    h.caught_up(old, &[follower, third]).await?;
+    let (term, end, soon) = (h.seen.term(old), h.seen.last(old) + 1, h.pace.elections(1));
+    // The leader learns nothing, so it repeats the snapshot's last entry.
+    h.mute(follower, old)?;
+    h.mute(third, old)?;
+    h.open_writes(old, 1).await?;
+    h.within(soon, |now| now.last(third) >= end).await?;
+    h.mute(old, third)?;
+    h.cut(old, follower)?;
+    h.offer_writes(old, 1).await?;
+    h.hold(old, follower, Hold::Wanted);
+    h.mend(old, follower)?;
+    h.held(old, follower).await?;
+    h.cut(old, follower)?;
+    // The third replica's reply commits that entry. From then on the leader can send only its snapshot.
+    h.mend(third, old)?;
+    h.within(soon, |now| now.applied(old) >= end).await?;
+    h.cut(third, old)?;
+    h.linger(h.pace.delay / 4).await?;
+    h.mend(old, follower)?;
+    h.within(soon, |now| now.applied(follower) >= end).await?;
+    h.mute(old, follower)?;
+    // A program that waits for each reply never gets this far, and no request of its can be overtaken so.
+    require(
+        h.seen.term(follower) == term || h.nth_try > 2,
+        "the follower timed out",
+    )?;
+    // The late request is answered first, and then the snapshot. The reply that commits too much shows who is wrong.
+    let is_alone = |now: &Seen| now.applied(old) > now.last(follower);
+    h.hold(old, follower, Hold::Answered);
+    let is_follower_wrong = h.within(h.pace.round_trips(1), is_alone).await?;
+    h.mend(follower, old)?;
+    if is_follower_wrong {
+        h.suspects = vec![m::INSIDE_SNAPSHOT];
+    } else if h.within(h.pace.round_trips(1), is_alone).await? {
+        h.suspects = vec![m::MATCH_AFTER_SNAPSHOT];
+    }
+    h.link_only(&[follower, third])?;
+    h.serve(&[follower, third]).await.map(drop)
 }
 
 /// §7. The snapshot has the leader's whole log, so no later entry makes the follower store it again.
@@ -519,7 +582,27 @@ async fn snapshot_restart(h: &mut Harness) -> Played {
     })
     .await?;
     h.restart(follower).await?;
-    h.promote(follower, leader).await
+    h.promote(follower, leader).await?;
+    voter_with_only_a_snapshot(h).await
+}
+
+/// §5.4.1 and §7. As in `outdated_candidate`, but no entry follows the voter's snapshot.
+async fn voter_with_only_a_snapshot(h: &mut Harness) -> Played {
+    h.link_only(&h.all())?;
+    let [leader, voter, outdated] = h.begin().await?;
+    h.link_only(&[leader, voter])?;
+    h.send_to_snapshot(leader, 0).await?;
+    h.caught_up(leader, &[leader, voter]).await?;
+    let (term, committed) = (h.seen.term(voter), h.seen.applied(voter));
+    h.link_star(voter, &[leader, outdated])?;
+    // A wrong leader may crash at the voter's first refusal, so a poll must come before that.
+    h.slow(voter, outdated)?;
+    h.within(h.pace.elections(3), |now| now.term(voter) > term)
+        .await?;
+    h.within(h.pace.round_trips(2), |now| now.leads(outdated))
+        .await?;
+    h.check_outdated(outdated, (term, committed));
+    Ok(())
 }
 
 /// §7. Only the old leader knows that the last entry of its snapshot is committed. Both logs then get different entries, so

@@ -79,6 +79,17 @@ impl Harness {
         Ok(())
     }
 
+    /// Breaks the connections between two replicas, until this direction is mended. All other faults stay.
+    pub(in super::super) fn cut(&mut self, from: NodeId, to: NodeId) -> Played {
+        self.note_links(format!("cut the link from {from} to {to}"));
+        Ok((self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Reset))?)
+    }
+
+    pub(in super::super) fn mend(&mut self, from: NodeId, to: NodeId) -> Played {
+        self.note_links(format!("let messages from {from} to {to} pass"));
+        self.delay(from, to, Duration::ZERO)
+    }
+
     /// Lets new connections wait in the proxy, with their first bytes, until the replicas are linked.
     pub(in super::super) fn stall(&mut self, a: NodeId, b: NodeId) -> Played {
         for (from, to) in [(a, b), (b, a)] {
@@ -96,7 +107,9 @@ impl Harness {
     pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
         self.hold_of(from, to).send_replace(step);
         self.note_links(match step {
-            Hold::Released => format!("deliver the held message from {from} to {to}"),
+            Hold::Answered | Hold::Released => {
+                format!("deliver the held message from {from} to {to}")
+            }
             Hold::Detached => {
                 format!("break the held connection at {from}, so that it dials again")
             }
