@@ -12,6 +12,7 @@
 //! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
 //! | [`places`] | the sites of replicas and clients, and the floor that follows from them |
 //! | [`results`] | the result files and verdicts |
+//! | [`run_table`] | users' own tables of results |
 //! | [`suite`] | the files that say which systems run which workloads |
 
 #![warn(
@@ -22,6 +23,7 @@
 pub mod csv_reader;
 pub mod places;
 pub mod results;
+pub mod run_table;
 pub mod settings;
 pub mod suite;
 pub mod systems;

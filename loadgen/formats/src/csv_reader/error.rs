@@ -76,9 +76,15 @@ pub(crate) enum Cause {
     /// The value is not a number.
     #[error("{0:?} is no number")]
     NoNumber(String),
+    /// A spreadsheet has replaced the value.
+    #[error("{0:?} is the error of a spreadsheet's formula")]
+    FormulaError(String),
     /// The value is negative or has a fraction.
     #[error("{0:?} is not a whole number of 0 or more")]
     NotWhole(String),
+    /// The number cannot be a rate or a time.
+    #[error("{0:?} is negative or too large")]
+    OutOfRange(String),
     /// The number does not fit.
     #[error("{0:?} is too large")]
     TooLarge(String),

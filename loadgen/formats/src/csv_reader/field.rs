@@ -60,8 +60,13 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
             return Ok(None);
         };
         self.column += 1;
+        let text = place.map_or("", |at| self.fields.text(at));
+        if is_formula_error(text) {
+            let (column, cause) = (Some(*column), Cause::FormulaError(shown(text)));
+            return Err(CsvError { column, cause });
+        }
         let value = seed.deserialize(Field {
-            text: place.map_or("", |at| self.fields.text(at)),
+            text,
             lacking: place.is_none(),
             decimal: head.decimal,
         });
@@ -70,6 +75,11 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
             ..wrong
         })
     }
+}
+
+/// Whether a spreadsheet has saved the error of a formula, such as `#REF!` or `#NAME?`, in any language.
+pub(crate) fn is_formula_error(text: &str) -> bool {
+    text.starts_with('#') && (text.ends_with(['!', '?']) || text == "#N/A")
 }
 
 /// One field. If the file lacks its column, the value is empty or 0.

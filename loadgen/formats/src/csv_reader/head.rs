@@ -13,6 +13,9 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The most lines above the column names, such as a title and a date.
 const MAX_TITLE_LINES: usize = 10;
 
+/// Rates the cells of a line as a header: the number of known names, and a number that decides between equal lines.
+pub(crate) type Score<'a> = dyn Fn(&[String]) -> (usize, usize) + 'a;
+
 /// The line with the column names, and the format of the rows below it.
 pub(super) struct Head {
     pub(super) line: u64,
@@ -36,18 +39,18 @@ pub(crate) fn normal_name(name: &str) -> String {
 }
 
 impl Head {
-    /// Finds the line with the most `known` column names in `sample`, the start of a file.
+    /// Finds the line with the highest `score` in `sample`, the start of a file.
     ///
     /// # Errors
     /// The file has no text.
-    pub(crate) fn find(sample: &[u8], known: &[&str]) -> Result<Head, Cause> {
+    pub(crate) fn find(sample: &[u8], score: &Score<'_>) -> Result<Head, Cause> {
         let candidates = SEPARATORS
             .into_iter()
             .flat_map(|separator| candidates(sample, separator));
         // Of equal candidates, `min_by_key` returns the first: commas and earlier lines win.
-        let best = candidates.min_by_key(|one| Reverse(one.count(known)));
+        let best = candidates.min_by_key(|one| Reverse(score(&one.names)));
         let mut best = best.ok_or(Cause::Empty)?;
-        if best.count(known) == 0 && sample.contains(&0) {
+        if score(&best.names).0 == 0 && sample.contains(&0) {
             return Err(Cause::NulBytes);
         }
         best.decimal = decimal_mark(sample, &best);
@@ -63,7 +66,7 @@ impl Head {
         columns: &[&'static str],
         optional: &[&str],
     ) -> Result<(), Cause> {
-        if self.count(columns) == 0 {
+        if count(&self.names, columns) == 0 {
             return Err(Cause::NoHead(columns[0], columns.join(", ")));
         }
         let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
@@ -84,12 +87,12 @@ impl Head {
             Err(Cause::HalfWritten)
         }
     }
+}
 
-    /// Counts the `known` names that the line has.
-    fn count(&self, known: &[&str]) -> usize {
-        let names: HashSet<String> = self.names.iter().map(|name| normal_name(name)).collect();
-        known.iter().filter(|name| names.contains(**name)).count()
-    }
+/// Counts the `known` names that a line has.
+pub(super) fn count(names: &[String], known: &[&str]) -> usize {
+    let names: HashSet<String> = names.iter().map(|name| normal_name(name)).collect();
+    known.iter().filter(|name| names.contains(**name)).count()
 }
 
 /// Splits the first lines of a file at a separator.

@@ -27,8 +27,9 @@ use encoding_rs::WINDOWS_1252;
 use encoding_rs_io::DecodeReaderBytesBuilder;
 pub(crate) use error::{Cause, CsvError, USE_ORIGINAL, in_column, shown};
 use field::Fields;
-use head::Head;
+pub(crate) use field::is_formula_error;
 pub(crate) use head::normal_name;
+use head::{Head, Score};
 use records::Records;
 use serde::Deserialize;
 
@@ -99,10 +100,18 @@ pub(crate) fn open_any<R: Read>(
     input: R,
     known: &[&str],
 ) -> Result<CsvFile<impl Read + use<R>>, Failure> {
+    open_by(input, &|names| (head::count(names, known), 0))
+}
+
+/// Does the same as [`open_any`]. The header is the line with the highest `score`.
+pub(crate) fn open_by<R: Read>(
+    input: R,
+    score: &Score<'_>,
+) -> Result<CsvFile<impl Read + use<R>>, Failure> {
     let mut input = decoded(input);
     let mut sample = Vec::new();
     input.by_ref().take(SAMPLE_BYTES).read_to_end(&mut sample)?;
-    let head = Head::find(&sample, known).map_err(|cause| Failure::Line(1, cause.into()))?;
+    let head = Head::find(&sample, score).map_err(|cause| Failure::Line(1, cause.into()))?;
     let text = io::Cursor::new(sample).chain(input);
     let mut records = Records::new(text, head.separator);
     // Skip the line with the column names, and everything before it.

@@ -6,7 +6,7 @@
 mod floor;
 mod list;
 mod matrix;
-mod unit;
+pub(crate) mod unit;
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -332,7 +332,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be read or lacks a column. `each` may have been called before the error.
     pub fn for_each<T: Row>(&self, each: impl FnMut(u64, T)) -> Result<Vec<Problem>, ResultsError> {
-        read::for_each(&self.path, each)
+        read::for_each_row(&self.path.join(T::FILE), each)
     }
 
     /// Reads `latency/<run_id>.total.hlog`, as [`Hlog::read`] does.

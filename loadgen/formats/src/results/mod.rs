@@ -61,6 +61,8 @@ pub use keywords::{
 };
 pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
+#[doc(hidden)]
+pub use read::for_each_row;
 pub use resume::Recorded;
 pub use rows::{
     ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, IntervalRow, LAST_WRITE, LatencyUs,

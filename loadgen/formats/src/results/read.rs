@@ -33,7 +33,7 @@ pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
         rows: Vec::new(),
         problems: Vec::new(),
     };
-    rows(directory, |line, row| {
+    rows(&directory.join(T::FILE), |line, row| {
         match row {
             Ok(row) => all.rows.push((line, row)),
             Err(RowDefect::Newer(version)) => {
@@ -51,14 +51,17 @@ pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
 }
 
 /// Passes every good row to `each` with the number of its first line. Returns the first problems and the
-/// number of the others.
-pub(super) fn for_each<T: Row>(
-    directory: &Path,
+/// number of the others. The file may have any name, but problems give it that of `T`.
+///
+/// # Errors
+/// The file cannot be read, or lacks a column.
+pub fn for_each_row<T: Row>(
+    file: &Path,
     mut each: impl FnMut(u64, T),
 ) -> Result<Vec<Problem>, ResultsError> {
     let mut problems: Vec<Problem> = Vec::new();
     let mut more = 0_u64;
-    rows(directory, |line, row| {
+    rows(file, |line, row| {
         match row {
             Ok(row) => each(line, row),
             Err(fault) => {
@@ -94,12 +97,11 @@ fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
 /// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a line
 /// break is passed on, and then a warning about it.
 fn rows<T: Row>(
-    directory: &Path,
+    path: &Path,
     mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
 ) -> Result<(), ResultsError> {
-    let path = directory.join(T::FILE);
-    let failed = |error| ResultsError::io("read", &path)(error);
-    let file = open(T::FILE, &path)?;
+    let failed = |error| ResultsError::io("read", path)(error);
+    let file = open(T::FILE, path)?;
     let mut sheet = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
         |failure| match failure {
             Failure::Io(error) => failed(error),

@@ -1,0 +1,53 @@
+//! Why a table cannot be read. Each message names the cure.
+
+use strum::VariantNames as _;
+
+use super::names::Meaning;
+use crate::csv_reader::Cause;
+
+const READS: &str = "`telegraft report` reads a table with one row for each run, such as replicas,clients,ops_per_s,p50_ms";
+
+/// Why a table or the value of `--columns` is refused.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct TableError(#[from] Refusal);
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Refusal {
+    #[error("cannot read it: {0}")]
+    Io(#[from] std::io::Error),
+    #[error("line {0}: {1}")]
+    Line(u64, Cause),
+    #[error(
+        "line {0}, column {1:?}: {2}. Correct the cell, or leave the column out with --columns ignore={1:?}"
+    )]
+    Cell(u64, String, Cause),
+    #[error("{0:?} is neither unit=s, ms, us or ns, nor MEANING=NAME. The meanings are {all}", all = Meaning::VARIANTS.join(", "))]
+    NoPair(String),
+    #[error("there is no column {0:?}. The columns are: {1}")]
+    NoColumn(String, String),
+    #[error("the name {0:?} is there twice, in the header or in --columns: change one")]
+    SameName(String),
+    #[error("both {1:?} and {2:?} could be the {0}: choose one, as with --columns {0}={2:?}")]
+    TwoCandidates(Meaning, String, String),
+    #[error(
+        "no column is known as a rate or a latency. {READS}, saved as CSV. Name others with --columns rate=NAME,p50=NAME. The columns are: {0}"
+    )]
+    NoFigure(String),
+    #[error(
+        "line {0}: the latency in column {1:?} has no unit. Give it with --columns unit=s (or ms, us, ns), or in the header"
+    )]
+    NoUnit(u64, String),
+    #[error(
+        "it seems to be a list of single requests. {READS}. If each row is a run, say so with --columns latency={0:?}"
+    )]
+    Requests(String),
+    #[error(
+        "it seems to be a time series. {READS}. If each row is a run, say so with --columns ignore={0:?}"
+    )]
+    TimeSeries(String),
+    #[error("it has no row with a figure. {READS}")]
+    NoRows,
+    #[error("it has more than {0} {1}. {READS}, and no time series or list of single requests")]
+    TooMany(usize, &'static str),
+}
