@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
-use telegraft_analysis::report::write_paper;
+use telegraft_analysis::report::{default_out, write_paper};
 use telegraft_analysis::write_up::{Outcome, write_up};
 use telegraft_cluster::say;
 
@@ -111,7 +111,8 @@ enum Export {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     // clap requires a directory.
-    let out = args.out.as_ref().unwrap_or(&args.directories[0]);
+    let beside = default_out(&args.directories[0]);
+    let out = args.out.as_ref().unwrap_or(&beside);
     if let Some(out) = &args.paper {
         return paper(&args, out);
     }

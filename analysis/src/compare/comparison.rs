@@ -14,6 +14,7 @@ use super::trend_rows::Trend;
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
+use crate::input::situations::Standing;
 use crate::lists::distinct;
 use crate::report::precision::shortfalls;
 
@@ -225,6 +226,22 @@ impl Comparison {
     }
 
     fn take_problems(&mut self, side: &'static str, data: Data) {
+        if !data.situations.is_empty() {
+            let all = counted(data.situations.len(), "situation");
+            let violated = data
+                .situations
+                .iter()
+                .filter(|it| it.standing == Standing::Violated);
+            self.warnings.push(format!(
+                "left out for lack of figures: {all} of {side} ({} violated), which `telegraft report` shows",
+                violated.count()
+            ));
+        }
+        if data.lost_runs > 0 {
+            let runs = counted(data.lost_runs, "run");
+            let text = format!("left out for lack of a readable row: {runs} of {side}");
+            self.warnings.push(text);
+        }
         let invalid = data.runs.iter().filter(|run| !run.valid());
         self.invalid.extend(invalid.map(|run| Invalid {
             side,

@@ -6,14 +6,14 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use telegraft_formats::results::{Latencies, LatencyUs, RunLine};
+use telegraft_formats::results::{Latencies, LatencyUs, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::metric::{Figure, Metric};
 use super::settings::{CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{Run, missed};
+use crate::input::run::{Run, missed, sum};
 use crate::input::system::{delay_label, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
@@ -130,7 +130,19 @@ impl<'a> Group<'a> {
         let mut known = self.known.figures.borrow_mut();
         let figure = known.entry((op.clone(), metric)).or_insert_with(|| {
             let trials = self.per_trial(|run| metric.of(run, op));
-            Rc::new(metric.pool(&trials.iter().collect::<Vec<_>>()))
+            let mut figure = metric.pool(&trials.iter().collect::<Vec<_>>());
+            // Without histograms, plots and tables must show the same trial.
+            if let Figure::Known(estimate) = &mut figure
+                && metric != Metric::OkPerS
+                && let Some(rows) = self.latencies(op, "").filter(|it| it.recorded.is_some())
+                && let LatencyUs::Known(us) = rows.at(if metric == Metric::P50 { 500 } else { 990 })
+            {
+                estimate.value = us as f64;
+                if let Some(ends) = &mut estimate.interval {
+                    (ends.low, ends.high) = (ends.low.min(us as f64), ends.high.max(us as f64));
+                }
+            }
+            Rc::new(figure)
         });
         Rc::clone(figure)
     }
@@ -148,7 +160,9 @@ impl<'a> Group<'a> {
 /// Pools the latencies of several runs.
 pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
     let trials = Vec::from_iter(runs.iter().filter_map(|run| run.responses(op, suffix)));
-    if trials.is_empty() {
+    // A trial in which nothing succeeded needs no histogram, and must not stand for the others.
+    let has_no_latency = trials.iter().all(|it| it.latencies.count() == 0);
+    if trials.is_empty() || has_no_latency && trials.len() < runs.len() {
         return recorded(runs, op).filter(|_| suffix.is_empty());
     }
     let Responses { latencies, missed } = Responses::together(&trials);
@@ -160,24 +174,33 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
     })
 }
 
-/// Returns the percentiles from the row of a single trial without histograms.
+/// Returns the percentiles of trials without histograms. Each is that of the median trial, or of the slower of the middle two.
 fn recorded(runs: &[&Run], op: &Op) -> Option<Pooled> {
-    let [only] = runs else { return None };
-    let row = only.row(op)?;
-    Some(Pooled {
+    let rows = Vec::from_iter(runs.iter().filter_map(|run| run.row(op)));
+    let sorted = |of: fn(&RunRow) -> LatencyUs| {
+        let mut all = Vec::from_iter(rows.iter().map(|row| of(row)));
+        all.retain(|it| *it != LatencyUs::None);
+        all.sort_by_key(|it| match it {
+            LatencyUs::Known(us) => *us,
+            _ => u64::MAX,
+        });
+        all
+    };
+    let median = |all: Vec<LatencyUs>| all.get(all.len() / 2).copied().unwrap_or_default();
+    (!rows.is_empty()).then(|| Pooled {
         latencies: Latencies::default(),
-        missed: missed(row),
-        left_out: 1,
+        missed: sum(rows.iter().map(|row| missed(row))),
+        left_out: runs.len(),
         recorded: Some(Recorded {
-            ok: row.ok,
+            ok: sum(rows.iter().map(|row| row.ok)),
             // In the order of `PER_MILLE`.
             percentiles: [
-                row.response_p50_us,
-                row.response_p90_us,
-                row.response_p95_us,
-                row.response_p99_us,
-                row.response_p999_us,
-                row.response_max_us,
+                median(sorted(|row| row.response_p50_us)),
+                median(sorted(|row| row.response_p90_us)),
+                median(sorted(|row| row.response_p95_us)),
+                median(sorted(|row| row.response_p99_us)),
+                median(sorted(|row| row.response_p999_us)),
+                sorted(|row| row.response_max_us).pop().unwrap_or_default(),
             ],
         }),
     })
@@ -186,17 +209,17 @@ fn recorded(runs: &[&Run], op: &Op) -> Option<Pooled> {
 /// The pooled latencies of several trials.
 #[derive(Debug)]
 pub(crate) struct Pooled {
-    /// The latencies. Empty for a single trial without a histogram.
+    /// The latencies. Empty if no trial has a histogram.
     pub(crate) latencies: Latencies,
     /// The number of operations that were due in these trials and did not succeed.
     pub(crate) missed: u64,
     /// The number of valid trials whose histograms are missing or bad.
     pub(crate) left_out: usize,
-    /// The percentiles from the row of a single trial without a histogram.
+    /// The percentiles from the rows, if no trial has a histogram.
     recorded: Option<Recorded>,
 }
 
-/// The percentiles of a row.
+/// The percentiles that rows have.
 #[derive(Debug)]
 struct Recorded {
     ok: u64,

@@ -1,19 +1,20 @@
 //! Everything that was read of one result directory or several.
 
-use std::collections::BTreeSet;
-
 use telegraft_formats::results::{
     Environment, LogStorage, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
 };
-use telegraft_formats::workload::Workload;
+use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
+use crate::input::audit_row::AuditRow;
 use crate::input::machine_and_build::UNLIKE;
 use crate::input::run::Run;
+use crate::input::situations::Situation;
 use crate::input::stress::Stress;
+use crate::lists::grouped_by;
 
 /// The content of one result directory or several.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Data {
     /// The directories, in the user's order.
     pub(crate) sources: Vec<Source>,
@@ -21,14 +22,22 @@ pub(crate) struct Data {
     pub(crate) runs: Vec<Run>,
     /// The runs of `telegraft stress`, with their verdicts.
     pub(crate) stress: Vec<Stress>,
-    /// What was left out of the report.
+    /// The results of `stress --situations`.
+    pub(crate) situations: Vec<Situation>,
+    /// The rows whose audits found a violation. ⚠ They count even if their runs are left out.
+    pub(crate) failed_audits: Vec<AuditRow>,
+    /// The number of runs of which no row can be read.
+    pub(crate) lost_runs: usize,
+    /// Sentences that count the sound results that are not used, with the reason.
+    pub(crate) unused: Vec<String>,
+    /// What is wrong with the files.
     pub(crate) problems: Vec<Problem>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
 }
 
 /// One result directory.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Source {
     /// The directory's name, or its path if several directories have the same name.
     pub(crate) name: String,
@@ -70,14 +79,35 @@ impl Data {
         sources.filter_map(unfinished).collect()
     }
 
-    /// Names the files that a spreadsheet has damaged, the directories whose replicas synced their logs to a shared folder, and
-    /// the runs that were resumed on other machines.
+    /// Counts what could not be read, with the first reason for each file.
+    pub(crate) fn unread(&self) -> Vec<String> {
+        let mut found = Vec::new();
+        if self.lost_runs > 0 {
+            let runs = counted(self.lost_runs, "run");
+            found.push(format!("Left out for lack of a readable row: {runs}."));
+        }
+        for of_file in grouped_by(&self.problems, |&it| file_kind(it)) {
+            let damaged = of_file.iter().find(|it| it.is_spreadsheet_damage());
+            found.push(match (damaged, of_file[0].to_string()) {
+                (Some(it), _) => format!("{} is damaged, so figures are missing: {it}.", it.file),
+                (None, text) if text.contains(UNLIKE) => text,
+                (None, text) if of_file.len() == 1 => format!("Problem in {text}."),
+                (None, text) => format!("Several problems, the first in {text}."),
+            });
+        }
+        let lacks = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
+        if let lacking @ 1.. = self.runs.iter().filter(lacks).count() {
+            found.push(format!(
+                "The histograms (latency/) are missing for {lacking} of {}. Where no trial has them, each percentile is the \
+                 median trial's, from its row.",
+                counted(self.runs.len(), "run")
+            ));
+        }
+        found
+    }
+
+    /// Returns [`Data::unread`], and names the directories whose replicas synced their logs to a shared folder.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let damaged = self.problems.iter().filter(|it| it.is_spreadsheet_damage());
-        let files = BTreeSet::from_iter(damaged.map(|it| &it.file)).into_iter();
-        let damaged = files.map(|file| {
-            format!("{file} is damaged, so figures are missing. A spreadsheet has probably dropped decimal points or cut a cell: use the original file.")
-        });
         let shared = |(at, source): (usize, &Source)| {
             let mut own = self.runs.iter().filter(|run| run.source == at);
             own.find(|run| run.any().durability == LogStorage::Fsync)?;
@@ -92,9 +122,7 @@ impl Data {
             ))
         };
         let shared = self.sources.iter().enumerate().filter_map(shared);
-        let mixed = self.problems.iter().map(ToString::to_string);
-        let mixed = mixed.filter(|text| text.contains(UNLIKE));
-        damaged.chain(shared).chain(mixed).collect()
+        self.unread().into_iter().chain(shared).collect()
     }
 
     /// Checks that a report may replace an earlier one.
@@ -118,4 +146,13 @@ impl Data {
     pub(crate) fn source_of(&self, run: &Run) -> &str {
         &self.sources[run.source].name
     }
+}
+
+/// Returns the file of a problem. The histogram logs of a directory count as one file, because each run has its own.
+pub(crate) fn file_kind(problem: &Problem) -> &str {
+    let log = problem
+        .file
+        .rsplit_once('/')
+        .filter(|it| it.1.ends_with(".hlog"));
+    log.map_or(&problem.file, |it| it.0)
 }

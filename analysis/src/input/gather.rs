@@ -3,17 +3,17 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::results::{Problem, ResultDir};
+use telegraft_formats::results::{Problem, Row as _, RunRow};
 use telegraft_formats::suite::Suite;
 
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};
 use crate::input::read::{self, Directory};
 use crate::input::run::Run;
-use crate::input::{completeness, drawn_runs, hosts, machine_and_build, shards};
+use crate::input::{completeness, drawn_runs, hosts, locate, machine_and_build, shards};
 
 impl Data {
-    /// Reads the result directories at `paths`. A path can also be a directory of result directories.
+    /// Reads the result directories at `paths`. A path can also be a directory of result directories, or a file of runs.
     ///
     /// # Errors
     /// A path does not exist, or there are no results in it.
@@ -37,11 +37,17 @@ impl Data {
             let incomplete = read.runs.iter().filter_map(completeness::problem);
             read.problems.extend(incomplete);
             let mut problems = read::shorten(read.problems);
-            if directories.len() > 1 {
-                for problem in &mut problems {
-                    problem.file = format!("{}/{}", data.sources[at].name, problem.file);
+            let (name, is_file) = (&data.sources[at].name, directories[at].is_file());
+            for problem in &mut problems {
+                if is_file && problem.file == RunRow::FILE {
+                    problem.file.clone_from(name);
+                } else if directories.len() > 1 {
+                    problem.file = format!("{name}/{}", problem.file);
                 }
             }
+            data.lost_runs += read.lost_runs.len();
+            data.failed_audits.append(&mut read.failed_audits);
+            data.situations.append(&mut read.situations);
             data.problems.append(&mut problems);
             data.runs.append(&mut read.runs);
             data.stress.append(&mut read.stress);
@@ -53,9 +59,10 @@ impl Data {
 
     /// Reads the small files of a directory, and adds it to the sources.
     fn open(&mut self, path: &Path, name: String) -> Result<Directory, AnalysisError> {
-        let mut read = Directory::open(ResultDir::open(path)?);
+        let mut read = Directory::open(path)?;
         if let Some(problem) = read.unreadable.take() {
-            let file = path.join(&problem.file).display().to_string();
+            let inside = path.is_dir().then(|| path.join(&problem.file));
+            let file = inside.as_deref().unwrap_or(path).display().to_string();
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
         let suite = read.loaded_suite();
@@ -84,6 +91,9 @@ impl Data {
         let machine_and_build = self.sources.iter().position(same).unwrap_or(at);
         for stress in &mut read.stress {
             stress.source = at;
+        }
+        for situation in &mut read.situations {
+            situation.source = at;
         }
         for run in &mut read.runs {
             let mut later = source.later_testbeds.iter();
@@ -125,7 +135,7 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
     let mut problems = Vec::new();
     let mut known: BTreeSet<PathBuf> = BTreeSet::new();
     for path in paths {
-        let (found, ignored) = read::directories(path)?;
+        let (found, ignored) = locate::results(path)?;
         problems.extend(ignored);
         for found in found {
             let canonical = found.canonicalize().unwrap_or_else(|_| found.clone());

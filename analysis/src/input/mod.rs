@@ -6,20 +6,25 @@
 //! |---|---|
 //! | `op.rs`, `cluster.rs`, `timeline.rs` | what is kept of the large files |
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
-//! | `run.rs`, `stress.rs` | one run, and the verdict of a stress run |
+//! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
+//! | `audit_row.rs` | what can still be read of a damaged row |
+//! | `locate.rs` | which results a path stands for |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `read.rs` | reading one directory |
 //! | `data.rs` | the content of all directories |
 //! | `completeness.rs`, `drawn_runs.rs`, `shards.rs` | missing rows, runs drawn over time, and merging shares |
 //! | `gather.rs` | reading all directories |
 
+pub(crate) mod audit_row;
 pub(crate) mod cluster;
 pub(crate) mod data;
 pub(crate) mod hosts;
+pub(crate) mod locate;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;
 pub(crate) mod run;
 pub(crate) mod shards;
+pub(crate) mod situations;
 pub(crate) mod stress;
 pub(crate) mod system;
 pub(crate) mod timeline;

@@ -3,24 +3,26 @@
 //! The small files come first. They determine what is kept of the large ones.
 
 mod measured;
+mod situations;
 mod verdicts;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use telegraft_formats::results::{
-    ClusterRow, ElectionRow, Environment, EventRow, IntervalRow, ProbeRow, Problem,
-    ReadConsistency, RefusalRow, ResultDir, ResultsError, Row, RunLine, RunRow, Shard, StageRow,
-    SyncStalls, Testbed, is_mac_companion,
+    ElectionRow, Environment, EventRow, ProbeRow, Problem, ReadConsistency, RefusalRow, ResultDir,
+    ResultsError, Row, RunLine, RunRow, Shard, StageRow, SyncStalls, Testbed, for_each_row,
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 
+use crate::input::audit_row::AuditRow;
+use crate::input::locate::{exists, has_only_situations};
 use crate::input::machine_and_build::{same, same_hosts, unlike};
 use crate::input::run::Run;
+use crate::input::situations::Situation;
 use crate::input::stress::Stress;
-use crate::io_failure;
 
 /// The largest `suite.toml` and `environment.json` that are read, in bytes.
 const MAX_TEXT_BYTES: u64 = 4 << 20;
@@ -34,10 +36,11 @@ const MAX_OF_FILE: usize = 5 * MAX_PROBLEMS;
 /// The most runs without a row that are listed.
 const MAX_UNRECORDED: usize = 1_000;
 
-/// The content of a result directory.
-#[derive(Debug)]
+/// The content of a result directory, or of a file of runs alone.
+#[derive(Debug, Default)]
 pub(crate) struct Directory {
-    dir: ResultDir,
+    /// The directory, if it should have the files that accompany runs.
+    dir: Option<ResultDir>,
     /// The text of `suite.toml`.
     pub(crate) suite: Option<String>,
     /// The machine and the build.
@@ -54,6 +57,12 @@ pub(crate) struct Directory {
     pub(crate) probes: Vec<ProbeRow>,
     /// The runs of `telegraft stress`.
     pub(crate) stress: Vec<Stress>,
+    /// The results of `stress --situations`.
+    pub(crate) situations: Vec<Situation>,
+    /// The rows whose audits found a violation, including damaged rows.
+    pub(crate) failed_audits: Vec<AuditRow>,
+    /// The names of the runs that some file has, but of which no row can be read.
+    pub(crate) lost_runs: BTreeSet<String>,
     /// What was left out.
     pub(crate) problems: Vec<Problem>,
     /// Why a `runs.csv` that is not empty has no readable run.
@@ -64,107 +73,46 @@ pub(crate) struct Directory {
     unrecorded: BTreeMap<String, String>,
 }
 
-/// The files of a result directory. If the first run was interrupted, `runs.csv` may be missing.
-const FILES: [&str; 8] = [
-    RunRow::FILE,
-    "suite.toml",
-    "environment.json",
-    IntervalRow::FILE,
-    ClusterRow::FILE,
-    StageRow::FILE,
-    EventRow::FILE,
-    ProbeRow::FILE,
-];
-
-/// The directories that reports and exports create.
-const MADE: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
-
-/// Returns the result directories at `path`, and the directories that are ignored. `path` can be a
-/// result directory, or a directory of result directories. Files of an earlier report are no
-/// problem.
-///
-/// # Errors
-/// The directory does not exist, or has no results.
-pub(crate) fn directories(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), ResultsError> {
-    let entries = fs::read_dir(path).map_err(io_failure("read", path))?;
-    let is_one = |path: &Path| exists(path, RunRow::FILE);
-    let mut inside: Vec<PathBuf> = entries.flatten().map(|entry| entry.path()).collect();
-    inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
-    inside.sort();
-    let (inside, others): (Vec<PathBuf>, Vec<PathBuf>) =
-        inside.into_iter().partition(|path| is_one(path));
-    let problem = |path: PathBuf, reason: &str| Problem::of_file(path.display(), reason);
-    let holds_any = |path: &Path| FILES.iter().any(|file| exists(path, file));
-    if inside.is_empty() && !holds_any(path) {
-        let reason = format!(
-            "it is no result directory: there is none of {} in it",
-            FILES.join(", ")
-        );
-        let problem = problem(path.to_owned(), &reason);
-        return Err(ResultsError::Unreadable(problem));
-    }
-    if is_one(path) || inside.is_empty() {
-        let reason = "results in a result directory: left out, give their directory by itself";
-        let problems = inside.into_iter().map(|path| problem(path, reason));
-        return Ok((vec![path.to_owned()], shorten(problems.collect())));
-    }
-    let is_made = |path: &PathBuf| {
-        let name = path.file_name().unwrap_or_default();
-        MADE.iter().any(|made| name == *made) || exists(path, "report.md") && !holds_any(path)
-    };
-    let reason = format!("there is no {} in it: left out", RunRow::FILE);
-    let others = others.into_iter().filter(|path| !is_made(path));
-    let problems = others.map(|path| problem(path, &reason)).collect();
-    Ok((inside, shorten(problems)))
-}
-
-/// Whether the directory has an entry of this name, of any type.
-fn exists(directory: &Path, name: &str) -> bool {
-    fs::symlink_metadata(directory.join(name)).is_ok()
-}
-
 impl Directory {
-    /// Reads the small files.
-    pub(crate) fn open(dir: ResultDir) -> Directory {
-        let mut data = Directory {
-            dir,
-            suite: None,
-            environment: None,
-            sync_stalls: None,
-            testbed: None,
-            later_testbeds: Vec::new(),
-            runs: Vec::new(),
-            probes: Vec::new(),
-            stress: Vec::new(),
-            problems: Vec::new(),
-            unreadable: None,
-            by_id: HashMap::new(),
-            unrecorded: BTreeMap::new(),
-        };
-        data.suite = data.text("suite.toml", ResultDir::read_suite);
-        data.environment = data.text("environment.json", ResultDir::read_environment);
-        if data.environment.is_some() {
-            data.sync_stalls = data
-                .text("environment.json", ResultDir::read_sync_stalls)
-                .flatten();
+    /// Reads the small files at `path`, which is a result directory or a file of runs.
+    pub(crate) fn open(path: &Path) -> Result<Directory, ResultsError> {
+        let mut data = Directory::default();
+        if path.is_file() {
+            data.read_runs(path);
+        } else if !has_only_situations(path) {
+            let dir = ResultDir::open(path)?;
+            data.read_small_files(&dir);
+            data.dir = Some(dir);
         }
-        data.testbed = data.text("hosts.json", ResultDir::read_testbed).flatten();
-        if let Err(error) = data.note_later_machines() {
-            data.problems.push(error.into());
+        data.stress = verdicts::read(&mut data, path);
+        data.situations = situations::read(path, &mut data.problems);
+        Ok(data)
+    }
+
+    fn read_small_files(&mut self, dir: &ResultDir) {
+        self.suite = self.text(dir, "suite.toml", ResultDir::read_suite);
+        self.environment = self.text(dir, "environment.json", ResultDir::read_environment);
+        if self.environment.is_some() {
+            let stalls = self.text(dir, "environment.json", ResultDir::read_sync_stalls);
+            self.sync_stalls = stalls.flatten();
         }
-        data.read_runs();
-        data.stress = verdicts::read(&mut data);
-        data.probes = data.rows().into_iter().map(|(_, row)| row).collect();
-        data.add_to_runs(|row: &StageRow| &row.run_id, |run| &mut run.stages);
-        data.add_to_runs(|row: &RefusalRow| &row.run_id, |run| &mut run.refusals);
-        data.add_to_runs(|row: &EventRow| &row.run_id, |run| &mut run.events);
-        data.add_to_runs(|row: &ElectionRow| &row.run_id, |run| &mut run.elections);
-        data
+        self.testbed = self
+            .text(dir, "hosts.json", ResultDir::read_testbed)
+            .flatten();
+        if let Err(error) = self.note_later_machines(dir) {
+            self.problems.push(error.into());
+        }
+        self.read_runs(&dir.path().join(RunRow::FILE));
+        self.probes = self.rows(dir).into_iter().map(|(_, row)| row).collect();
+        self.add_to_runs(dir, |it: &StageRow| &it.run_id, |it| &mut it.stages);
+        self.add_to_runs(dir, |it: &RefusalRow| &it.run_id, |it| &mut it.refusals);
+        self.add_to_runs(dir, |it: &EventRow| &it.run_id, |it| &mut it.events);
+        self.add_to_runs(dir, |it: &ElectionRow| &it.run_id, |it| &mut it.elections);
     }
 
     /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is no problem.
     pub(crate) fn loaded_suite(&self) -> Option<Suite> {
-        let path = self.dir.path().join("suite.toml");
+        let path = self.dir.as_ref()?.path().join("suite.toml");
         let is_resolved = |text: &String| text.contains("\n[workload.");
         let path = path
             .to_str()
@@ -193,14 +141,14 @@ impl Directory {
     }
 
     /// Lists the runs that a resumed suite measured on other machines or with another build.
-    fn note_later_machines(&mut self) -> Result<(), ResultsError> {
+    fn note_later_machines(&mut self, dir: &ResultDir) -> Result<(), ResultsError> {
         let (environment, testbed) = (self.environment.as_ref(), self.testbed.as_ref());
-        let later = self.dir.read_later_environments()?.into_iter();
+        let later = dir.read_later_environments()?.into_iter();
         let later = later.map(|it| (same(environment, Some(&it.environment)), it.runs));
         let what = "another machine or another build";
         self.problems
             .extend(unlike("environment", what, later.collect()));
-        self.later_testbeds = self.dir.read_later("hosts")?;
+        self.later_testbeds = dir.read_later("hosts")?;
         let later = self.later_testbeds.iter();
         let later = later.map(|it| (same_hosts(testbed, Some(it)), it.runs.clone()));
         let what = "hosts with other hardware, round trips or builds";
@@ -210,22 +158,23 @@ impl Directory {
 
     fn text<T>(
         &mut self,
+        dir: &ResultDir,
         file: &str,
         read: impl Fn(&ResultDir) -> Result<T, ResultsError>,
     ) -> Option<T> {
-        let read = check_file(self.dir.path(), file, MAX_TEXT_BYTES)
-            .and_then(|()| read(&self.dir).map_err(Problem::from));
+        let read = check_file(dir.path(), file, MAX_TEXT_BYTES)
+            .and_then(|()| read(dir).map_err(Problem::from));
         read.map_err(|problem| self.problems.push(problem)).ok()
     }
 
     /// Returns the good rows of a file, with their lines. Early versions did not write the file, so
     /// it may be missing. A file that a spreadsheet has damaged has no good rows.
-    fn rows<T: Row>(&mut self) -> Vec<(u64, T)> {
+    fn rows<T: Row>(&mut self, dir: &ResultDir) -> Vec<(u64, T)> {
         let mut rows = Vec::new();
-        if !exists(self.dir.path(), T::FILE) {
+        if !exists(dir.path(), T::FILE) {
             return rows;
         }
-        match self.dir.for_each(|line, row| rows.push((line, row))) {
+        match dir.for_each(|line, row| rows.push((line, row))) {
             Ok(problems) => {
                 // The rest would be no fair sample: an election without a winner has no number that could be damaged.
                 if problems.iter().any(Problem::is_spreadsheet_damage) {
@@ -238,12 +187,12 @@ impl Directory {
         rows
     }
 
-    fn read_runs(&mut self) {
+    fn read_runs(&mut self, file: &Path) {
         let mut places: HashMap<(String, Shard), usize> = HashMap::new();
         let mut suites: Vec<String> = Vec::new();
         let (mut skipped, mut rows) = (SkippedRows::new(RunRow::FILE), 0_u64);
         let runs = &mut self.runs;
-        let read = self.dir.for_each(|line, mut row: RunLine| {
+        let read = for_each_row(file, |line, mut row: RunLine| {
             rows += 1;
             // Older results have the consistency that the reads asked for.
             if row.has_only_local_reads() {
@@ -291,7 +240,7 @@ impl Directory {
             }
             Err(error) => {
                 let problem = Problem::from(error);
-                if exists(self.dir.path(), RunRow::FILE) {
+                if fs::symlink_metadata(file).is_ok() {
                     self.unreadable = Some(problem.clone());
                 }
                 self.problems.push(problem);
@@ -302,11 +251,23 @@ impl Directory {
             let id = run.any().run_id.clone();
             self.by_id.entry(id).or_insert(at);
         }
+        // The first reading has listed whatever this one cannot read.
+        let _ = for_each_row(file, |_, row: AuditRow| {
+            if !self.by_id.contains_key(&row.run_id) {
+                self.lost_runs.insert(row.run_id.clone());
+            }
+            self.failed_audits.extend(row.is_violation().then_some(row));
+        });
     }
 
     /// Reads the file of `T`, and adds each row to the `list` of its run. Notes the runs that `runs.csv` lacks.
-    fn add_to_runs<T: Row>(&mut self, run_id: fn(&T) -> &str, list: fn(&mut Run) -> &mut Vec<T>) {
-        for (line, row) in self.rows::<T>() {
+    fn add_to_runs<T: Row>(
+        &mut self,
+        dir: &ResultDir,
+        run_id: fn(&T) -> &str,
+        list: fn(&mut Run) -> &mut Vec<T>,
+    ) {
+        for (line, row) in self.rows::<T>(dir) {
             if let Some(at) = self.by_id.get(run_id(&row)) {
                 list(&mut self.runs[*at]).push(row);
             } else if self.unrecorded.len() < MAX_UNRECORDED {
@@ -333,6 +294,7 @@ impl Directory {
                 "{run_id} was begun ({place}) and has no whole row here: it is in no table"
             );
             self.problems.push(Problem::of_file(RunRow::FILE, reason));
+            self.lost_runs.insert(run_id);
         }
     }
 }

@@ -9,6 +9,7 @@ use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
     RunVerdict, SERVICE_SUFFIX, SloResult, Word,
 };
+use telegraft_formats::workload::counted;
 
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
@@ -36,6 +37,7 @@ pub(crate) fn merge(data: &mut Data) {
             None => groups.push(vec![run]),
         }
     }
+    let mut copies = 0;
     for runs in groups {
         let (alone, shares): (Vec<Run>, Vec<Run>) =
             runs.into_iter().partition(|run| run.any().shard.is_whole());
@@ -47,12 +49,15 @@ pub(crate) fn merge(data: &mut Data) {
                 copy.name
             );
             add_problem(data, &copy, reason);
+            copies += 1;
         }
         if !shares.is_empty() {
             let run = merge_shares(data, shares);
             data.runs.push(run);
         }
     }
+    let note = || format!("Left out as copies: {}.", counted(copies, "run"));
+    data.unused.extend((copies > 0).then(note));
 }
 
 /// What is equal in all shares of a run: the suite's nonce, the run's name, the configuration, the

@@ -117,7 +117,7 @@ pub(super) fn response_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<
 pub(super) fn left_out_note(lacking: bool) -> Option<Text> {
     lacking.then(|| {
         Text::plain(format!(
-            "{MARK} A number so marked lacks trials whose histograms are missing or bad."
+            "{MARK} A number so marked lacks trials whose histograms are missing or bad. If all are, it is the median trial's."
         ))
     })
 }

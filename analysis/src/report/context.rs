@@ -208,6 +208,14 @@ pub(crate) fn by_workload<'c, 'a>(
     groups.chunk_by(|one, other| one.any().workload == other.any().workload)
 }
 
+/// Says what the ratios between these groups come from. Trials from different directories did not run side by side.
+pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
+    match distinct(groups.iter().map(|group| group.directory())).len() {
+        0 | 1 => "paired trials",
+        _ => "trials that are paired only within a directory",
+    }
+}
+
 /// Keeps the items from the first directory that has any. That directory decides the answers of a report.
 pub(crate) fn of_first_directory<T>(mut items: Vec<T>, directory: impl Fn(&T) -> usize) -> Vec<T> {
     let first = items.iter().map(&directory).min();

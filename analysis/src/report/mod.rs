@@ -11,6 +11,7 @@
 //! | `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
 //! | `warnings.rs` | problems that readers must not overlook |
+//! | `left_out.rs` | results that the summary does not show |
 //! | `phrases.rs`, `english.rs`, `site.rs` | the words that the parts share |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
@@ -34,6 +35,7 @@ mod files;
 mod hosts;
 mod html;
 mod json;
+mod left_out;
 pub(crate) mod lists;
 pub(crate) mod markdown;
 mod not_counted;
@@ -75,6 +77,8 @@ pub use summary::{Answer, Question, Row, Summary};
 
 use crate::AnalysisError;
 use crate::input::data::Data;
+#[doc(hidden)]
+pub use crate::input::locate::default_out;
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,6 +14,9 @@ use crate::number::plain;
 pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("reproduce", "How to reproduce");
     let data = context.data;
+    if data.runs.is_empty() && data.stress.is_empty() && !data.situations.is_empty() {
+        return section;
+    }
     let runs = data.runs.iter().map(|run| run.any());
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(

@@ -9,9 +9,10 @@ use super::text::{Text, one_line};
 use super::{conditions, topics, warnings};
 
 /// The tables for the terminal.
-const SHOWN: [&str; 22] = [
+const SHOWN: &[&str] = &[
     "directories",
     "shards",
+    "situations",
     "stress-runs",
     "stress-faults",
     "stress-operations",
@@ -45,7 +46,7 @@ pub(super) fn terminal(context: &Context<'_>, document: &Document) -> String {
     part(conditions::line(context.data, &context.data.runs.iter().collect::<Vec<_>>()).join("\n"));
     // The answer comes first.
     part(bullets(stress::short(context).iter().map(Text::terminal)));
-    for table in SHOWN.into_iter().filter_map(|name| document.table(name)) {
+    for table in SHOWN.iter().filter_map(|name| document.table(name)) {
         part(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::all(context);

@@ -19,10 +19,13 @@ mod sentence;
 mod terminal;
 
 pub(super) use change::described;
+use telegraft_formats::results::Problem;
 
-use super::comparison::{Compared, Comparison};
+use super::comparison::{Compared, Comparison, Invalid};
 use super::rows::MetricRow;
+use crate::input::data::file_kind;
 use crate::input::op::is_apart;
+use crate::lists::grouped_by;
 
 impl Comparison {
     /// Whether the terminal lists a row. It leaves out single operations that only repeat their total.
@@ -47,8 +50,7 @@ impl Comparison {
         machine.into_iter().chain(self.warnings.clone()).collect()
     }
 
-    /// Lists what the table does not contain, and why. A line names at most `most_names` configurations, and counts the
-    /// rest.
+    /// Lists what the table does not contain, and why. Of each kind, it names at most `most_names`, and counts the rest.
     fn left_out(&self, most_names: usize) -> Vec<String> {
         let mut lines = Vec::new();
         for of_side in self.unpaired.chunk_by(|one, other| one.side == other.side) {
@@ -75,12 +77,21 @@ impl Comparison {
                 format!(" ({side})")
             }
         };
-        for one in &self.invalid {
-            let side = of(one.side);
-            lines.push(format!("{}{side} does not count: {}", one.run, one.why));
+        let mut add = |mut alike: Vec<String>| {
+            if let more @ 1.. = alike.len().saturating_sub(most_names) {
+                alike.truncate(most_names);
+                alike.push(format!("and {more} more, which --out FILE.md lists"));
+            }
+            lines.append(&mut alike);
+        };
+        for alike in grouped_by(&self.invalid, |&it| (it.side, it.why.split(';').next())) {
+            let line =
+                |it: &Invalid| format!("{}{} does not count: {}", it.run, of(it.side), it.why);
+            add(alike.into_iter().map(line).collect());
         }
-        for (side, problem) in &self.problems {
-            lines.push(format!("{problem}{}", of(side)));
+        for alike in grouped_by(&self.problems, |&(side, it)| (side, file_kind(it))) {
+            let line = |(side, it): &(&str, Problem)| format!("{it}{}", of(side));
+            add(alike.into_iter().map(line).collect());
         }
         lines
     }

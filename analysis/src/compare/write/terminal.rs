@@ -12,11 +12,8 @@ use crate::report::text::{Text, WIDTH, shortened, wrap};
 /// The most characters of an operation's name. Longer names are cut.
 const LONGEST_OP: usize = 12;
 
-/// The most configurations named in a line about what is not in the table.
+/// The most names and problems of one kind among what is not in the table.
 const MOST_NAMES: usize = 4;
-
-/// The most lines about what is not in the table.
-const MOST_LEFT_OUT: usize = 12;
 
 /// The most recent sides of a trend that the table tries to fit into the terminal.
 const MOST_SIDES_SHOWN: usize = 12;
@@ -46,11 +43,7 @@ impl Comparison {
             text.push(String::new());
             text.extend(explanations.iter().flat_map(|it| wrap(it, "")));
         }
-        let mut left_out = self.left_out(MOST_NAMES);
-        if left_out.len() > MOST_LEFT_OUT {
-            let more = left_out.split_off(MOST_LEFT_OUT).len();
-            left_out.push(format!("and {more} more, which --out FILE.md lists"));
-        }
+        let left_out = self.left_out(MOST_NAMES);
         for (sign, notes) in [(MARK, self.all_warnings()), ("-", left_out)] {
             let wrapped = |note: &String| wrap(&format!("{sign} {note}"), "  ");
             text.extend(notes.iter().flat_map(wrapped));

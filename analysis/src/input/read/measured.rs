@@ -28,7 +28,8 @@ const MAX_DECODERS: usize = 8;
 
 /// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their single seconds.
 pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
-    let (runs, by_id, dir) = (&directory.runs, &directory.by_id, &directory.dir);
+    let Some(dir) = &directory.dir else { return };
+    let (runs, by_id) = (&directory.runs, &directory.by_id);
     let next = AtomicUsize::new(0);
     let decoders = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {

@@ -5,15 +5,14 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use serde::de::DeserializeOwned;
 use telegraft_formats::results::stress::StressVerdict;
 use telegraft_formats::results::{Problem, ResultsError, SCHEMA_VERSION, is_mac_companion};
 
 use super::{Directory, check_file};
+use crate::input::locate::VERDICTS;
 use crate::input::stress::{Stress, ViolationPicture};
 use crate::lists::distinct;
-
-/// The directory of these files.
-const PLACE: &str = "verdict";
 
 /// The largest verdict that is read, in bytes. It has a few violations with their lines.
 const MAX_BYTES: u64 = 16 << 20;
@@ -25,28 +24,28 @@ const MAX_PICTURE_BYTES: u64 = 1 << 20;
 const MAX_FILES: usize = 10_000;
 
 /// Returns the runs that are stress runs by their rows, and those that have a verdict but no row.
-pub(super) fn read(data: &mut Directory) -> Vec<Stress> {
-    let names = names(data);
+pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
+    let names = names(data, path);
     let stressed = data.runs.iter().filter(|run| run.is_stress());
     let mut ids = distinct(stressed.map(|run| run.any().run_id.clone()));
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());
             let reason = format!(
-                "{id} has a verdict ({PLACE}/{id}.json) and no row here: its rates and \
+                "{id} has a verdict ({VERDICTS}/{id}.json) and no row here: its rates and \
                      latencies are in no table"
             );
             data.problems.push(Problem::of_file("runs.csv", reason));
         }
     }
     let found = ids.into_iter().map(|run_id| {
-        let verdict = verdict(data.dir.path(), &run_id);
+        let verdict = verdict(path, &run_id);
         let verdict = verdict.map_err(|problem| data.problems.push(problem)).ok();
         Stress {
             name: run_id.clone(),
             source: 0,
             verdict,
-            pictures: pictures(data, &run_id, &names),
+            pictures: pictures(data, path, &run_id, &names),
             run_id,
         }
     });
@@ -54,13 +53,15 @@ pub(super) fn read(data: &mut Directory) -> Vec<Stress> {
 }
 
 /// Returns the names of the files in the directory, sorted.
-fn names(data: &mut Directory) -> Vec<String> {
-    let entries = match fs::read_dir(data.dir.path().join(PLACE)) {
+fn names(data: &mut Directory, path: &Path) -> Vec<String> {
+    let entries = match fs::read_dir(path.join(VERDICTS)) {
         Ok(entries) => entries,
         Err(error) => {
-            if error.kind() != ErrorKind::NotFound {
-                data.problems
-                    .push(Problem::of_file(PLACE, format!("cannot read it: {error}")));
+            if error.kind() != ErrorKind::NotFound && path.is_dir() {
+                data.problems.push(Problem::of_file(
+                    VERDICTS,
+                    format!("cannot read it: {error}"),
+                ));
             }
             return Vec::new();
         }
@@ -73,28 +74,8 @@ fn names(data: &mut Directory) -> Vec<String> {
 }
 
 fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
-    let file = format!("{PLACE}/{run_id}.json");
-
-    let text = text(directory, &file, MAX_BYTES)?;
-    let bad = |error: serde_json::Error| Problem {
-        line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
-        ..Problem::of_file(&file, error.to_string())
-    };
-    let json: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
-    let version = json
-        .get("schema_version")
-        .and_then(serde_json::Value::as_u64);
-    if let Some(version) = version.filter(|version| *version > u64::from(SCHEMA_VERSION)) {
-        let found = version.to_string();
-        return Err(ResultsError::Newer {
-            file,
-            line: 1,
-            found,
-        }
-        .into());
-    }
-    // Parse the text again, because errors of the parsed value have no line.
-    let verdict: StressVerdict = serde_json::from_str(&text).map_err(bad)?;
+    let file = format!("{VERDICTS}/{run_id}.json");
+    let verdict: StressVerdict = json(directory, &file)?;
     if verdict.run_id == run_id {
         Ok(verdict)
     } else {
@@ -103,16 +84,40 @@ fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
     }
 }
 
+/// Reads a JSON file, unless it has a later format version.
+pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, Problem> {
+    let text = text(directory, file, MAX_BYTES)?;
+    let bad = |error: serde_json::Error| Problem {
+        line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
+        ..Problem::of_file(file, error.to_string())
+    };
+    let json: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
+    let version = json
+        .get("schema_version")
+        .and_then(serde_json::Value::as_u64);
+    if let Some(version) = version.filter(|version| *version > u64::from(SCHEMA_VERSION)) {
+        let (file, line, found) = (file.to_owned(), 1, version.to_string());
+        return Err(ResultsError::Newer { file, line, found }.into());
+    }
+    // Parse the text again, because errors of the parsed value have no line.
+    serde_json::from_str(&text).map_err(bad)
+}
+
 /// Returns the readable pictures of a run's violations.
-fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<ViolationPicture> {
+fn pictures(
+    data: &mut Directory,
+    path: &Path,
+    run_id: &str,
+    names: &[String],
+) -> Vec<ViolationPicture> {
     let nth = |name: &str| -> Option<usize> {
         let rest = name.strip_prefix(run_id)?.strip_prefix('.')?;
         rest.strip_suffix(".svg")?.parse().ok()
     };
     let mut pictures = Vec::new();
     for (name, nth) in names.iter().filter_map(|name| Some((name, nth(name)?))) {
-        let file = format!("{PLACE}/{name}");
-        let picture = text(data.dir.path(), &file, MAX_PICTURE_BYTES).and_then(|svg| {
+        let file = format!("{VERDICTS}/{name}");
+        let picture = text(path, &file, MAX_PICTURE_BYTES).and_then(|svg| {
             let is_one = nth > 0 && svg.contains("<svg");
             is_one
                 .then_some(svg)
@@ -134,7 +139,9 @@ fn pictures(data: &mut Directory, run_id: &str, names: &[String]) -> Vec<Violati
 fn text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem> {
     check_file(directory, file, max_bytes)?;
     fs::read_to_string(directory.join(file)).map_err(|error| match error.kind() {
-        ErrorKind::NotFound => Problem::of_file(file, "there is no such file"),
+        ErrorKind::NotFound | ErrorKind::NotADirectory => {
+            Problem::of_file(file, "there is no such file")
+        }
         ErrorKind::InvalidData => Problem::of_file(file, "it is no text in UTF-8"),
         _ => Problem::of_file(file, format!("cannot read it: {error}")),
     })

@@ -14,6 +14,7 @@ pub(super) mod places;
 pub(super) mod replicas;
 pub(super) mod settings;
 pub(super) mod sharing;
+pub(super) mod situations;
 pub(super) mod slos;
 pub(super) mod speed;
 pub(super) mod stages;

@@ -11,16 +11,11 @@ use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
 use crate::report::cells::{self, estimate};
-use crate::report::context::Context;
+use crate::report::context::{Context, kind_of_trials};
 use crate::report::results::replicas::{RATIO_COLUMNS, comparison, ratio_cells};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 use crate::report::{english, phrases};
-
-const CAPTION: &str = "\
-The results with the changed setting divided by those without the change. The 95 % \
-intervals come from paired trials. Open loops have a given rate, so only their response times are \
-compared.";
 
 const READ_CAPTION: &str = "\
 `linearizable`: the leader confirms with a round of heartbeats that it still leads; all waiting \
@@ -86,7 +81,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let pairs = pairs(context);
     let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
     let columns = [&columns[..], &RATIO_COLUMNS].concat();
-    let mut table = context.table("settings", CAPTION, &groups, &columns);
+    let caption = format!(
+        "The results with the changed setting divided by those without the change. The 95 % intervals come from {}. Open \
+         loops have a given rate, so only their response times are compared.",
+        kind_of_trials(&groups)
+    );
+    let mut table = context.table("settings", &caption, &groups, &columns);
     for pair in pairs {
         for op in pair.group.operations() {
             let mut cells = cells::names(pair.base, op);

@@ -13,7 +13,7 @@ use crate::input::system::is_default;
 use crate::lists::grouped_by_fit;
 use crate::number::{Number, spread};
 use crate::report::cells::{self, estimate, rounded};
-use crate::report::context::Context;
+use crate::report::context::{Context, kind_of_trials};
 use crate::report::lists::{distinct, listed};
 use crate::report::phrases::{self, PER_SECOND, mix, whole};
 use crate::report::table::{Cell, Column, Table, are_unknown};
@@ -24,7 +24,7 @@ const CAPTION: &str = "\
 *Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
 counted; *unknown* if the counts do not tell. *Not used here*: what these runs do without, although the system may offer it: an \
 *order* of a room's messages, that a message is there only *once* if it is sent again after an error, or *fresh reads* that see \
-every acknowledged message. A *ratio* divides the throughput by that of the row that it is *compared with*, in paired trials.";
+every acknowledged message. A *ratio* divides the throughput by that of the row that it is *compared with*";
 
 /// The fewest flushes for each write of a system that syncs first.
 const SYNCED: f64 = 0.9;
@@ -167,7 +167,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     };
     let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
     let groups = side_by_side(&groups).concat();
-    let mut table = context.table("systems", CAPTION, &groups, &columns);
+    let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
+    let mut table = context.table("systems", &caption, &groups, &columns);
     let others = groups
         .iter()
         .map(|it| it.any())

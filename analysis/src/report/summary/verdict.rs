@@ -6,18 +6,34 @@ use crate::input::run::Run;
 use crate::report::audit::{finding, systems_audited_in_part};
 use crate::report::context::Context;
 use crate::report::phrases::counted;
-use crate::report::results::stress;
+use crate::report::results::{situations, stress};
 use crate::report::table::MARK;
 
-/// Returns whether the replicas kept what was acknowledged, and the same as a sentence.
+/// Returns whether the replicas kept what was acknowledged, and the same in sentences. The worst evidence decides, and leads.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
-    let mut runs = context.data.runs.iter();
-    let has_failed = runs.any(|run| !run.is_stress() && !run.audit_fine());
-    match stress::verdict(context) {
-        // The history of a stress run shows more than an audit after the load.
-        Some(stress) if !has_failed => stress,
-        _ => audits(context),
+    let (data, stressed) = (context.data, stress::verdict(context));
+    let has_failed = data
+        .runs
+        .iter()
+        .any(|run| !run.is_stress() && !run.audit_fine());
+    // The history of a stress run shows more than an audit after the load.
+    let audits_matter = has_failed || stressed.is_none() && !data.runs.is_empty();
+    let mut found = Vec::from_iter(audits_matter.then(|| audits(context)));
+    found.extend(stressed);
+    if let Some(row) = data.failed_audits.first()
+        && found.iter().all(|it| it.0 != Some(false))
+    {
+        let (run, finding) = (&row.run_id, &row.audit);
+        let text = format!("{MARK} Inconsistent: the audit of {run} failed: {finding}.");
+        found.push((Some(false), text));
     }
+    found.extend(situations::verdict(context));
+    found.sort_by_key(|it| (it.0 != Some(false), it.0));
+    let Some(&(worst, _)) = found.first() else {
+        return audits(context);
+    };
+    let texts = found.into_iter().filter(|it| it.0 == worst).map(|it| it.1);
+    (worst, Vec::from_iter(texts).join(" "))
 }
 
 fn audits(context: &Context<'_>) -> (Option<bool>, String) {

@@ -3,8 +3,9 @@
 use super::Table;
 
 /// All tables that a report can have: the names of their files, with their titles.
-pub(crate) const TITLES: [(&str, &str); 37] = [
+pub(crate) const TITLES: &[(&str, &str)] = &[
     ("actors", "The consensus actor under overload"),
+    ("columns", "How the columns were understood"),
     ("configurations", "Configurations"),
     ("consistency", "Lag of the followers"),
     ("delivery", "Time from sent until seen"),
@@ -29,6 +30,7 @@ pub(crate) const TITLES: [(&str, &str); 37] = [
     ("service-time", "Service time"),
     ("settings", "Effect of single settings"),
     ("shards", "Runs with several generators"),
+    ("situations", "Scripted situations"),
     ("slos", "Service levels"),
     ("stages", "Stages of a write in the leader"),
     ("stress-faults", "Faults"),

@@ -19,6 +19,7 @@ pub(crate) use answer::{
 
 use crate::report::context::Context;
 use crate::report::document::Section;
+use crate::report::results::situations;
 use crate::report::text::Text;
 
 /// What the check compares.
@@ -33,10 +34,16 @@ nothing that was acknowledged before they began. The digests of replicas are equ
 indexes. Local reads may be old; their age is measured. The threats to validity say what the \
 check cannot see.";
 
-/// Returns the section, which is empty without stress runs.
+/// Returns the section, which is empty without stress runs and situations.
 pub(crate) fn section(context: &Context<'_>) -> Section {
     let title = "Are all replicas consistent at any time?";
     let mut section = Section::new("stress", title);
+    if let Some((_, verdict)) = situations::verdict(context) {
+        let mut scripted = Section::new("situations", "Scripted situations");
+        scripted.list(vec![Text::plain(verdict)]);
+        scripted.table(situations::table(context));
+        section.section(scripted);
+    }
     if context.data.stress.is_empty() {
         return section;
     }

@@ -1,0 +1,29 @@
+//! The few columns of `runs.csv` that say which runs it has, and what their audits found.
+
+use serde::{Deserialize, Serialize};
+use telegraft_formats::results::{AuditResult, BadValue, OrOther, Row, RunRow};
+
+/// A part of a row, which can be read even if the row's figures are damaged.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(crate) struct AuditRow {
+    schema_version: u32,
+    pub(crate) run_id: String,
+    pub(crate) system: String,
+    pub(crate) audit: OrOther<AuditResult>,
+}
+
+impl AuditRow {
+    /// Whether the audit found a broken promise.
+    pub(crate) fn is_violation(&self) -> bool {
+        let text = self.audit.as_str();
+        !(self.audit.is_known() || text.is_empty() || text.starts_with(AuditResult::IMPOSSIBLE))
+    }
+}
+
+impl Row for AuditRow {
+    const FILE: &'static str = RunRow::FILE;
+
+    fn check(&self) -> Result<(), BadValue> {
+        Ok(())
+    }
+}

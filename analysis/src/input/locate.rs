@@ -1,0 +1,128 @@
+//! Finds the results that a path stands for: a result directory, a directory of them, or a file with the columns of `runs.csv`.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use telegraft_formats::results::{
+    ClusterRow, EventRow, IntervalRow, ProbeRow, Problem, ResultsError, Row as _, RunRow, StageRow,
+    is_mac_companion,
+};
+
+use crate::io_failure;
+
+/// The file that `stress --situations` writes.
+pub(super) const SITUATIONS: &str = "situations.json";
+
+/// The directory with the verdicts of stress runs.
+pub(super) const VERDICTS: &str = "verdict";
+
+/// The files beside `runs.csv`. If the first run was interrupted, there may be only these.
+const FILES: [&str; 7] = [
+    "suite.toml",
+    "environment.json",
+    IntervalRow::FILE,
+    ClusterRow::FILE,
+    StageRow::FILE,
+    EventRow::FILE,
+    ProbeRow::FILE,
+];
+
+/// The directories that reports and exports create.
+const MADE: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
+
+/// Returns the results at `path`, and the directories there that are left out. Earlier reports are no problem.
+///
+/// # Errors
+/// The path does not exist, or has no results.
+pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), ResultsError> {
+    let path = whole(path);
+    if path.is_file() {
+        return Ok((vec![path.to_owned()], Vec::new()));
+    }
+    let inside = subdirectories(path).map_err(io_failure("read", path))?;
+    let (mut inside, mut others): (Vec<_>, Vec<_>) =
+        inside.into_iter().partition(|it| has_results(it));
+    let problems = |paths: Vec<PathBuf>, reason: &str| {
+        Vec::from_iter(
+            paths
+                .iter()
+                .map(|it| Problem::of_file(it.display(), reason)),
+        )
+    };
+    if has_results(path) || has_files(path) && inside.iter().all(|it| has_only_situations(it)) {
+        inside.retain(|it| !has_only_situations(it));
+        let reason = "results in a result directory: left out, give their directory by itself";
+        return Ok((vec![path.to_owned()], problems(inside, reason)));
+    }
+    if inside.is_empty() {
+        let files = FILES.join(", ");
+        let reason = format!("it is no result directory: there is none of runs.csv, {files} in it");
+        return Err(ResultsError::Unreadable(Problem::of_file(
+            path.display(),
+            reason,
+        )));
+    }
+    others.retain(|it| !is_report(it));
+    Ok((
+        inside,
+        problems(others, "there is no runs.csv in it: left out"),
+    ))
+}
+
+/// Returns the directory for the report of `path`: the result directory itself, or `NAME-report` beside a lone file.
+pub fn default_out(path: &Path) -> PathBuf {
+    let path = whole(path);
+    match path.file_stem().filter(|_| path.is_file()) {
+        Some(stem) => path.with_file_name(format!("{}-report", stem.display())),
+        None => path.to_owned(),
+    }
+}
+
+/// Returns the directory of a `runs.csv` that has other results beside it, and any other path as it is. A file with another
+/// name stays alone, because the files beside it may be those of another measurement with the same names of runs.
+fn whole(path: &Path) -> &Path {
+    let parent = path.parent().filter(|it| *it != Path::new(""));
+    let parent = parent.unwrap_or(Path::new("."));
+    let is_runs = path.is_file() && path.ends_with(RunRow::FILE);
+    let has_more = has_files(parent) || has_verdicts(parent) || exists(parent, "latency");
+    if is_runs && has_more { parent } else { path }
+}
+
+/// Returns the directories in a directory, sorted.
+pub(super) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut inside = Vec::from_iter(fs::read_dir(path)?.flatten().map(|entry| entry.path()));
+    inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
+    inside.sort();
+    Ok(inside)
+}
+
+/// Whether the directory has an entry of this name, of any type.
+pub(super) fn exists(directory: &Path, name: &str) -> bool {
+    fs::symlink_metadata(directory.join(name)).is_ok()
+}
+
+/// Whether the directory is as `stress --situations` writes it.
+pub(super) fn has_only_situations(path: &Path) -> bool {
+    exists(path, SITUATIONS) && !exists(path, RunRow::FILE) && !has_files(path)
+}
+
+fn has_files(path: &Path) -> bool {
+    FILES.iter().any(|file| exists(path, file))
+}
+
+/// A user may have named a result directory like the directory of the verdicts.
+fn has_verdicts(path: &Path) -> bool {
+    exists(path, SITUATIONS) || exists(path, VERDICTS) && !has_files(&path.join(VERDICTS))
+}
+
+fn has_results(path: &Path) -> bool {
+    exists(path, RunRow::FILE) || has_verdicts(path)
+}
+
+/// Whether a directory has nothing but a report or a paper.
+fn is_report(path: &Path) -> bool {
+    let inside = subdirectories(path).unwrap_or_default();
+    let has_more = has_files(path) || inside.iter().any(|it| has_results(it));
+    MADE.iter().any(|made| path.ends_with(made))
+        || (exists(path, "report.md") || exists(path, "main.tex")) && !has_more
+}

@@ -1,0 +1,43 @@
+//! The results of `stress --situations`.
+
+use serde::Deserialize;
+
+/// How a situation has ended, the worst first.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, strum::Display,
+)]
+#[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum Standing {
+    /// The cluster broke a promise.
+    Violated,
+    /// A replica ended by itself, or the cluster did not recover.
+    Failed,
+    #[strum(to_string = "not reached")]
+    NotReached,
+    Passed,
+    Skipped,
+    /// The run was interrupted, its file cannot be read, or a later version has written another word.
+    #[default]
+    #[serde(other)]
+    Unknown,
+}
+
+/// One entry of `situations.json`.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct Situation {
+    /// The index of its directory.
+    #[serde(skip)]
+    pub(crate) source: usize,
+    /// The name of the tested system; empty if the file cannot be read.
+    #[serde(skip)]
+    pub(crate) system: String,
+    pub(crate) name: String,
+    /// What happens in the situation.
+    pub(crate) text: String,
+    pub(crate) standing: Standing,
+    /// Why the script did not come to its end.
+    pub(crate) reason: Option<String>,
+    pub(crate) violations: Vec<String>,
+}
