@@ -32,7 +32,7 @@ impl ReportArgs {
         Ok(match self.format {
             Format::Json => json(draft)?,
             Format::Text if self.details => format!("{}\n", draft.report().terminal.trim_end()),
-            Format::Text => draft.summary().terminal(end),
+            Format::Text => output::for_stdout(draft.styled_summary(end)),
         })
     }
 }

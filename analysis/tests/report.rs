@@ -15,6 +15,7 @@ mod fixtures;
 mod paper;
 mod shards;
 mod stress;
+mod summary;
 mod sweeps;
 mod systems;
 

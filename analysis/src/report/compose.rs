@@ -98,7 +98,7 @@ pub(super) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let data = context.data;
     let main = context.swept().next();
     let plots = main.map(|varied| sweep_figures::figures(context, varied));
-    let mut lead = summary.blocks(plots.unwrap_or_default());
+    let mut lead = summary.blocks(context, plots.unwrap_or_default());
     let conditions = conditions::shared(data);
     if !conditions.is_empty() {
         let text = format!("Conditions: {conditions}.");

@@ -10,8 +10,8 @@
 //! | `topics.rs` | the questions in their order, each with its answers and its section |
 //! | `varied.rs` | which settings were varied, which decides what a report begins with |
 //! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
-//! | `warnings.rs` | problems that readers must not overlook |
 //! | `left_out.rs` | results that the summary does not show |
+//! | `warnings.rs`, `disturbed.rs` | why a figure may be wrong, and which disturbances need only a note |
 //! | `phrases.rs`, `english.rs`, `site.rs` | the words that the parts share |
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
@@ -26,6 +26,7 @@ mod compose;
 mod conditions;
 mod context;
 mod design;
+mod disturbed;
 pub(crate) mod document;
 mod earlier;
 pub(crate) mod english;
@@ -45,6 +46,7 @@ pub(crate) mod own_files;
 mod paper;
 mod phrases;
 pub(crate) mod precision;
+mod reader;
 mod reproduce;
 mod results;
 mod runs;
@@ -73,6 +75,7 @@ pub use html::COLOURS;
 pub use paper::{Paper, write_paper};
 #[doc(hidden)]
 pub use precision::precision_reached;
+use summary::Layout;
 pub use summary::{Answer, Question, Row, Summary};
 
 use crate::AnalysisError;
@@ -122,6 +125,7 @@ pub struct Draft {
     document: Document,
     report: Report,
     summary: Summary,
+    layout: Layout,
     /// The content of `values.tex`.
     values: String,
     data: Data,
@@ -142,6 +146,7 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
     };
     Ok(Draft {
         values: values::values(&context, &summary, &document),
+        layout: Layout::new(&context).with_tables(&context, &document),
         summary,
         document,
         report,
@@ -158,6 +163,12 @@ impl Draft {
     /// Returns the answer in short.
     pub fn summary(&self) -> &Summary {
         &self.summary
+    }
+
+    /// Returns the summary as the commands print it: with the tables behind its answers, and with ANSI escape sequences for bold and
+    /// colour. `end` has the last lines.
+    pub fn styled_summary(&self, end: &str) -> String {
+        self.summary.styled(&self.layout, end)
     }
 
     /// Returns the whole report as one JSON document. `docs/json.md` describes it.

@@ -6,7 +6,7 @@ use super::document::Document;
 use super::results::{consistency, stress};
 use super::table::MARK;
 use super::text::{Text, one_line};
-use super::{conditions, topics, warnings};
+use super::{conditions, disturbed, topics, warnings};
 
 /// The tables for the terminal.
 const SHOWN: &[&str] = &[
@@ -50,6 +50,7 @@ pub(super) fn terminal(context: &Context<'_>, document: &Document) -> String {
         part(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::all(context);
+    findings.extend(disturbed::note(context).map(Text::plain));
     findings.extend(warnings::left_out(context).map(Text::plain));
     findings.extend(consistency::findings(context));
     let sections = document.sections.iter().filter(|it| topics::is_topic(it));

@@ -1,16 +1,10 @@
-//! How the trials went: their number and length, and those that stalled or drifted.
-//!
-//! All of these count. The report only says that they occurred.
+//! The number and length of the trials, in words.
 
-use super::cells::ms;
-use super::context::Context;
 use super::lists::{distinct, listed, span};
 use super::text::Text;
-use super::warnings::Reader;
 use crate::groups::group::Group;
-use crate::groups::stalls::Waits;
 use crate::input::run::Run;
-use crate::number::{plain, sig3};
+use crate::number::plain;
 
 /// The most combinations of trial count and length that a sentence lists separately.
 const MOST_EXTENTS: usize = 3;
@@ -59,46 +53,4 @@ fn seconds(run: &Run) -> f64 {
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     let extent = extent_by_workload(groups);
     Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
-}
-
-/// Returns a warning for each kind of trouble in the runs that count.
-pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
-    let groups = context.groups.iter().filter(|group| !group.is_stress());
-    let counted: Vec<&Run> = groups.flat_map(|it| it.counted.iter().copied()).collect();
-    let of_all = |count: usize| format!("{count} of {} runs", context.data.runs.len());
-    let mut found = Vec::new();
-
-    let stalls = context.groups.iter().flat_map(|it| stalls(context, it));
-    let stalls: Vec<(&Run, f64)> = stalls.collect();
-    if let Some((run, wait_ms)) = stalls.iter().max_by(|a, b| a.1.total_cmp(&b.1)) {
-        found.push(format!(
-            "{} stalled, for up to {} ms{}.",
-            of_all(stalls.len()),
-            sig3(*wait_ms),
-            reader.reference(&run.name)
-        ));
-    }
-
-    let unsteady: Vec<&&Run> = counted.iter().filter(|run| run.is_unsteady()).collect();
-    if let Some(first) = unsteady.first() {
-        found.push(format!(
-            "{} did not reach a steady state, so the figures depend on the length of the run{}.",
-            of_all(unsteady.len()),
-            reader.reference(&first.name)
-        ));
-    }
-
-    found
-}
-
-/// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.
-fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
-    let waits = |run: &&'a Run| Some((*run, Waits::of(run, context.data)?));
-    let trials: Vec<(&Run, Waits)> = group.counted.iter().filter_map(waits).collect();
-    let stall_us = Waits::stall_us(trials.iter().map(|it| it.1));
-    let stalled = trials.into_iter().filter(|it| it.1.reach(stall_us));
-    let wait_ms = |run: &Run, waits: Waits| waits.longest_us.map_or(run.any().duration_s * 1e3, ms);
-    stalled
-        .map(|(run, waits)| (run, wait_ms(run, waits)))
-        .collect()
 }

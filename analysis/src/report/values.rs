@@ -269,7 +269,6 @@ mod tests {
             audit: Audit::Ok,
             settings: Vec::new(),
             is_usual: true,
-            rank: 0,
         }
     }
 

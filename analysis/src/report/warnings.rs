@@ -1,38 +1,18 @@
-//! Problems of the measurements that readers must not overlook.
+//! Warnings, which say that a figure may be wrong or that a goal was missed.
 
-use telegraft_formats::results::LogStorage;
 use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{EventKind, LogStorage};
+use telegraft_formats::workload::FaultTarget;
 
 use super::cells::{has_many_invalid, warning};
 use super::context::Context;
 use super::lists::{distinct, listed};
+pub(super) use super::reader::Reader;
 use super::results::{delivery, slos};
 use super::text::Text;
-use super::{phrases, precision, trials};
+use super::{disturbed, phrases, precision};
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::run::Run;
-
-/// How the note of [`left_out`] begins.
-pub(super) const LEFT_OUT: &str = "Left out of";
-
-/// Who reads the warnings.
-#[derive(Clone, Copy)]
-pub(super) enum Reader {
-    /// Has the report and its runs, and can measure again.
-    User,
-    /// Has only the paper, and so gets no references and no advice.
-    Examiner,
-}
-
-impl Reader {
-    /// Returns a reference to a run or to a section of the report.
-    pub(super) fn reference(self, place: &str) -> String {
-        match self {
-            Reader::User => format!(" ({place})"),
-            Reader::Examiner => String::new(),
-        }
-    }
-}
 
 /// Returns the warnings of a report.
 pub(super) fn all(context: &Context<'_>) -> Vec<Text> {
@@ -42,21 +22,22 @@ pub(super) fn all(context: &Context<'_>) -> Vec<Text> {
 
 /// Returns the warnings without their marks.
 pub(super) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
+    [misleading(context, reader), others(context, reader)].concat()
+}
+
+/// Returns the warnings without which the summary's table would mislead. They stand above it.
+fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let runs = &context.data.runs;
     let total = runs.len();
     let mut found = Vec::new();
     if total == 0 && context.data.stress.is_empty() {
         found.push("There is no run to report.".to_owned());
     }
-    // A summary shows only the first warnings, and an overload explains most others.
-    let (overloads, causes): (Vec<_>, Vec<_>) = summarise(runs.iter())
-        .into_iter()
-        .partition(|it| matches!(it.0, Cause::Overload(_)));
-    let in_runs = |(cause, count, advised): (Cause, _, _)| match reader {
-        Reader::User => format!("In {count} of {total} runs, {advised}"),
-        Reader::Examiner => format!("In {count} of {total} runs, {cause:#}."),
-    };
-    found.extend(overloads.into_iter().map(in_runs));
+    // An overload explains most other warnings.
+    let mut overloads = summarise(runs.iter());
+    overloads.retain(|it| matches!(it.0, Cause::Overload(_)));
+    found.extend(overloads.iter().map(|it| reader.cause(it, total)));
+    found.extend(elections(runs, reader));
     found.extend(mixed_rates(runs.iter()).map(|text| phrases::sentence(&text) + "."));
     if lost_many(context) {
         let invalid = runs.iter().filter(|run| !run.valid()).count();
@@ -64,27 +45,10 @@ pub(super) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
         let see = reader.reference("see “Which runs count”");
         found.push(format!("{invalid} of {total} runs {verb} not count{see}."));
     }
-    let imprecise = precision::shortfalls(context.data).into_iter();
-    found.extend(imprecise.map(|it| phrases::sentence(&it.text) + "."));
     found.extend(runs.iter().filter_map(apart));
     found.extend(no_fail_over(runs));
-    let has_elected = |run: &&Run| run.any().cpus().is_some() && run.leader_changes() > 0;
-    if let elected @ 1.. = runs.iter().filter(has_elected).count() {
-        found.push(format!(
-            "In {elected} of {total} runs, replicas with a share of a processor changed their leader, which lowers the rate. \
-             Take a larger --cpus or fewer --clients."
-        ));
-    }
     found.extend(delivery::missed(context));
-    let judged = slos::judged(context);
-    let missed = judged.iter().filter(|it| !it.misses.is_empty()).count();
-    if missed > 0 {
-        let all = context.groups.len();
-        found.push(format!("{missed} of {all} configurations missed an SLO."));
-    }
-    // Damaged files and mixed machines matter more than a disturbance.
     found.extend(context.data.warnings());
-    found.extend(causes.into_iter().map(in_runs));
     for source in &context.data.sources {
         let builds = source.environment.iter();
         for slow in builds.filter(|it| it.profile != "release") {
@@ -100,8 +64,51 @@ pub(super) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
             "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         ));
     }
-    found.extend(trials::warnings(context, reader));
     found
+}
+
+/// Returns the warnings that follow the summary's answers.
+pub(super) fn others(context: &Context<'_>, reader: Reader) -> Vec<String> {
+    let imprecise = precision::shortfalls(context.data).into_iter();
+    let mut found = Vec::from_iter(imprecise.map(|it| phrases::sentence(&it.text) + "."));
+    let judged = slos::judged(context);
+    if let missed @ 1.. = judged.iter().filter(|it| !it.misses.is_empty()).count() {
+        let all = context.groups.len();
+        found.push(format!("{missed} of {all} configurations missed an SLO."));
+    }
+    found.extend(disturbed::warnings(context, reader));
+    found
+}
+
+/// Whether the leader changed more often than a planned fault hit it.
+fn has_unplanned_election(run: &Run) -> bool {
+    let faults = run
+        .events
+        .iter()
+        .filter(|it| it.event.is_fault() && it.event != EventKind::Died);
+    let planned = faults.filter(|it| it.detail.parse() == Ok(FaultTarget::Leader));
+    // Without events.csv, the number of faults is unknown.
+    let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
+    !is_unknown && run.leader_changes() > planned.count() as u64
+}
+
+/// Warns of elections that nobody planned.
+fn elections(runs: &[Run], reader: Reader) -> Option<String> {
+    let hit = Vec::from_iter(runs.iter().filter(|run| has_unplanned_election(run)));
+    let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
+    let advice = match (reader, worst.any().cpus()) {
+        (Reader::Examiner, _) => "",
+        (Reader::User, Some(_)) => " Take a larger --cpus or fewer --clients.",
+        (Reader::User, None) => {
+            " The leader stood still or died, or the election timeout is too short for this load."
+        }
+    };
+    Some(format!(
+        "In {} of {} runs, the replicas held an election that nobody planned, so the figures are not those of a steady cluster{}.{advice}",
+        hit.len(),
+        runs.len(),
+        reader.reference(&worst.name)
+    ))
 }
 
 /// Whether a warning tells of the invalid runs. Otherwise a note does.
@@ -114,7 +121,7 @@ pub(super) fn left_out(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
     (invalid > 0 && !lost_many(context))
-        .then(|| format!("{LEFT_OUT} {} runs: {invalid} invalid.", runs.len()))
+        .then(|| format!("Left out of {} runs: {invalid} invalid.", runs.len()))
 }
 
 /// Warns of runs in which writes never succeeded again after a fault.

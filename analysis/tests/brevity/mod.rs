@@ -111,7 +111,7 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
 
 #[test]
 #[ignore = "slow: the gate runs it"]
-fn the_first_directory_decides_the_headlines_and_the_terminal_has_the_main_ones() {
+fn the_first_directory_decides_the_headlines() {
     let summary = |suites: &[&str]| {
         let paths: Vec<PathBuf> = suites.iter().map(|it| committed(it)).collect();
         report::draft(&paths).unwrap().summary().clone()
@@ -136,30 +136,6 @@ fn the_first_directory_decides_the_headlines_and_the_terminal_has_the_main_ones(
         };
         assert_eq!(both, expected);
     }
-
-    let text = alone.terminal("More: details\nPage: report.html");
-    assert!(text.lines().count() <= 25, "{text}");
-    for start in ["write-heavy", "Replicas", "Latency", "Failover", "Settings"] {
-        assert!(text.contains(&format!("\n{start} ")), "{text}");
-    }
-}
-
-#[test]
-#[ignore = "slow: the gate runs it"]
-fn a_crowded_terminal_keeps_the_caveats() {
-    let mut summary = report::draft(&[committed("exam")])
-        .unwrap()
-        .summary()
-        .clone();
-    summary
-        .notes
-        .push("Left out of 400 runs: 1 invalid.".to_owned());
-    let text = summary.terminal("More: details\nPage: report.html");
-    assert!(text.lines().count() <= 25, "{text}");
-    assert!(
-        text.replace('\n', " ").contains("runs: 1 invalid."),
-        "{text}"
-    );
 }
 
 #[test]

@@ -109,11 +109,10 @@ fn names_without_the_swept_setting_mean_its_first_value() {
 }
 
 #[test]
-fn the_terminal_keeps_the_curves_of_three_replicas() {
-    let (_dir, draft) = reported(1, &clients(&[1, 2, 4, 8, 16, 32, 64], &[1, 3, 5]));
+fn the_terminal_has_every_row() {
+    let (_dir, draft) = reported(1, &clients(&Vec::from_iter(1..=20), &[1, 3, 5]));
     let text = draft.summary().terminal("");
-    assert!(text.contains("\nwrite-heavy  3         1 "), "{text}");
-    assert!(text.contains("14 of 21 rows are left out"), "{text}");
+    assert_eq!(text.matches("  ok\n").count(), 60, "{text}");
 }
 
 #[test]
@@ -173,11 +172,13 @@ fn trials(summary: &report::Summary) -> Vec<usize> {
 }
 
 #[test]
-fn a_disturbed_trial_counts_and_gets_one_warning() {
+fn a_disturbed_trial_counts_and_gets_one_note() {
     let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
     assert_eq!(trials(&summary), [10, 10]);
-    let expected = "⚠ In 1 of 20 runs, the virtual machine's host took up to 33 % of the time. Measure again, or on a quieter machine.";
-    assert_eq!(summary.warnings, [expected]);
+    let expected =
+        "In 1 of 20 runs, the virtual machine's host took up to 33 % of the time. The figures";
+    assert!(summary.warnings.is_empty(), "{summary:?}");
+    assert!(summary.notes.iter().any(|it| it.starts_with(expected)));
     // The intervals of both clusters are wide, but the pairs agree.
     let expected =
         "Three replicas handle 20 % fewer operations a second than one (90 % sends, 64 clients).";
@@ -212,7 +213,12 @@ fn an_unsteady_trial_counts_and_is_named() {
         (row.steady, row.verdict) = ("throughput falls".into(), "invalid:not-steady".into());
     });
     assert_eq!(trials(&summary), [10, 10]);
-    assert!(summary.warnings[0].contains("1 of 20 runs did not reach a steady state"));
+    assert!(
+        summary
+            .notes
+            .concat()
+            .contains("1 of 20 runs did not reach a steady state")
+    );
 }
 
 #[test]

@@ -38,8 +38,7 @@ between response time and service time is the time that an operation waited for 
 Percentiles over all trials together.";
 
 /// Begins the note on a late load generator.
-pub(crate) const GENERATOR_DELAY: &str =
-    "Over a quarter of the p99 may be the load generator's own delay";
+const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generator's own delay";
 
 const WAITED: &str = " These times include waits for the generator's connections.";
 
@@ -315,8 +314,8 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let valid = group.counted.len();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
         0 => String::new(),
-        // Without a histogram, the percentiles of a single trial come from its row.
-        _ if valid == 1 => String::new(),
+        // Without any histogram, the percentiles come from a trial's row.
+        out if out >= valid => String::new(),
         out => format!(
             " ({MARK} from {} of {valid} trials: the other histograms are missing)",
             valid - out.min(valid)

@@ -11,6 +11,7 @@ pub(super) mod floor;
 pub(super) mod growth;
 pub(super) mod latency;
 pub(super) mod places;
+pub(super) mod replica_costs;
 pub(super) mod replicas;
 pub(super) mod settings;
 pub(super) mod sharing;

@@ -102,7 +102,10 @@ pub(crate) fn comparison(
 }
 
 /// Returns the clusters that differ from `usual` only in their number of replicas, from the smallest. There are at least two.
-fn sizes_of<'c, 'a>(context: &'c Context<'a>, usual: &Group<'_>) -> Option<Vec<&'c Group<'a>>> {
+pub(super) fn sizes_of<'c, 'a>(
+    context: &'c Context<'a>,
+    usual: &Group<'_>,
+) -> Option<Vec<&'c Group<'a>>> {
     let mut groups = context.all();
     groups.retain(|group| same_but_replicas(group, usual) && !group.counted.is_empty());
     groups.sort_by_key(|group| group.any().replicas);
@@ -127,87 +130,119 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
     with_shares.into_iter().chain([sizes]).collect()
 }
 
-/// Returns the steps from the smallest cluster to the usual one, and on to the largest. Each has the larger cluster first.
-fn steps<'c, 'a>(sizes: &[&'c Group<'a>]) -> Vec<[&'c Group<'a>; 2]> {
-    let is_stop = |(at, group): &(usize, &&Group<'_>)| {
-        *at == 0 || *at == sizes.len() - 1 || group.any().replicas == USUAL_REPLICAS
-    };
-    let stops: Vec<_> = sizes.iter().enumerate().filter(is_stop).collect();
-    stops.windows(2).map(|it| [*it[1].1, *it[0].1]).collect()
-}
-
-/// Says what each step to a larger cluster changes, and whether the replicas competed for processors.
+/// Says what larger clusters change in the main table, and then how much of that comes from shared processors.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let first = curves.first()?;
-    let mut common = phrases::load(context, first[0], &[Setting::Cpus]);
-    let (mut text, trials) = effect(context, first, true)?;
-    if first[0].any().cpus().is_some() {
-        text = format!(
-            "with {}, {text}",
-            phrases::setting(Setting::Cpus, first[0].any())
-        );
-    }
-    let workload = first[0].any().workload.clone();
-    let load = if first[0].is_open() {
-        workload
+    let main = curves.last()?;
+    let (text, trials) = effect(context, main, true)?;
+    let load = if main[0].is_open() {
+        main[0].any().workload.clone()
     } else {
-        mix(context, first[0])
+        mix(context, main[0])
     };
-    common.insert(0, load);
-    let text = ended_comparison(&text, &common, trials);
-    Some(on_sharing(context).map_or(text.clone(), |more| format!("{text} {more}")))
+    let common = [vec![load], phrases::load(context, main[0], &[])].concat();
+    let mut sentences = vec![ended_comparison(&text, &common, trials)];
+    if let [shares, main] = &curves[..] {
+        sentences.extend(with_shares(shares, main));
+    }
+    sentences.extend(busy(&curves[0]));
+    Some(sentences.join(" "))
+}
+
+/// Says what the largest cluster of both curves loses with a share for each replica, and so what the shared processors cost it.
+fn with_shares(shares: &[&Group<'_>], main: &[&Group<'_>]) -> Option<String> {
+    let twin = |own: &Group<'_>| {
+        shares
+            .iter()
+            .find(|it| it.any().replicas == own.any().replicas)
+    };
+    let largest = main[1..].iter().rfind(|it| twin(it).is_some())?;
+    let together = difference(largest, main[0], whole(largest), Metric::OkPerS)?;
+    let apart = difference(
+        twin(largest)?,
+        twin(main[0])?,
+        whole(largest),
+        Metric::OkPerS,
+    )?;
+    let effect = match apart.unseen_range() {
+        Some(range) => format!("show no clear loss ({range})"),
+        None => format!("handle {}", phrases::throughput(apart, "", None)),
+    };
+    let conclusion = match apart.ratio.interval.zip(together.ratio.interval) {
+        Some((own, shared)) if shared.high < own.low.min(1.0) => {
+            // Readers subtract the rounded figures.
+            let [all, rest] =
+                [together, apart].map(|it| ((1.0 - it.ratio.value).max(0.0) * 100.0).round());
+            format!(
+                " So shared processors cause about {} of their {all} points of loss.",
+                all - rest
+            )
+        }
+        Some(_) => " So these trials cannot blame a loss on shared processors.".to_owned(),
+        None => String::new(),
+    };
+    Some(format!(
+        "With {}, {} {effect}{}.{conclusion}",
+        phrases::setting(Setting::Cpus, shares[0].any()),
+        number(largest.any().replicas),
+        phrases::untested(apart.ratio.trials)
+    ))
+}
+
+/// Says if the replicas of the largest cluster competed for processors.
+fn busy(sizes: &[&Group<'_>]) -> Option<String> {
+    let text = match sizes[0].any().cpus() {
+        Some(_) => "The machine was busy, so the replicas may not have got their shares.",
+        None => {
+            "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share."
+        }
+    };
+    sharing::competed(sizes.last()?).then(|| text.to_owned())
 }
 
 /// Gives the cost on the whole machine after that with a share each, or says that the replicas competed for processors.
 pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let is_shared = |sizes: &[&Group<'_>]| sharing::competed(sizes[sizes.len() - 1]);
-    let first = curves.first()?;
-    let busy = is_shared(first).then(|| match first[0].any().cpus() {
-        Some(_) => "The machine was busy all the same, so the replicas may not have got their shares.",
-        None => "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share.",
-    });
     let whole = curves.get(1).and_then(|sizes| {
         let (effect, trials) = effect(context, sizes, false)?;
-        let how = if is_shared(sizes) {
-            "When they compete for the"
-        } else {
-            "With all"
-        };
+        let how = busy(sizes).map_or("With all", |_| "When they compete for the");
         Some(format!(
             "{how} processors of one machine, {effect}{}.",
             phrases::untested(trials)
         ))
     });
-    let sentences = busy.map(str::to_owned).into_iter().chain(whole);
+    let sentences = busy(curves.first()?).into_iter().chain(whole);
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
-/// Says what each step changes, and in how many trials. For open loops, it compares the p99 of the largest and the smallest
-/// cluster. Only the first sentence of an answer names replicas and operations.
+/// Compares the usual and the largest cluster with the smallest, and says in how many trials. For open loops, it compares the median of
+/// the largest. Only the first sentence of an answer names replicas and operations.
 fn effect(context: &Context<'_>, sizes: &[&Group<'_>], is_first: bool) -> Option<(String, usize)> {
     let (smallest, largest) = (*sizes.first()?, *sizes.last()?);
+    let fewest = number(smallest.any().replicas);
     if smallest.is_open() {
-        let found = difference(largest, smallest, whole(largest), Metric::P99)?;
+        let found = difference(largest, smallest, whole(largest), Metric::P50)?;
         let text = format!(
-            "with {} instead of {}, the p99 response time is {}",
+            "with {} instead of {fewest}, the median response time is {}",
             phrases::replicas(context, largest),
-            number(smallest.any().replicas),
             phrases::latency(found),
         );
         return Some((text, found.ratio.trials));
     }
     let (mut parts, mut trials) = (Vec::new(), usize::MAX);
-    for [more, fewer] in steps(sizes) {
-        let found = difference(more, fewer, whole(more), Metric::OkPerS)?;
+    let named = [USUAL_REPLICAS, largest.any().replicas];
+    for more in sizes[1..]
+        .iter()
+        .filter(|it| named.contains(&it.any().replicas))
+    {
+        let found = difference(more, smallest, whole(more), Metric::OkPerS)?;
         trials = trials.min(found.ratio.trials);
         let (who, unit) = if parts.is_empty() && is_first {
             (phrases::replicas(context, more), PER_SECOND)
         } else {
             (number(more.any().replicas), "")
         };
-        let how = phrases::throughput(found, unit, Some(&number(fewer.any().replicas)));
+        let how = phrases::throughput(found, unit, Some(&fewest));
         parts.push(format!("{who} handle {how}"));
     }
     Some((parts.join("; "), trials))

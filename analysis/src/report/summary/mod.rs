@@ -6,21 +6,25 @@
 //! | `rows.rs` | the compared configurations |
 //! | `notes.rs` | how to read the rows |
 //! | `answers.rs` | the questions and their answers |
+//! | `layout.rs` | where the warnings stand, and the tables behind the answers |
 //! | `terminal.rs` | the text for a terminal |
 
 mod answers;
+mod layout;
 mod notes;
 mod rows;
 mod terminal;
 mod verdict;
 
 pub use answers::{Answer, Question};
+pub(super) use layout::Layout;
 pub use rows::Row;
 pub(super) use rows::{milliseconds, percent};
 use serde::Serialize;
 
 use super::context::Context;
 use super::document::{Block, Figure, Section};
+use super::results::replica_costs;
 use super::table::Table;
 use super::text::Text;
 use super::{topics, warnings};
@@ -62,24 +66,26 @@ impl Summary {
     /// Returns the rows as a table.
     pub(super) fn table(&self) -> Table {
         Table {
-            caption: Text::plain(self.notes.join(" ")),
+            notes: vec![Text::plain(self.notes.join(" "))],
             ..rows::table(&self.rows)
         }
     }
 
-    /// Returns the summary for the start of a document. The first answer leads, and the plots are about it.
-    pub(super) fn blocks(&self, plots: Vec<Figure>) -> Vec<Block> {
+    /// Returns the summary for the start of a document. The plots are about the first answer.
+    pub(super) fn blocks(&self, context: &Context<'_>, plots: Vec<Figure>) -> Vec<Block> {
+        let warnings = Layout::new(context).split(&self.warnings);
+        let [above, below] = warnings.map(|it| it.iter().map(Text::plain).collect());
+        let unfolded = |table: Table| (!table.is_empty()).then_some(Block::Table(table));
+        let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
         let mut lead = Section::new("", "");
         lead.blocks.push(Block::Answer(Text::plain(&self.verdict)));
-        lead.warnings(self.warnings.iter().map(Text::plain).collect());
-        let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
+        lead.warnings(above);
+        lead.blocks.extend(unfolded(self.table()));
         lead.blocks.extend(answers.next().map(Block::Answer));
-        lead.figures(plots);
-        let table = self.table();
-        if !table.is_empty() {
-            lead.blocks.push(Block::Table(table));
-        }
+        lead.blocks.extend(unfolded(replica_costs::table(context)));
         lead.list(answers.collect());
+        lead.warnings(below);
+        lead.figures(plots);
         lead.blocks
     }
 

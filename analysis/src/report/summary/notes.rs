@@ -8,11 +8,11 @@ use crate::groups::group::Group;
 use crate::input::system::has_system_file;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
-use crate::report::results::latency::{GENERATOR_DELAY, generator_delay};
+use crate::report::results::latency::generator_delay;
 use crate::report::results::replicas;
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
-use crate::report::{phrases, trials, warnings};
+use crate::report::{disturbed, phrases, trials, warnings};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
@@ -21,15 +21,9 @@ const SHARED: &str = "Shares of the ceiling come from paired trials only.";
 
 const SEEN: &str = "Seen: from a send until a member has the message. The other times are those of single requests.";
 
-const WHOLE_MACHINE: &str = "All rows use the whole machine.";
+const WHOLE_MACHINE: &str = "The rows of the first table use the whole machine.";
 
 const SYNCED: &str = "Synced before the answer";
-
-/// Whether the table could mislead without this note.
-pub(super) fn is_caveat(note: &str) -> bool {
-    let caveats = [SYNCED, GENERATOR_DELAY, warnings::LEFT_OUT];
-    caveats.iter().any(|it| note.starts_with(it))
-}
 
 /// Explains the table, and names the settings that it has no columns for.
 pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
@@ -40,7 +34,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
         notes.push(SEEN.to_owned());
     }
-    let groups: Vec<&Group<'_>> = groups(context).into_iter().map(|it| it.0).collect();
+    let groups = groups(context);
     let mut shares = groups
         .iter()
         .filter_map(|it| share_of_ceiling(it, phrases::whole(it), context));
@@ -57,6 +51,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes.extend(syncs(&groups));
     notes.extend(exceptions(context, &groups, &columns));
     notes.extend(generator_delay(&groups));
+    notes.extend(disturbed::note(context));
     notes.extend(warnings::left_out(context));
     notes
 }

@@ -11,7 +11,7 @@ use crate::input::op::seen;
 use crate::number::Number;
 use crate::report::audit::Audit;
 use crate::report::cells::{self, estimate, ms};
-use crate::report::context::{Context, USUAL_REPLICAS};
+use crate::report::context::Context;
 use crate::report::phrases::whole;
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems;
@@ -57,9 +57,6 @@ pub struct Row {
     /// Whether these settings are those of the workload's usual configuration.
     #[serde(skip)]
     pub(crate) is_usual: bool,
-    /// Rows of equal rank form a curve. If not all rows fit, the curves of the lowest ranks are shown.
-    #[serde(skip)]
-    pub(crate) rank: usize,
 }
 
 /// A setting of a row.
@@ -111,21 +108,14 @@ fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     usual.iter().map(curve).collect()
 }
 
-/// Returns the groups of a summary with their ranks: the curves of the swept settings, and then the usual ones.
-pub(super) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, usize)> {
+/// Returns the groups of a summary: the curves of the swept settings, and then the usual ones.
+pub(super) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
-    let mut curves: Vec<_> = swept.flat_map(|varied| context.curves(varied)).collect();
-    let sweeps = curves.len();
-    curves.extend(usual_curves(context));
-    let mut found: Vec<(&Group<'_>, usize)> = Vec::new();
-    for (nth, curve) in curves.iter().enumerate() {
-        let is_usual = |group: &&Group<'_>| group.any().replicas == USUAL_REPLICAS;
-        let is_first = nth < sweeps && curve.iter().any(is_usual);
-        let rank = if is_first { nth } else { curves.len() + nth };
-        for group in curve {
-            if !found.iter().any(|(known, _)| std::ptr::eq(*known, *group)) {
-                found.push((group, rank));
-            }
+    let curves = swept.flat_map(|varied| context.curves(varied));
+    let mut found: Vec<&Group<'_>> = Vec::new();
+    for group in curves.chain(usual_curves(context)).flatten() {
+        if !found.iter().any(|known| std::ptr::eq(*known, group)) {
+            found.push(group);
         }
     }
     found
@@ -135,13 +125,13 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let groups = groups(context);
     let usual: Vec<&Group<'_>> = usual_curves(context).concat();
     let varies = |setting: &Setting| {
-        groups.iter().any(|(one, _)| {
-            let rows = groups.iter().map(|(other, _)| other.any());
+        groups.iter().any(|one| {
+            let rows = groups.iter().map(|other| other.any());
             setting.varies(rows.filter(|other| other.workload == one.any().workload))
         })
     };
     let columns: Vec<Setting> = Setting::further().filter(varies).collect();
-    let row = |&(group, rank): &(&Group<'_>, usize)| {
+    let row = |&group: &&Group<'_>| {
         let op = whole(group);
         let setting = |setting: &Setting| RowSetting {
             setting: *setting,
@@ -163,7 +153,6 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             audit: Audit::of(group),
             settings: columns.iter().map(setting).collect(),
             is_usual: usual.iter().any(|it| std::ptr::eq(*it, group)),
-            rank,
         }
     };
     groups.iter().map(row).collect()

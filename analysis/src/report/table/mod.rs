@@ -3,7 +3,7 @@
 //! | file | output |
 //! |---|---|
 //! | `brief.rs` | the rows and columns that a report shows |
-//! | `terminal.rs` | text with 110 columns |
+//! | `terminal.rs` | text with 110 or 80 columns |
 //! | `markdown.rs` | Markdown |
 //! | `csv.rs` | CSV, with all measured digits |
 //! | `json.rs` | JSON, with all measured digits |
@@ -19,6 +19,9 @@ mod markdown;
 mod samples;
 mod terminal;
 mod titles;
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
 
 pub(crate) use files::files;
 pub(crate) use json::TableJson;
@@ -104,6 +107,16 @@ pub(crate) const BEYOND_TIMEOUT: &str = ">timeout";
 
 /// The mark before warnings and before values that need an explanation.
 pub(crate) const MARK: &str = "⚠";
+
+/// Makes a text that is known only at run time fit for the key or head of a column. Each text is stored once, and is never freed.
+pub(crate) fn interned(text: String) -> &'static str {
+    static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = known.get(text.as_str()).copied();
+    let text = found.unwrap_or_else(|| text.leak());
+    known.insert(text);
+    text
+}
 
 impl Column {
     const fn new(

@@ -5,10 +5,10 @@ use comfy_table::{
 };
 
 use super::{ColumnKind, Table};
-use crate::report::text::one_line;
+use crate::report::text::{WIDTH, one_line};
 
 /// The width that tables must fit.
-pub(crate) const TERMINAL_WIDTH: u16 = 110;
+pub(crate) const TERMINAL_WIDTH: usize = 110;
 
 /// The space between two columns.
 const GAP: usize = 2;
@@ -23,30 +23,74 @@ const STYLE: TableStyle =
 impl Table {
     /// Returns the table without caption, notes and columns for which there is no room.
     pub(crate) fn terminal(&self) -> String {
-        self.lines(ContentArrangement::Dynamic).join("\n") + "\n"
+        self.lines(TERMINAL_WIDTH).join("\n") + "\n"
     }
 
     /// Returns the heads, the rule below them, and one line for each row, however long.
     pub(crate) fn unwrapped_lines(&self) -> Vec<String> {
-        self.lines(ContentArrangement::Disabled)
+        self.lines(usize::MAX)
     }
 
-    fn lines(&self, arrangement: ContentArrangement) -> Vec<String> {
+    /// Returns the width that the table needs if nothing is wrapped.
+    pub(crate) fn unwrapped_width(&self) -> usize {
+        let lines = self.unwrapped_lines().into_iter().filter(|it| !is_rule(it));
+        lines.map(|it| it.chars().count()).max().unwrap_or(0)
+    }
+
+    /// Returns the lines of the heads and of the rows for a narrow terminal. Columns that do not fit go into further parts, which
+    /// repeat the names of the rows.
+    pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let mut first = self.clone().without_columns(|it, _| it.page_only);
+        let mut rest = first.clone();
+        // In a table of texts alone, the first column names the rows.
+        let names = first
+            .columns
+            .iter()
+            .position(|it| it.kind != ColumnKind::Text)
+            .unwrap_or(1);
+        let width = |it: &Table| {
+            (0..it.columns.len())
+                .map(|at| it.least_width(at) + GAP)
+                .sum::<usize>()
+        };
+        while first.columns.len() > names + 1 && width(&first) > WIDTH + GAP {
+            first.remove_column(first.columns.len() - 1);
+        }
+        (names..first.columns.len()).for_each(|_| rest.remove_column(names));
+        // The padding of the last column is trimmed.
+        let mut lines = first.lines(WIDTH + 1).into_iter();
+        let heads = lines.by_ref().take_while(|it| !is_rule(it)).collect();
+        let mut parts = vec![[heads, lines.collect()]];
+        if rest.columns.len() > names {
+            parts.extend(rest.narrow_parts());
+        }
+        parts
+    }
+
+    fn lines(&self, width: usize) -> Vec<String> {
         let shown: Vec<usize> = (0..self.columns.len())
             .filter(|at| !self.columns[*at].page_only)
             .collect();
         let mut table = comfy_table::Table::new();
         table
             .load_style(STYLE)
-            .set_content_arrangement(arrangement)
-            .set_width(TERMINAL_WIDTH)
+            .set_content_arrangement(ContentArrangement::Dynamic)
+            .set_width(u16::try_from(width).unwrap_or(u16::MAX))
             .set_header(shown.iter().map(|at| self.columns[*at].title()));
         for row in &self.rows {
             // A line break in the text of an audit would look like another row.
             table.add_row(shown.iter().map(|at| one_line(&row[*at].shown())));
         }
         let widths: Vec<usize> = shown.iter().map(|at| self.least_width(*at)).collect();
-        let fits = widths.iter().map(|width| width + GAP).sum::<usize>() <= TERMINAL_WIDTH.into();
+        let fits = widths
+            .iter()
+            .map(|width| width + GAP)
+            .sum::<usize>()
+            .saturating_sub(1)
+            <= width;
         for (nth, column) in table.column_iter_mut().enumerate() {
             // The table's style adds another space between columns.
             column.set_padding((0, 1));
@@ -66,13 +110,17 @@ impl Table {
     fn least_width(&self, at: usize) -> usize {
         let longest_word = |text: &str| text.split(' ').map(|w| w.chars().count()).max();
         let of_cell = |text: String| match text.chars().count() {
-            width if width <= WHOLE_CELL => width,
+            width if width <= WHOLE_CELL || self.columns[at].kind != ColumnKind::Text => width,
             _ => longest_word(&text).unwrap_or(0),
         };
         let cells = self.rows.iter().map(|row| of_cell(row[at].shown()));
         let head = longest_word(&self.columns[at].title());
         cells.chain(head).max().unwrap_or(0)
     }
+}
+
+fn is_rule(line: &str) -> bool {
+    line.starts_with('─')
 }
 
 #[cfg(test)]
@@ -114,7 +162,7 @@ mod tests {
         row(&mut tight, ["a", &"one word after the other ".repeat(20)]);
         for line in tight.terminal().lines() {
             let width = line.chars().count();
-            assert!(width <= usize::from(TERMINAL_WIDTH), "{line}");
+            assert!(width <= TERMINAL_WIDTH, "{line}");
         }
     }
 }

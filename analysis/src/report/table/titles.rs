@@ -26,6 +26,7 @@ pub(crate) const TITLES: &[(&str, &str)] = &[
     ("original", "Comparison with the original of 2023"),
     ("places", "Sends and reads by place"),
     ("read-modes", "Freshness of reads"),
+    ("replica-costs", "What more replicas cost"),
     ("replicas", "Effect of the number of replicas"),
     ("service-time", "Service time"),
     ("settings", "Effect of single settings"),

@@ -1,0 +1,150 @@
+//! The summary shows the whole answer, and warns only if a figure may be wrong.
+
+use std::fs;
+use std::path::Path;
+
+use telegraft_analysis::report::{self, Draft};
+
+use crate::fixtures::{Variant, sweep};
+use crate::{committed, copy};
+
+fn draft(path: &Path) -> Draft {
+    report::draft(&[path.to_owned()]).unwrap()
+}
+
+fn printed(draft: &Draft) -> String {
+    let text = anstream::adapter::strip_str(&draft.styled_summary("Page: p")).to_string();
+    assert!(text.lines().all(|it| it.chars().count() <= 80), "{text}");
+    text
+}
+
+fn of_trials(trials: u32, variants: &[Variant]) -> Draft {
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), trials, variants);
+    draft(dir.path())
+}
+
+/// Checks that the text has these parts in this order, whatever the spaces and line breaks.
+fn assert_order(text: &str, parts: &[&str]) {
+    let words = Vec::from_iter(text.split_whitespace()).join(" ");
+    let mut rest = words.as_str();
+    for part in parts {
+        rest = rest
+            .split_once(part)
+            .unwrap_or_else(|| panic!("no {part:?} in:\n{text}"))
+            .1;
+    }
+}
+
+#[test]
+fn the_summary_says_what_replicas_cost_under_each_workload() {
+    let rows = [
+        ("a", 1, 9300),
+        ("a", 3, 4650),
+        ("a", 5, 2790),
+        ("b", 3, 9300),
+        ("b", 5, 7440),
+    ];
+    let variants = rows.map(|(workload, replicas, ok)| -> Variant {
+        Box::new(move |row| {
+            (row.workload, row.replicas, row.ok) = (workload.to_owned(), replicas, ok);
+            row.machine_stolen = Some(0.5);
+        })
+    });
+    let draft = of_trials(3, &variants);
+    let parts = [
+        "Consistent",
+        "a 1 27,500 (",
+        "50 % fewer operations a second than one; five handle 70 % fewer than one",
+        "a 27,500 ops/s −50 % (−50 to −50) −70 % (−70 to −70) b – 27,500 ops/s −20 % (",
+        "Speed",
+        "Latency",
+        "⚠ In 15 of 15 runs",
+        "Intervals: 95 %",
+        "Page: p",
+    ];
+    assert_order(&printed(&draft), &parts);
+    let (top, _) = draft.report().markdown.split_once("![").unwrap();
+    assert_order(
+        top,
+        &["Consistent", "| a | 1 |", parts[2], "| −50 % (", parts[6]],
+    );
+}
+
+#[test]
+#[ignore = "slow: the gate runs it"]
+fn the_exam_prints_every_answer_and_the_figures_that_it_quotes() {
+    let draft = draft(&committed("exam"));
+    let text = printed(&draft);
+    let mut tables = Vec::from_iter(text.split_whitespace()).join(" ");
+    let answers = &draft.summary().answers;
+    for answer in answers {
+        assert!(tables.contains(&answer.text), "{}\n{text}", answer.text);
+        tables = tables.replace(&answer.text, "");
+    }
+    for answer in answers {
+        let words = Vec::from_iter(answer.text.split(' '));
+        let has_unit = |it: &&[&str]| it[1].starts_with("ms") || it[1] == "operations";
+        for pair in words.windows(2).filter(has_unit) {
+            let is_figure = pair[0].starts_with(char::is_numeric);
+            assert!(!is_figure || tables.contains(pair[0]), "{pair:?}\n{text}");
+        }
+    }
+    assert_order(
+        &text,
+        &[
+            "Three replicas",
+            "With a tenth",
+            "shared processors",
+            "write-heavy, cpus 0.1",
+        ],
+    );
+}
+
+#[test]
+fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
+    for (trials, disturbed, ok, median_us, warns) in [
+        (4, 1, 930, 1_000.0, false),
+        (3, 1, 930, 1_000.0, true),
+        (7, 3, 930, 1_000.0, false),
+        (8, 4, 930, 1_000.0, true),
+        (12, 2, 93, 1_000.0, true),
+        (12, 1, 930, 5_000.0, true),
+    ] {
+        let variant: Variant = Box::new(move |row| {
+            if row.trial <= disturbed {
+                (row.machine_stolen, row.ok, row.response_mean_us) =
+                    (Some(0.3), ok, Some(median_us));
+            }
+        });
+        let text = printed(&of_trials(trials, &[variant]));
+        assert_order(&text, &[&format!("In {disturbed} of {trials} runs")]);
+        assert_eq!(
+            [text.contains('⚠'), text.contains("Measure")],
+            [warns; 2],
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn an_election_without_a_fault_of_its_own_is_a_warning_above_the_table() {
+    let copy = copy("well");
+    assert!(!printed(&draft(copy.path())).contains('⚠'));
+    let path = copy.path().join("events.csv");
+    let events = fs::read_to_string(&path).unwrap();
+    for workload in ["write-heavy", "kill-leader"] {
+        fs::write(
+            &path,
+            format!("{events}1,telegraft-3-{workload}-t1,9.0,leader,2,term 21\n"),
+        )
+        .unwrap();
+        let parts = [
+            "⚠ In 1 of",
+            "an election that nobody planned",
+            workload,
+            "operations/s",
+        ];
+        assert_order(&printed(&draft(copy.path())), &parts);
+    }
+}
