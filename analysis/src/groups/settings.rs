@@ -91,6 +91,7 @@ impl Aspect {
         match self {
             Aspect::Of(Consistency | Mailbox | Transport) => value.to_owned(),
             Aspect::Of(Rate) => value.replace("open at", "at"),
+            Aspect::Of(Clients) if value == NOTHING => "clients as needed".to_owned(),
             Aspect::Of(Clients) if value == "1" => "1 client".to_owned(),
             Aspect::Of(Clients) | Aspect::Connections => format!("{value} {self}"),
             _ => format!("{self} {value}"),

@@ -235,7 +235,8 @@ pub(super) fn sheet() -> String {
     css += &colours(Role::light);
     css += "}@media screen and (prefers-color-scheme:dark){.telegraft-plot{";
     css += colours(Role::dark).trim_start_matches(';');
-    css += "}}";
+    // Programs without variables, such as Typst, skip this block and use the colours in the attributes.
+    css += "}}@supports (fill:var(--tp-ink)){";
     for role in Role::all() {
         let class = role.class();
         let _ = write!(
@@ -245,7 +246,7 @@ pub(super) fn sheet() -> String {
         );
     }
     // An outline in the page's colour separates text from the lines behind it.
-    css += "@supports (paint-order:stroke){.telegraft-plot .rim{paint-order:stroke;\
+    css += "}@supports (paint-order:stroke){.telegraft-plot .rim{paint-order:stroke;\
             stroke:var(--plot-paper,var(--tp-paper));stroke-width:4px;stroke-linejoin:round}}";
     css
 }

@@ -83,7 +83,8 @@ fn of_table(table: &Table, columns: &[(&str, &str)]) -> Vec<(String, Cell)> {
                 .map_or(String::new(), |at| row[at].shown())
         };
         // For example `telegraft ×3, added round trip 5 ms`.
-        let system = text("system");
+        // Users' papers have macros from earlier labels, which had a dash for "as needed".
+        let system = text("system").replace(" as needed", "");
         let (system, rest) = system.split_once(" ×").unwrap_or((&system, ""));
         let (replicas, label) = rest.split_once(", ").unwrap_or((rest, ""));
         let system = system.trim_start_matches(MARK).trim_start();

@@ -150,8 +150,9 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     cells.collect::<Vec<String>>().join("/")
 }
 
-/// Returns `key` with `x` instead of `×`, which is hard to type.
+/// Returns `key` with `x` instead of `×`, which is hard to type. Texts for earlier versions may have `- clients`.
 fn normalized(key: &str) -> String {
+    let key = key.replace(", - clients", ", clients as needed");
     key.trim().replace('×', "x")
 }
 

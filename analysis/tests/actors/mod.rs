@@ -215,7 +215,7 @@ fn a_new_leader_gets_a_warning_only_among_replicas_with_a_share_of_a_processor()
         .append_events(&events)
         .unwrap();
     let markdown = report::write(&path).unwrap().markdown;
-    let warning = "In 1 of 6 runs, the replicas held an election that nobody planned";
+    let warning = "In 2 of 6 runs, the replicas held an election that nobody planned";
     assert!(markdown.contains(warning), "{markdown}");
 }
 

@@ -14,7 +14,9 @@ pub(super) struct Operation {
     pub(super) failed: f64,
     /// This operation's count, for comparing the mixes of runs; 0 if other operations already include it.
     pub(super) mix_count: f64,
-    /// Latency percentiles of successful operations.
+    /// Whether the percentiles include the times of failures, as those of hey and oha do.
+    pub(super) has_timed_failures: bool,
+    /// Latency percentiles.
     pub(super) p50: Option<PrintedLatency>,
     pub(super) p99: Option<PrintedLatency>,
 }
@@ -35,8 +37,10 @@ impl Operation {
         let throughput = self.ok_per_s.iter();
         let throughput =
             throughput.map(|ok| reading(Statistic::OkPerS, TrialValue::Rate(*ok, weight), 0.0));
+        // Quick failures would shorten such a median.
+        let most_failed = if self.has_timed_failures { 0.01 } else { 0.5 };
         let latencies = [
-            (Statistic::P50, self.p50, 0.5),
+            (Statistic::P50, self.p50, most_failed),
             (Statistic::P99, self.p99, 0.01),
         ];
         let latencies = latencies

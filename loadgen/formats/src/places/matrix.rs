@@ -17,7 +17,7 @@ pub(super) const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 const GAPS: [&str; 8] = ["", "-", "–", "—", "n/a", "#n/a", "na", "nan"];
 
 /// The most lines above the line of sites, such as a title, a date and a source.
-pub(super) const MAX_CAPTION_LINES: usize = 5;
+const MAX_CAPTION_LINES: usize = 5;
 
 /// Why a text cannot be read as a table of round trips.
 #[derive(Debug, thiserror::Error)]
@@ -38,9 +38,9 @@ pub enum MatrixError {
         "the row {0:?} has {1} cells, and the first line has {2}: give each row a cell for each site, and put notes above the table"
     )]
     Width(String, usize, usize),
-    /// A line of a list has more or fewer than three cells.
+    /// A line of a list does not have two sites and one clear round trip.
     #[error(
-        "the line {0:?} is no pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes stand above"
+        "the line {0:?} is no pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes begin with #. With further columns, it needs a header that names one round trip and its unit, as in from,to,rtt_ms,loss"
     )]
     NoPair(String),
     /// A label speaks of one-way delays.
@@ -211,7 +211,10 @@ pub(super) fn cells(line: &str, separator: char) -> Vec<&str> {
         c == separator && !is_quoted
     });
     let is_padding = |c: char| c.is_whitespace() || "*\"`".contains(c);
-    cells.map(|it| it.trim_matches(is_padding)).collect()
+    let cells = cells.map(|it| it.trim_matches(is_padding));
+    cells
+        .filter(|it| separator != ' ' || !it.is_empty())
+        .collect()
 }
 
 pub(super) fn is_word(cell: &str) -> bool {

@@ -49,7 +49,7 @@ pub struct Miss {
     pub factor: Option<f64>,
 }
 
-/// Formats a miss as `send: response_p99 31.2 ms, bound 20 ms: 1.56 times`.
+/// Formats a miss as `send: response_p99 31.2 ms, bound 20 ms (1.56 times as high)`.
 impl fmt::Display for Miss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Miss {
@@ -63,9 +63,10 @@ impl fmt::Display for Miss {
             return write!(f, "{operation}: {measured}");
         }
         write!(f, "{operation}: {what} {measured}, bound {bound}")?;
+        let how = if *what == "ok_per_s" { "slow" } else { "high" };
         match factor {
-            Some(factor) if *factor >= 10.0 => write!(f, ": {factor:.0} times"),
-            Some(factor) => write!(f, ": {factor:.2} times"),
+            Some(factor) if *factor >= 10.0 => write!(f, " ({factor:.0} times as {how})"),
+            Some(factor) => write!(f, " ({factor:.2} times as {how})"),
             None => Ok(()),
         }
     }
@@ -240,13 +241,13 @@ mod tests {
         assert_eq!(
             misses(&measured(), &slo),
             [
-                "send: response_p50 850 µs, bound 800 µs: 1.06 times",
-                "send: response_p90 4.2 ms, bound 1 ms: 4.20 times",
-                "send: response_p99 31.2 ms, bound 20 ms: 1.56 times",
+                "send: response_p50 850 µs, bound 800 µs (1.06 times as high)",
+                "send: response_p90 4.2 ms, bound 1 ms (4.20 times as high)",
+                "send: response_p99 31.2 ms, bound 20 ms (1.56 times as high)",
                 "send: response_p999 beyond the time-out, bound 20 ms",
                 "send: response_max beyond the time-out, bound 2 s",
-                "send: failed 0.2 %, bound 0.1 %: 2.00 times",
-                "send: ok_per_s 998, bound 1000: 1.00 times",
+                "send: failed 0.2 %, bound 0.1 % (2.00 times as high)",
+                "send: ok_per_s 998, bound 1000 (1.00 times as slow)",
             ]
         );
         let misses = judge(&measured(), &slo);
@@ -267,9 +268,9 @@ mod tests {
         assert_eq!(
             misses(&measured(), &slo),
             [
-                "send: response_p99 31231 µs, bound 31230 µs: 1.00 times",
-                "send: failed 0.2 %, bound 0.1999 %: 1.00 times",
-                "send: ok_per_s 998, bound 998.01: 1.00 times",
+                "send: response_p99 31231 µs, bound 31230 µs (1.00 times as high)",
+                "send: failed 0.2 %, bound 0.1999 % (1.00 times as high)",
+                "send: ok_per_s 998, bound 998.01 (1.00 times as slow)",
             ]
         );
     }

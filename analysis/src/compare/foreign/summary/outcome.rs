@@ -53,6 +53,7 @@ pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
             seconds: total.map(|total| total.us / US_PER_S),
             failed: outcome.failed,
             mix_count: summary.title_count.unwrap_or(0.0),
+            has_timed_failures: summary.responses.is_some_and(|it| it.failed > 0.0),
             p50: summary.p50,
             p99: summary.p99,
         }],

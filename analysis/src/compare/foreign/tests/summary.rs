@@ -101,7 +101,8 @@ Error distribution:
 fn parses_hey() {
     let expected = [
         of("all", Statistic::OkPerS, 400.0),
-        of("all", Statistic::P50, 4_400.0),
+        // The printed median includes the refusals.
+        of("all", Statistic::P50, None),
         of("all", Statistic::P99, None),
     ];
     // Early versions leave errors out of the rate, and end times with a full stop.

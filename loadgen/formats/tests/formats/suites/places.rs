@@ -224,6 +224,27 @@ fn numbers_and_shapes_with_one_reading_are_read() {
 }
 
 #[test]
+fn a_list_may_have_notes_further_columns_and_spaces() {
+    let read = |text: &str| {
+        format!(
+            "{:?}",
+            telegraft_formats::places::read_matrix(text).expect(text)
+        )
+    };
+    for text in [
+        &("A note\n".repeat(9) + "a,b,12.5\na,c,70\n"),
+        "# Measured, twice, 2024\na,b,12.5\n# far\na,c,70\n# end\n",
+        "from,to,min,avg,max\na,b,1,12.5,99\na,c,1,70,99\n",
+        "src,dst,rtt_ms,duration_sec\na,b,12.5,60\na,c,70,60\n",
+        "# from to rtt_us avg_loss\na  b  12500 0\na  c  70000 0\n",
+        "a,b,12.5,fibre\na,c,70\n",
+        "a b 12,5 ms\n a   c 70 ms\n",
+    ] {
+        assert_eq!(read(text), read("a,b,12.5\na,c,70\n"), "{text}");
+    }
+}
+
+#[test]
 fn a_matrix_that_could_be_misread_is_refused() {
     for (matrix, error) in [
         ("a,b,c\na,1,2\nb,1,3\n", "begin it with an empty cell"),
@@ -278,7 +299,13 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ("Delays in ns-3\n,a,b\na,,40\n", "may mean ns: write (ms)"),
         ("As in Sec. 5\n,a,b\na,,40\n", "may mean s: write (ms)"),
         ("from,to,s\na,b,0.4\n", "may mean s:"),
-        ("from,to,min,avg\na,b,1,2\n", "\"a,b,1,2\" is no pair"),
+        ("from,to,min,max\na,b,1,2\n", "\"a,b,1,2\" is no pair"),
+        ("from,to,mean,median\na,b,1,2\n", "is no pair"),
+        ("from,to,min (µs),avg\na,b,1,2\n", "is no pair"),
+        ("from,to,rtt,unit\na,b,900,us\n", "is no pair"),
+        ("from,to,rtt,loss\na,b,1,0\na,c,1,5,0\n", "is no pair"),
+        ("a b 900 µs\n", "is no pair"),
+        ("new york london 70\n", "is no pair"),
         ("a,b,85,3\na,c,75\n", "\"a,b,85,3\" is no pair"),
         (
             "a,b,900\na,c,800\nAll in µs,,\n",
