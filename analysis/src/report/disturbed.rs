@@ -29,7 +29,7 @@ pub(super) fn note(context: &Context<'_>) -> Option<String> {
     groups.retain(|group| is_unharmed(context, group));
     let text = sentences(context, &groups, Reader::Examiner).join(" ");
     (!text.is_empty())
-        .then(|| text + " The figures of these configurations agree with their undisturbed trials.")
+        .then(|| text + " The figures include such runs, and agree with the undisturbed trials.")
 }
 
 /// Whether enough trials are undisturbed, and each figure of the group lies within the interval of those.

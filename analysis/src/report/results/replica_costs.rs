@@ -18,7 +18,7 @@ use crate::report::text::Text;
 
 const CAPTION: &str = "The throughput, or for a set rate the median response time.";
 
-const NOTE: &str = "Changes are against the smallest cluster, with their 95 % intervals.";
+const NOTE: &str = "Changes are against the smallest cluster. Brackets have 95 % intervals.";
 
 /// Has a row for each workload and for the shares of a processor, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {

@@ -174,7 +174,7 @@ fn with_shares(shares: &[&Group<'_>], main: &[&Group<'_>]) -> Option<String> {
             let [all, rest] =
                 [together, apart].map(|it| ((1.0 - it.ratio.value).max(0.0) * 100.0).round());
             format!(
-                " So shared processors cause about {} of their {all} points of loss.",
+                " So shared processors cause about {} of the {all} percentage points.",
                 all - rest
             )
         }

@@ -15,6 +15,9 @@ use crate::report::text::{Text, WIDTH, shortened, wrap};
 /// The maximum width of a name from the user.
 const NAME: usize = 16;
 
+/// The most columns that name a row. With more, the settings share one.
+const MOST_NAMES: usize = 4;
+
 /// The usual width of the column with the questions.
 const QUESTION: usize = 10;
 
@@ -187,6 +190,13 @@ fn names(rows: &[Row]) -> Vec<TextColumn> {
                 },
             ));
         }
+    }
+    if columns.len() > MOST_NAMES {
+        columns.truncate(2);
+        columns.push(TextColumn::names("settings", rows, |row| {
+            let named = row.settings.iter().filter(|it| it.is_named);
+            Vec::from_iter(named.map(|it| it.phrase.as_str())).join(", ")
+        }));
     }
     columns
 }

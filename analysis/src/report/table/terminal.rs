@@ -23,12 +23,12 @@ const STYLE: TableStyle =
 impl Table {
     /// Returns the table without caption, notes and columns for which there is no room.
     pub(crate) fn terminal(&self) -> String {
-        self.lines(TERMINAL_WIDTH).join("\n") + "\n"
+        self.lines(TERMINAL_WIDTH, 0).join("\n") + "\n"
     }
 
     /// Returns the heads, the rule below them, and one line for each row, however long.
     pub(crate) fn unwrapped_lines(&self) -> Vec<String> {
-        self.lines(usize::MAX)
+        self.lines(usize::MAX, 0)
     }
 
     /// Returns the width that the table needs if nothing is wrapped.
@@ -53,7 +53,7 @@ impl Table {
             .unwrap_or(1);
         let width = |it: &Table| {
             (0..it.columns.len())
-                .map(|at| it.least_width(at) + GAP)
+                .map(|at| it.least_width(at, names) + GAP)
                 .sum::<usize>()
         };
         while first.columns.len() > names + 1 && width(&first) > WIDTH + GAP {
@@ -61,7 +61,7 @@ impl Table {
         }
         (names..first.columns.len()).for_each(|_| rest.remove_column(names));
         // The padding of the last column is trimmed.
-        let mut lines = first.lines(WIDTH + 1).into_iter();
+        let mut lines = first.lines(WIDTH + 1, names).into_iter();
         let heads = lines.by_ref().take_while(|it| !is_rule(it)).collect();
         let mut parts = vec![[heads, lines.collect()]];
         if rest.columns.len() > names {
@@ -70,7 +70,8 @@ impl Table {
         parts
     }
 
-    fn lines(&self, width: usize) -> Vec<String> {
+    /// Lays the table out. In the first `names` columns, short cells may be wrapped too.
+    fn lines(&self, width: usize, names: usize) -> Vec<String> {
         let shown: Vec<usize> = (0..self.columns.len())
             .filter(|at| !self.columns[*at].page_only)
             .collect();
@@ -84,7 +85,10 @@ impl Table {
             // A line break in the text of an audit would look like another row.
             table.add_row(shown.iter().map(|at| one_line(&row[*at].shown())));
         }
-        let widths: Vec<usize> = shown.iter().map(|at| self.least_width(*at)).collect();
+        let widths: Vec<usize> = shown
+            .iter()
+            .map(|at| self.least_width(*at, names))
+            .collect();
         let fits = widths
             .iter()
             .map(|width| width + GAP)
@@ -107,10 +111,11 @@ impl Table {
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.
-    fn least_width(&self, at: usize) -> usize {
+    fn least_width(&self, at: usize, names: usize) -> usize {
         let longest_word = |text: &str| text.split(' ').map(|w| w.chars().count()).max();
         let of_cell = |text: String| match text.chars().count() {
-            width if width <= WHOLE_CELL || self.columns[at].kind != ColumnKind::Text => width,
+            width if width <= WHOLE_CELL && at >= names => width,
+            width if self.columns[at].kind != ColumnKind::Text => width,
             _ => longest_word(&text).unwrap_or(0),
         };
         let cells = self.rows.iter().map(|row| of_cell(row[at].shown()));
