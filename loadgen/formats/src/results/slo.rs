@@ -49,7 +49,7 @@ pub struct Miss {
     pub factor: Option<f64>,
 }
 
-/// Formats a miss as `send: response_p99 31.2 ms, bound 20 ms (1.56 times as high)`.
+/// Formats a miss as `send: response_p99 31.2 ms, bound 20 ms (off by a factor of 1.56)`.
 impl fmt::Display for Miss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Miss {
@@ -63,10 +63,9 @@ impl fmt::Display for Miss {
             return write!(f, "{operation}: {measured}");
         }
         write!(f, "{operation}: {what} {measured}, bound {bound}")?;
-        let how = if *what == "ok_per_s" { "slow" } else { "high" };
         match factor {
-            Some(factor) if *factor >= 10.0 => write!(f, " ({factor:.0} times as {how})"),
-            Some(factor) => write!(f, " ({factor:.2} times as {how})"),
+            Some(factor) if *factor >= 10.0 => write!(f, " (off by a factor of {factor:.0})"),
+            Some(factor) => write!(f, " (off by a factor of {factor:.2})"),
             None => Ok(()),
         }
     }
@@ -241,13 +240,13 @@ mod tests {
         assert_eq!(
             misses(&measured(), &slo),
             [
-                "send: response_p50 850 µs, bound 800 µs (1.06 times as high)",
-                "send: response_p90 4.2 ms, bound 1 ms (4.20 times as high)",
-                "send: response_p99 31.2 ms, bound 20 ms (1.56 times as high)",
+                "send: response_p50 850 µs, bound 800 µs (off by a factor of 1.06)",
+                "send: response_p90 4.2 ms, bound 1 ms (off by a factor of 4.20)",
+                "send: response_p99 31.2 ms, bound 20 ms (off by a factor of 1.56)",
                 "send: response_p999 beyond the time-out, bound 20 ms",
                 "send: response_max beyond the time-out, bound 2 s",
-                "send: failed 0.2 %, bound 0.1 % (2.00 times as high)",
-                "send: ok_per_s 998, bound 1000 (1.00 times as slow)",
+                "send: failed 0.2 %, bound 0.1 % (off by a factor of 2.00)",
+                "send: ok_per_s 998, bound 1000 (off by a factor of 1.00)",
             ]
         );
         let misses = judge(&measured(), &slo);
@@ -268,9 +267,9 @@ mod tests {
         assert_eq!(
             misses(&measured(), &slo),
             [
-                "send: response_p99 31231 µs, bound 31230 µs (1.00 times as high)",
-                "send: failed 0.2 %, bound 0.1999 % (1.00 times as high)",
-                "send: ok_per_s 998, bound 998.01 (1.00 times as slow)",
+                "send: response_p99 31231 µs, bound 31230 µs (off by a factor of 1.00)",
+                "send: failed 0.2 %, bound 0.1999 % (off by a factor of 1.00)",
+                "send: ok_per_s 998, bound 998.01 (off by a factor of 1.00)",
             ]
         );
     }
