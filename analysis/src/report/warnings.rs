@@ -30,7 +30,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let runs = &context.data.runs;
     let total = runs.len();
     let mut found = Vec::new();
-    if total == 0 && context.data.stress.is_empty() {
+    if total == 0 && context.data.stress.is_empty() && context.data.situations.is_empty() {
         found.push("There is no run to report.".to_owned());
     }
     // An overload explains most other warnings.

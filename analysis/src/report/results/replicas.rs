@@ -9,16 +9,11 @@ use crate::groups::pairing::difference;
 use crate::input::op::Op;
 use crate::number::Number;
 use crate::report::cells;
-use crate::report::context::{Context, USUAL_REPLICAS};
+use crate::report::context::{Context, USUAL_REPLICAS, kind_of_trials};
 use crate::report::phrases::{self, PER_SECOND, ended_comparison, mix, number, whole};
 use crate::report::results::sharing;
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
-
-const CAPTION: &str = "\
-The results of a cluster divided by those of the cluster that it is compared with, which differs \
-only in the number of replicas. The 95 % intervals come from paired trials. Open loops have a \
-given rate, so only their response times are compared.";
 
 const COLUMNS: [Column; 4] = [
     Column::text("workload", "workload"),
@@ -47,9 +42,14 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .iter()
         .flat_map(|(group, base)| [*group, *base])
         .collect();
+    let caption = format!(
+        "The results of a cluster divided by those of the cluster that it is compared with, which differs only in the number of \
+         replicas. The 95 % intervals come from {}. Open loops have a given rate, so only their response times are compared.",
+        kind_of_trials(&groups)
+    );
     let mut table = context.table(
         "replicas",
-        CAPTION,
+        &caption,
         &groups,
         &[&COLUMNS[..], &RATIO_COLUMNS].concat(),
     );

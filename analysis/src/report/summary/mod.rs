@@ -66,7 +66,7 @@ impl Summary {
     /// Returns the rows as a table.
     pub(super) fn table(&self) -> Table {
         Table {
-            notes: vec![Text::plain(self.notes.join(" "))],
+            caption: Text::plain(self.notes.join(" ")),
             ..rows::table(&self.rows)
         }
     }

@@ -12,7 +12,7 @@ use crate::report::results::latency::generator_delay;
 use crate::report::results::replicas;
 use crate::report::results::speed::share_of_ceiling;
 use crate::report::results::systems::synced;
-use crate::report::{disturbed, phrases, trials, warnings};
+use crate::report::{disturbed, left_out, phrases, trials, warnings};
 use crate::stats::MIN_TRIALS;
 
 pub(super) const CEILING: &str = "Ceiling: the same HTTP server without consensus and log.";
@@ -52,6 +52,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes.extend(exceptions(context, &groups, &columns));
     notes.extend(generator_delay(&groups));
     notes.extend(disturbed::note(context));
+    notes.extend(left_out::notes(context, &groups));
     notes.extend(warnings::left_out(context));
     notes
 }
