@@ -12,7 +12,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 /// The number of rounds. In each the client writes, and then waits for as long.
-const ROUNDS: u32 = 5;
+const ROUNDS: usize = 5;
 /// The writes of a round, one after the other.
 const WRITES: u32 = 10;
 /// A round with a slow cluster ends after this time, with fewer writes.
@@ -87,28 +87,35 @@ pub(crate) async fn per_write(directory: &Path, client: &mut Client, user: u32) 
     let room_id = client.create_room(user).await.ok()?;
     // The creator is a member, so these messages will be in its inbox.
     client.world().state(user).joined.push(room_id);
-    let (mut busy, mut idle, mut writes) = (0, 0, 0_u32);
-    for _ in 0..ROUNDS {
-        let (began, before) = (Instant::now(), disk.flushes()?);
-        for _ in 0..WRITES {
+    let mut rounds = [Round::default(); ROUNDS];
+    for round in &mut rounds {
+        let (began, before, mut writes) = (Instant::now(), disk.flushes()?, 0);
+        while writes == 0 || (writes < WRITES && began.elapsed() <= LONGEST_ROUND) {
             client.send_to(user, room_id, MESSAGE_BYTES).await.ok()?;
             writes += 1;
-            if began.elapsed() > LONGEST_ROUND {
-                break;
-            }
         }
         let between = disk.flushes()?;
         sleep(began.elapsed()).await;
-        busy += between.checked_sub(before)?;
-        idle += disk.flushes()?.checked_sub(between)?;
+        round.busy = between.checked_sub(before)? as f64 / f64::from(writes);
+        round.idle = disk.flushes()?.checked_sub(between)? as f64 / f64::from(writes);
     }
-    let per_write = |flushes: u64| flushes as f64 / f64::from(writes);
-    caused_by_writes(per_write(busy), per_write(idle))
+    caused_by_writes(rounds)
+}
+
+/// The flushes for each write of a round: while the client wrote, and while it waited.
+#[derive(Clone, Copy, Default)]
+struct Round {
+    busy: f64,
+    idle: f64,
 }
 
 /// Returns the flushes per write after subtracting those of the idle time. Returns `None` if the idle flushes are too many for
 /// a reliable answer.
-fn caused_by_writes(busy: f64, idle: f64) -> Option<f64> {
+///
+/// A system that syncs does so in every round, and other programs can only add flushes. So the round with the fewest counts.
+fn caused_by_writes(rounds: [Round; ROUNDS]) -> Option<f64> {
+    let busy = rounds.iter().map(|it| it.busy).reduce(f64::min)?;
+    let idle = rounds.iter().map(|it| it.idle).sum::<f64>() / ROUNDS as f64;
     let rounded = ((busy - idle).max(0.0) * 1e3).round() / 1e3;
     (idle <= LITTLE_NOISE.max(busy / 3.0)).then_some(rounded)
 }
@@ -119,9 +126,18 @@ mod tests {
 
     #[test]
     fn the_flushes_of_other_programs_do_not_count_as_syncs() {
-        assert_eq!(caused_by_writes(3.0, 0.5), Some(2.5));
-        assert_eq!(caused_by_writes(0.0, 0.125), Some(0.0));
-        assert_eq!(caused_by_writes(5.0, 4.0), None);
+        let even = |busy, idle| caused_by_writes([Round { busy, idle }; ROUNDS]);
+        assert_eq!(even(3.0, 0.5), Some(2.5));
+        assert_eq!(even(0.0, 0.125), Some(0.0));
+        assert_eq!(even(5.0, 4.0), None);
+    }
+
+    #[test]
+    fn bursts_of_another_program_during_the_writes_do_not_count_as_syncs() {
+        let found =
+            |busy: [f64; ROUNDS]| caused_by_writes(busy.map(|busy| Round { busy, idle: 0.0 }));
+        assert_eq!(found([0.0, 40.0, 3.0, 0.0, 9.0]), Some(0.0));
+        assert_eq!(found([1.0, 41.0, 4.0, 1.0, 10.0]), Some(1.0));
     }
 
     #[test]
