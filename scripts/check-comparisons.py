@@ -2,7 +2,7 @@
 """Recomputes the intervals and verdicts of `telegraft compare` with SciPy.
 
 The argument is the program. The trials are those of the committed exam, with stalls added to some. The script checks:
-- the interval of each percentile: Student's on the logarithms of the trials' own, widened to reach the pooled one;
+- the interval of each percentile: Student's on the logarithms of the trials' own, and their gap to the pooled one;
 - the interval of each ratio, with and without pairs, plain and with Bonferroni's correction;
 - the interval of the difference in stalled trials;
 - that each verdict follows from its interval.
@@ -72,12 +72,20 @@ def difference(b: Any, a: Any, is_paired: bool, tests: int) -> tuple[float, floa
     return float(low), float(high)
 
 
+def interval_of_figure(pooled: float, logs: Any) -> tuple[float, float]:
+    """Takes the logarithm of the figure of all trials together. A rate has no gap to the mean of `logs`."""
+    t = stats.t.ppf(0.975, len(logs) - 1) / math.sqrt(len(logs))
+    deviation, gap = logs.std(ddof=1), abs(pooled - logs.mean())
+    low = max(pooled - t * (deviation + 2 * gap), min(pooled, logs.mean()) - t * deviation)
+    return math.exp(low), math.exp(pooled + t * (deviation + 2 * min(gap, math.log(2))))
+
+
 def check_row(row: Any, sides: list[list[Row]], is_paired: bool, tests: int) -> Iterator[Checked]:
     a, b = (logarithms(side, row["op"], row["metric"]) for side in sides)
     for side, logs in (row["a"], a), (row["b"], b):
-        low, high = np.exp(stats.ttest_1samp(logs, 0).confidence_interval())
-        yield "interval of a figure", side["low"], min(low, side["value"])
-        yield "interval of a figure", side["high"], max(high, side["value"])
+        low, high = interval_of_figure(math.log(side["value"]), logs)
+        yield "interval of a figure", side["low"], low
+        yield "interval of a figure", side["high"], high
     low, high = map(math.exp, difference(b, a, is_paired, tests))
     yield "ratio", row["ratio"]["value"], math.exp(b.mean() - a.mean())
     yield "interval of a ratio", row["ratio"]["low"], low

@@ -7,7 +7,7 @@ use telegraft_formats::results::{LatencyUs, RunRow};
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
 use crate::input::run::Run;
-use crate::stats::{Better, Estimate, Interval, Responses, Sample};
+use crate::stats::{Better, Estimate, Responses, Sample};
 
 /// A metric of an operation that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -110,29 +110,24 @@ impl Metric {
 
     /// Returns the figure of all trials together. Rates and histograms are added up. Trials that lack their
     /// histogram add nothing, unless all do: then the figure is the geometric mean of their percentiles.
-    ///
-    /// The interval is that of [`sample`]. It reaches out to a pooled percentile that a stall has moved beyond it.
     pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
         let histograms = trials.iter().filter_map(|trial| match trial {
             TrialValue::Histogram(responses, _) => Some(&**responses),
             _ => None,
         });
         let per_mille = if self == Metric::P50 { 500 } else { 990 };
-        let of_trials = sample(trials).map(|it| it.estimate());
+        let of_trials = sample(trials);
         match TrialValue::of(Responses::together(histograms).at(per_mille)) {
             Some(TrialValue::Known(0.0)) => Figure::Zero,
             Some(TrialValue::Known(value)) => Figure::Known(Estimate {
                 value,
-                interval: of_trials.and_then(|it| it.interval).map(|ends| Interval {
-                    low: ends.low.min(value),
-                    high: ends.high.max(value),
-                }),
+                interval: of_trials.and_then(|it| it.mean().interval_of_pooled(value)),
                 trials: trials.len(),
             }),
             Some(_) => Figure::BeyondTimeout,
             None if trials.contains(&&TrialValue::BeyondTimeout) => Figure::BeyondTimeout,
             None if trials.iter().all(|it| it.own().is_none()) => Figure::Missing,
-            None => of_trials.map_or(Figure::Zero, Figure::Known),
+            None => of_trials.map_or(Figure::Zero, |it| Figure::Known(it.estimate())),
         }
     }
 

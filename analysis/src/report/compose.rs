@@ -74,8 +74,8 @@ const METHOD: [&str; 3] = [
     "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
      percentile is that of all response times. Slow trials count like the others. The 95 % intervals come from the \
      logarithms of the trials' figures, by Student's t, and need three trials. A run without faults or a planned overload has *stalled* if an \
-     operation waited at least 100 ms, and 20 times the best median. If a slow trial puts a percentile outside its interval, the \
-     interval is widened to reach it. Numbers have three digits.",
+     operation waited at least 100 ms, and 20 times the best median. A percentile's interval is wider the further \
+     slow trials move the percentile. Numbers have three digits.",
     "Two configurations are compared in pairs of trials that ran close together, so a slow moment of the machine hits both. \
      Trials without a partner are left out; if there are no pairs at all, the interval is Welch's. One stall can move a percentile \
      far, so percentiles are compared for a *typical trial*, which is the geometric mean of the trials. Where a ratio therefore \

@@ -4,6 +4,13 @@ use super::estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS};
 use super::paired::Paired;
 use super::student;
 
+/// The error of the gap between a pooled and a typical percentile is this multiple of the gap, divided by √n. The gap grows with
+/// the trials' variance, whose relative error is √(2 / (n − 1)). `simulation_tests.rs` measures the coverage that results.
+const GAP_WEIGHT: f64 = 2.0;
+
+/// A wider gap comes from a stall that the pooled percentile already shows, so it raises the upper end no further.
+const GAP_OF_STALL: f64 = std::f64::consts::LN_2;
+
 /// A positive figure or ratio whose logarithm is a mean over trials, with the error of that mean.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogMean {
@@ -59,6 +66,27 @@ impl LogMean {
             interval: (self.trials >= MIN_TRIALS).then(interval),
             trials: self.trials,
         }
+    }
+
+    /// Returns the interval of a percentile of all trials' operations together. `self` is the typical trial's percentile.
+    ///
+    /// The more the trials differ, the further the slow ones lift the `pooled` percentile above the typical one. A sample
+    /// estimates this gap poorly, so the gap adds to the error of the typical trial.
+    pub(crate) fn interval_of_pooled(self, pooled: f64) -> Option<Interval> {
+        if self.trials < MIN_TRIALS {
+            return None;
+        }
+        let t = student::quantile(f64::midpoint(1.0, CONFIDENCE), self.df);
+        let factor = |gap: f64| {
+            let error_of_gap = GAP_WEIGHT * gap / (self.trials as f64).sqrt();
+            (t * (self.variance.sqrt() + error_of_gap)).exp()
+        };
+        let gap = (pooled / self.value).ln().abs();
+        let without_gap = pooled.min(self.value) / factor(0.0);
+        Some(Interval {
+            low: (pooled / factor(gap)).max(without_gap),
+            high: pooled * factor(gap.min(GAP_OF_STALL)),
+        })
     }
 
     /// Returns how many standard errors the value is above 1.

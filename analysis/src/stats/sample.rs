@@ -54,7 +54,7 @@ impl Sample {
         self.value
     }
 
-    pub(super) fn mean(&self) -> LogMean {
+    pub(crate) fn mean(&self) -> LogMean {
         LogMean::new(self.value, &self.influences)
     }
 

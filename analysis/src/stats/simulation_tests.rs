@@ -159,19 +159,16 @@ fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
     assert!((80.0..=99.0).contains(&percent), "{percent} %");
 }
 
-/// Trials differ in their speed by 10 %, and one in 20 has a stall that holds a tenth of its operations. A sample
-/// without a stall has too low a p99, and cannot know it.
-#[test]
-fn intervals_of_percentiles_mostly_hold_the_truth() {
-    let mut random = Random(SEED + 5);
+/// Trials of 1,000 operations, whose speeds have the deviation `spread`. If `has_stalls`, one in 20 has a stall that holds 100 more.
+fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Vec<Responses> {
     let trial = |nth: usize| {
-        let (mut histogram, median) = (latency_histogram(), 60.0 * random.log_normal(0.1));
+        let (mut histogram, median) = (latency_histogram(), 60.0 * random.log_normal(spread));
         for _ in 0..1_000 {
             histogram
                 .record((median * random.log_normal(0.3)) as u64)
                 .unwrap();
         }
-        if nth.is_multiple_of(20) {
+        if has_stalls && nth.is_multiple_of(20) {
             histogram.record_n(10_000, 100).unwrap();
         }
         Responses {
@@ -179,35 +176,66 @@ fn intervals_of_percentiles_mostly_hold_the_truth() {
             missed: 0,
         }
     };
-    let all: Vec<Responses> = (0..200).map(trial).collect();
-    let together = Responses::together(&all);
-    for (per_mille, n, least) in [
-        (500, 3, 92.0),
-        (500, 20, 92.0),
-        (990, 3, 78.0),
-        (990, 20, 65.0),
+    (0..200).map(trial).collect()
+}
+
+/// The percentage of intervals from `n` of the trials that hold the percentile of `all`.
+fn holding_percentile(random: &mut Random, all: &[Responses], metric: Metric, n: usize) -> f64 {
+    let per_mille = if metric == Metric::P50 { 500 } else { 990 };
+    let LatencyUs::Known(truth) = Responses::together(all).at(per_mille) else {
+        panic!("no operation missed");
+    };
+    let of_trial = |it: &Responses| TrialValue::of_histogram(Arc::new(it.clone()), per_mille);
+    let trials: Vec<TrialValue> = all.iter().map(of_trial).collect();
+    holding(truth as f64, || {
+        let drawn = Vec::from_iter((0..n).map(|_| &trials[random.below(trials.len())]));
+        metric.pool(&drawn).known().unwrap()
+    })
+}
+
+#[test]
+#[ignore = "slow: the gate runs it"]
+fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
+    let mut random = Random(SEED + 6);
+    for spread in [0.05_f64, 0.2, 0.4] {
+        let all = trials_of_responses(&mut random, spread, false);
+        for n in [3, 10, 18] {
+            let of_rate = holding((spread * spread / 2.0).exp(), || {
+                rate(&Vec::from_iter(
+                    (0..n).map(|_| (random.log_normal(spread), 1.0)),
+                ))
+                .unwrap()
+            });
+            let [median, p99] =
+                [Metric::P50, Metric::P99].map(|it| holding_percentile(&mut random, &all, it, n));
+            let found = format!(
+                "seed {}, spread {spread}, {n} trials: rate {of_rate} %, median {median} %, p99 {p99} %",
+                SEED + 6
+            );
+            eprintln!("{found}");
+            assert!(of_rate.min(median).min(p99) >= 90.0, "{found}");
+        }
+    }
+}
+
+/// A sample without a stall has too low a p99, and cannot know it.
+#[test]
+fn intervals_of_percentiles_mostly_hold_the_truth_despite_stalls() {
+    let mut random = Random(SEED + 5);
+    let all = trials_of_responses(&mut random, 0.1, true);
+    for (metric, n, least) in [
+        (Metric::P50, 3, 92.0),
+        (Metric::P50, 20, 92.0),
+        (Metric::P99, 3, 78.0),
+        (Metric::P99, 20, 65.0),
     ] {
-        let LatencyUs::Known(truth) = together.at(per_mille) else {
-            panic!("no operation missed");
-        };
-        let metric = if per_mille == 500 {
-            Metric::P50
-        } else {
-            Metric::P99
-        };
-        let of_trial = |it: &Responses| TrialValue::of_histogram(Arc::new(it.clone()), per_mille);
-        let trials: Vec<TrialValue> = all.iter().map(of_trial).collect();
-        let percent = holding(truth as f64, || {
-            let drawn: Vec<_> = (0..n)
-                .map(|_| &trials[random.below(trials.len())])
-                .collect();
-            metric.pool(&drawn).known().unwrap()
-        });
-        eprintln!(
-            "seed {}: {percent} % of percentiles at {per_mille} ‰ from {n} trials",
+        let percent = holding_percentile(&mut random, &all, metric, n);
+        let found = format!(
+            "seed {}: {percent} % for the {metric:?} from {n} trials",
             SEED + 5
         );
-        assert!(percent >= least, "{percent} % at {per_mille} from {n}");
+        eprintln!("{found}");
+        assert!(percent >= least, "{found}");
     }
 }
 
