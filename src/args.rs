@@ -67,6 +67,11 @@ pub(crate) struct LoadArgs {
     run: RunArgs,
     #[command(flatten)]
     arrival: ArrivalOptions,
+    /// Write each operation to samples/RUN.csv.
+    ///
+    /// A row has the due time, the kind, the replica, the outcome and the latencies. docs/files.md describes the file.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    samples: bool,
     /// Write the operations of a single run to a file, for --replay.
     #[arg(long, value_name = "FILE.csv")]
     pub(crate) record: Option<PathBuf>,
@@ -114,6 +119,7 @@ impl LoadArgs {
             ..self.run.overrides()
         };
         self.arrival.set_in(&mut overrides);
+        overrides.sweep.writes_samples = self.samples;
         overrides
     }
 }

@@ -25,6 +25,15 @@ use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
 use crate::{runtime, tracing_setup};
 
+/// The ids of the arguments that `-h` shows.
+const USUAL: &str = "suite replicas trials system_file duration operations clients rate reads http-client samples percentiles out";
+
+const USUAL_EXAMPLES: &str = "\
+Examples:
+  telegraft bench write-heavy --replicas 1,3,5 --reads 10%,50%,90%
+  telegraft bench send-only -n 10000 --clients 8 --samples
+  telegraft bench exam --system-file my-raft.toml";
+
 const EXAMPLES: &str = "\
 Examples:
   Run the default suite, in about 3 minutes:
@@ -96,7 +105,8 @@ Examples:
 #[derive(Debug, clap::Args)]
 #[command(
     mut_args = options::for_bench,
-    after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
+    mut_args = |arg| help::short_only_if_in(USUAL, arg),
+    after_help = format!("{USUAL_EXAMPLES}\n\n{}\n\n{}", help::suite_names(), help::workload_names()),
     after_long_help = format!(
         "{EXAMPLES}\n\n{}\n\n{}\n\n{}",
         help::suites(),
@@ -105,7 +115,7 @@ Examples:
     )
 )]
 pub(crate) struct Args {
-    /// Name of a suite or a workload, or a TOML file with one.
+    /// Suite or workload: a name or a TOML file.
     #[arg(default_value = "default")]
     suite: String,
     #[command(flatten)]
@@ -119,7 +129,7 @@ pub(crate) struct Args {
         value_name = "DIR",
         help_heading = heading::RUNS,
         conflicts_with_all = [
-            "suite", "SuiteArgs", "duration", "warmup", "seed", "record", "replay", "columns",
+            "suite", "SuiteArgs", "duration", "warmup", "seed", "samples", "record", "replay", "columns",
             "date_order", "busiest", "speed", "network", "explain", "out",
         ]
     )]
@@ -179,11 +189,12 @@ struct SuiteArgs {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = heading::CLUSTER)]
 struct ProgramArgs {
-    /// Measure a program of your own, which this TOML file describes.
+    /// Measure your own program, described in TOML.
     ///
     /// Repeat the option for several programs. Other systems run only if --systems names them. --resume needs the option
     /// again. docs/your-system.md describes the file and the three HTTP routes.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["mailbox", "tls"])]
+    #[arg(help_heading = heading::RUNS)]
     system_file: Vec<PathBuf>,
     /// Also measure the replicas of this other build of telegraft, in turn.
     ///

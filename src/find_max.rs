@@ -6,7 +6,7 @@ use std::time::Duration;
 use telegraft_analysis::report::Draft;
 use telegraft_cluster::tls::Right;
 use telegraft_formats::systems::System;
-use telegraft_formats::workload::units::parse_duration;
+use telegraft_formats::workload::units::{parse_duration, parse_share};
 use telegraft_generator::driver::telegraft::target::parse_target;
 use telegraft_loadgen::jobs::find_max::Limit;
 use telegraft_loadgen::jobs::find_max::job::{self, Job, SearchResult};
@@ -108,9 +108,12 @@ pub(crate) struct Args {
 struct SearchArgs {
     /// Longest response time for 99 % of each operation except seen, such as 20ms.
     ///
-    /// Needed if the workload has no SLO.
+    /// A workload without an SLO needs this or --slo-p95.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     slo_p99: Option<Duration>,
+    /// The same for 95 %.
+    #[arg(long, value_name = "TIME", value_parser = parse_duration)]
+    slo_p95: Option<Duration>,
     /// Operations per second in the first probe.
     ///
     /// The default is the workload's highest rate, or 500.
@@ -122,10 +125,11 @@ struct SearchArgs {
     /// Number of searches. The answer is their median.
     #[arg(long, value_name = "N", default_value_t = 3)]
     repeats: usize,
-    /// How close the answer must be: 0.02 is 2 %.
+    /// How close the answer must be, such as 5% or 0.05.
     ///
     /// The search stops when the lowest failing rate is within this fraction of the highest passing rate.
     #[arg(long, value_name = "FRACTION", default_value_t = 0.02)]
+    #[arg(value_parser = |text: &str| parse_share(text).ok_or("write it as 5% or 0.05"))]
     precision: f64,
 }
 
@@ -186,6 +190,7 @@ impl Args {
         Ok(Job {
             workload: self.workload,
             overrides,
+            slo_p95: self.search.slo_p95,
             slo_p99: self.search.slo_p99,
             start_per_s: self.search.start_rate,
             max_per_s: self.search.max_rate,

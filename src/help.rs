@@ -27,6 +27,12 @@ Exit codes:
   99   a workload missed its SLO, such as a limit for response times
   105  interrupted; the results so far are kept";
 
+/// Leaves an argument to `--help`, unless its id is one of the words of `ids`.
+pub(crate) fn short_only_if_in(ids: &str, arg: clap::Arg) -> clap::Arg {
+    let is_usual = ids.split(' ').any(|id| arg.get_id() == id);
+    arg.hide_short_help(!is_usual)
+}
+
 /// Lists the built-in suites with their descriptions.
 pub(crate) fn suites() -> String {
     described("Built-in suites", &built_in_suites())

@@ -101,6 +101,7 @@ fn option(setting: Setting) -> Arg {
     let summary = help.split_once(".\n\n").map(|(first, _)| first);
     Arg::new(setting.name())
         .long(setting.name())
+        .short((setting == Setting::Operations).then_some('n'))
         .value_name(value_name)
         .help(summary.unwrap_or(help))
         .long_help(summary.map(|_| help))
@@ -127,6 +128,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         return arg;
     }
     arg.value_name(match row.kind {
+        _ if setting == Setting::Reads => "SHARE,…",
         Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
         Kind::Size(_) | Kind::Bandwidth => "BYTES,…",

@@ -160,6 +160,7 @@ fn job(dir: &TempDir, workload: &str, url: &str, duration: Duration) -> Job {
             ..Overrides::default()
         },
         slo_p99: None,
+        slo_p95: None,
         start_per_s: None,
         max_per_s: None,
         precision: 0.03,

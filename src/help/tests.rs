@@ -29,6 +29,22 @@ fn help_fits_into_80_columns() {
 }
 
 #[test]
+fn the_short_help_of_bench_fits_one_screen_and_the_long_one_has_everything() {
+    let mut bench = commands()
+        .into_iter()
+        .find(|it| it.get_name() == "bench")
+        .unwrap();
+    let [short, long] = [bench.render_help(), bench.render_long_help()].map(|it| it.to_string());
+    assert!(short.lines().count() <= 50, "{short}");
+    assert!(short.contains("-n, --operations"), "{short}");
+    let valid = examples(&short).into_iter().flat_map(Cli::try_parse_from);
+    assert_eq!(valid.count(), 3, "{short}");
+    for option in bench.get_arguments().filter_map(|it| it.get_long()) {
+        assert!(long.contains(&format!(" --{option}")), "{option}");
+    }
+}
+
+#[test]
 fn help_lists_what_is_built_in() {
     for mut command in commands() {
         let has_suites = ["telegraft", "bench"].contains(&command.get_name());

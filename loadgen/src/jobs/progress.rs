@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use telegraft_cluster::say;
 use telegraft_formats::results::LatencyUs;
+use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_generator::engine::collect::Tick;
 
 use super::Lengths;
@@ -102,9 +103,15 @@ impl Progress {
                 let left = u32::try_from(runs - done).unwrap_or(u32::MAX);
                 let overheads = overhead.unwrap_or(OVERHEAD).saturating_mul(left);
                 let left = (load_left + overheads).as_secs();
+                // A run that measures a number of operations has the longest duration as its limit.
+                let bound = if lengths.duration == MAX_DURATION {
+                    "at most "
+                } else {
+                    ""
+                };
                 (
                     format!("{nth}/{}", self.before + runs),
-                    format!("{}:{:02} to go", left / 60, left % 60),
+                    format!("{bound}{}:{:02} to go", left / 60, left % 60),
                 )
             }
         };

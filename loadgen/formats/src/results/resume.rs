@@ -26,9 +26,11 @@ const KEPT: &str = "before-resume";
 const LATENCY: &str = "latency";
 
 /// The directories and the endings of the files that are named after a run.
-const OWN_FILES: [(&str, &str); 4] = [
+const OWN_FILES: [(&str, &str); 6] = [
     (LATENCY, "hlog"),
     (LATENCY, "total.hlog"),
+    ("samples", "csv"),
+    ("samples", "csv.partial"),
     ("history", "jsonl"),
     ("verdict", "json"),
 ];

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::Serialize;
 
 use super::{ArrivalModel, RunLine};
-use crate::settings::{Kind, NO_CONDITION, Setting, Value};
+use crate::settings::{Kind, NO_CONDITION, PERCENT, Setting, Value};
 use crate::systems::Promise;
 use crate::workload::text::with_decimals;
 use crate::workload::{AS_NEEDED, with_commas};
@@ -41,6 +41,7 @@ impl Setting {
                 rate as f64 / 1e6
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
+            Value::Rate(share) if self == Setting::Reads => (share * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
@@ -106,6 +107,7 @@ impl Setting {
     /// Returns the value in a row; `None` if the system has no such setting.
     pub fn of(self, row: &RunLine) -> Option<SettingValue> {
         let is_missing = |value: &SettingValue| match self.definition().kind {
+            Kind::Count(_, PERCENT) => matches!(value, SettingValue::Word(_)),
             Kind::Count(..) | Kind::Size(_) => *value == SettingValue::Number(0.0),
             _ => self == Setting::Consistency && row.has_only_local_reads(),
         };
@@ -160,6 +162,7 @@ impl Setting {
         match (self.definition().kind, value) {
             (Kind::Delay(_), SettingValue::Number(0.0)) => NO_CONDITION.to_owned(),
             (Kind::Delay(_) | Kind::Interval, SettingValue::Number(_)) => format!("{value} ms"),
+            (Kind::Count(_, PERCENT), SettingValue::Number(_)) => format!("{value}{PERCENT}"),
             (Kind::Bandwidth, SettingValue::Number(_)) => format!("{value} MB/s"),
             (Kind::Size(_), SettingValue::Number(_)) => format!("{value} bytes"),
             _ => value.to_string(),
@@ -185,6 +188,7 @@ impl Setting {
 
     fn value_text(self, value: &SettingValue) -> String {
         match (self.definition().kind, value) {
+            (Kind::Count(_, PERCENT), _) => self.with_unit(value),
             (Kind::Count(..) | Kind::Size(_), SettingValue::Number(count)) => count.to_string(),
             _ => self.with_unit(value),
         }
@@ -203,7 +207,9 @@ impl Setting {
             |noun: &str| format!("{amount} {noun}{}", if amount == "1" { "" } else { "s" });
         match self {
             _ if amount.is_empty() => amount,
-            Setting::System => amount,
+            Setting::System | Setting::HttpClient => amount,
+            Setting::Reads => format!("{amount} reads"),
+            Setting::Operations => format!("a limit of {}", counted("operation")),
             Setting::Replicas => counted("replica"),
             Setting::Clients => counted("client"),
             Setting::Elections => counted("election"),

@@ -42,6 +42,24 @@ impl Added {
         self.text(Setting::Cpus)?.parse().ok()
     }
 
+    /// Returns the share of reads, from 0 to 1; none if the workload keeps its own.
+    pub(crate) fn reads(&self) -> Option<f64> {
+        self.text(Setting::Reads)?.parse().ok()
+    }
+
+    /// Returns the number of operations to measure; none if the run measures a time.
+    #[doc(hidden)]
+    pub fn operations(&self) -> Option<u64> {
+        let count = self.text(Setting::Operations)?.parse().ok();
+        count.filter(|count| *count > 0)
+    }
+
+    /// Whether reqwest sends the load.
+    #[doc(hidden)]
+    pub fn uses_reqwest(&self) -> bool {
+        self.text(Setting::HttpClient) == Some("reqwest")
+    }
+
     /// Returns the arguments of `telegraft node`. A default adds none, because an older program may lack the option.
     pub fn node_arguments(&self) -> Vec<String> {
         let unusual = self.unusual().unwrap_or_default().0.into_iter();

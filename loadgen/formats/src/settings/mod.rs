@@ -25,7 +25,7 @@ use strum::VariantArray as _;
 pub use table::Setting;
 pub(crate) use timing::MAX_DELAY;
 pub use timing::{TooSlow, check_delays};
-pub(crate) use value::CPUS;
+pub(crate) use value::{CPUS, PERCENT};
 pub use value::{Kind, Refusal, Value, count, rate, within};
 
 use crate::systems::{Promise, System};
@@ -71,7 +71,7 @@ pub enum Topic {
     Subject,
     /// How much a workload sends at once.
     Volume,
-    /// How often operations are due.
+    /// How often operations are due, and how many.
     Arrival,
     /// How requests are made.
     Requests,
@@ -183,7 +183,9 @@ mod tests {
     fn every_row_is_complete() {
         for setting in Setting::ALL {
             let row = setting.definition();
-            assert_eq!(row.key.replace('_', "-"), setting.name());
+            // A workload has a table `operations`, so the count has another key.
+            let key = row.key.replace("operation_count", "operations");
+            assert_eq!(key.replace('_', "-"), setting.name());
             assert!(!row.about.is_empty(), "{setting:?}");
             if setting.is_added() {
                 let usual = row.usual.expect("earlier results have the default");

@@ -7,7 +7,7 @@ use telegraft_cluster::http::Consistency;
 use telegraft_cluster::node::{DEFAULT_MAILBOX_SIZE, MAX_BATCH, MAX_MAILBOX_SIZE};
 
 use super::timing::MAX_DELAY;
-use super::value::{ALL_CPUS, DEFAULT};
+use super::value::{ALL_CPUS, DEFAULT, PERCENT, SHARE};
 use super::{Definition, Kind, NO_CONDITION, Names, Topic, Value};
 use crate::settings::sites::Form;
 use crate::systems::{Promise, System};
@@ -84,6 +84,12 @@ pub enum Setting {
     SlowReplica,
     /// The share of a processor that each replica gets.
     Cpus,
+    /// The share of reads among the operations.
+    Reads,
+    /// The number of operations that a run measures.
+    Operations,
+    /// The library that makes the HTTP requests of the load.
+    HttpClient,
 }
 
 impl Setting {
@@ -375,9 +381,39 @@ impl Setting {
                 names: names("cpus", "processors per replica", "cpus", "cpus"),
                 ..row("cpus", Topic::Replicas, Kind::Cpus)
             },
+            Setting::Reads => Definition {
+                sweeps: true,
+                help: "Share of reads, such as 90%.\n\n\
+                       The proportions among the workload's reads stay, and so do those among its writes.",
+                about: "The share of reads",
+                names: names("reads_percent", "share of reads", "reads (%)", "reads %"),
+                ..row("reads", Topic::Volume, SHARE)
+            },
+            Setting::Operations => Definition {
+                usual: Some(Value::Count(0)),
+                sweeps: true,
+                help: "Measure so many operations instead of a time.\n\n\
+                       The warm-up does not count. With --duration too, the first limit ends the run.",
+                about: "The number of operations that a run measures",
+                label: "operations",
+                names: names("operation_count", "operation count", "operations", "count"),
+                ..row("operation_count", Topic::Arrival, OPERATION_COUNTS)
+            },
+            Setting::HttpClient => Definition {
+                sweeps: true,
+                reaches: |system| has_or_refuses(system, Promise::Socket),
+                help: "Library that sends the load",
+                about: "The library that sends the load: hyper, reqwest",
+                label: "HTTP client",
+                names: names("http_client", "HTTP client", "HTTP client", "client"),
+                ..row("http_client", Topic::Requests, HTTP_CLIENTS)
+            },
         }
     }
 }
+
+/// A run that measures a time has 0. An open loop computes all due times before it begins, which takes seconds at the upper bound.
+const OPERATION_COUNTS: Kind = Kind::Count(0..=100_000_000, " operations");
 
 // The words that settings take, each with its help. The first word is the default, unless the row names another.
 
@@ -424,6 +460,11 @@ const TRANSPORTS: Kind = Kind::Words(&[
     ),
 ]);
 
+const HTTP_CLIENTS: Kind = Kind::Words(&[
+    ("hyper", "Bare connections, which cost least"),
+    ("reqwest", "As in most applications; no TLS or WebSockets"),
+]);
+
 const TLS_MODES: Kind = Kind::Words(&[
     ("off", "Nothing is encrypted"),
     (
@@ -459,6 +500,7 @@ fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
 /// Returns a row that reaches every system, and has its key for all its names. The default is no delay, or the first word.
 fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
     let value_name = match kind {
+        Kind::Count(_, PERCENT) => "SHARE",
         Kind::Count(..) | Kind::Cpus => "N",
         Kind::Size(_) | Kind::Bandwidth => "BYTES",
         Kind::Rate => "RATE",
@@ -473,7 +515,7 @@ fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
         topic,
         usual: match kind {
             Kind::Delay(_) => Some(Value::Time(Duration::ZERO)),
-            Kind::Timeout | Kind::Interval => Some(Value::Word(DEFAULT)),
+            Kind::Timeout | Kind::Interval | Kind::Count(_, PERCENT) => Some(Value::Word(DEFAULT)),
             Kind::Sites(_) => Some(Value::Word(NO_CONDITION)),
             _ => kind.words().next().map(Value::Word),
         },

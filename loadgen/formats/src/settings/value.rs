@@ -9,17 +9,25 @@ use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
 
 use crate::settings::sites::{BadText, Form};
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
+use crate::workload::text::with_decimals;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_size, size_text,
+    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_share, parse_size,
+    size_text,
 };
 
-/// The value of a timeout or an interval that each system chooses itself.
+/// The value of a setting that each system or workload chooses itself.
 pub(crate) const DEFAULT: &str = "default";
 
 /// The value of `--cpus` that lets the replicas use the whole machine.
 pub(crate) const ALL_CPUS: &str = "all";
 /// The bounds of `--cpus`. The limiter runs a replica for a millisecond after even its longest stop, so it cannot give much less.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
+
+/// The unit that marks a count as a share.
+pub(crate) const PERCENT: &str = " %";
+/// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other programs may match [`Kind`] and
+/// [`Value`] in full, so neither can gain a variant for it.
+pub(crate) const SHARE: Kind = Kind::Count(0..=100, PERCENT);
 
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
@@ -53,7 +61,7 @@ pub enum Value {
     Count(usize),
     /// Bytes, or bytes a second.
     Bytes(usize),
-    /// Operations a second.
+    /// Operations a second, or a share of all operations.
     Rate(f64),
     /// Processors.
     Cpus(f64),
@@ -124,6 +132,13 @@ impl Kind {
     /// The text is no value of this kind, or no cluster could work with it.
     pub fn parse(&self, text: &str) -> Result<Value, Refusal> {
         match self {
+            Kind::Count(_, PERCENT) if text == DEFAULT => Ok(Value::Word(DEFAULT)),
+            Kind::Count(_, PERCENT) => {
+                let share = parse_share(text).filter(|share| (0.0..=1.0).contains(share));
+                let most = "100%: write a share as 90% or 0.9".to_owned();
+                let wrong = || Refusal::Bounds(format!("{text:?}"), "0%".to_owned(), most);
+                share.map(|it| Value::Rate(it.abs())).ok_or_else(wrong)
+            }
             Kind::Count(bounds, _) if bounds.contains(&0) => {
                 Ok(Value::Count(saturated(parse_count(text)?)))
             }
@@ -181,6 +196,7 @@ impl Kind {
     pub fn short(&self, value: Value) -> String {
         match (self, value) {
             (Kind::Sites(form), Value::Word(text)) => form.short(text),
+            (Kind::Count(_, PERCENT), Value::Rate(share)) => with_decimals(share * 100.0, 12),
             _ => value.to_string(),
         }
     }

@@ -329,6 +329,8 @@ impl Part {
             // This system's driver has only one transport.
             workload.transport = Transport::default();
         }
+        let tls = changes.sweep.tls().unwrap_or_default();
+        added.apply_to(&mut workload, tls)?;
         if replicas == 1
             && workload
                 .listening
@@ -353,7 +355,7 @@ impl Part {
             durability,
             mailbox,
             conditions,
-            tls: changes.sweep.tls().unwrap_or_default(),
+            tls,
         })
     }
 }

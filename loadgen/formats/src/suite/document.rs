@@ -16,7 +16,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::workload::names::did_you_mean;
 use crate::workload::units::{
-    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_size,
+    ValueError, duration_text, parse_count, parse_duration, parse_number, parse_share, parse_size,
 };
 
 /// An error at a place in the text.
@@ -357,12 +357,8 @@ impl<'a> Item<'a> {
         let Some(text) = self.as_text().map(str::trim) else {
             return self.number(0.0..=1.0, NOTE);
         };
-        // Append an exponent instead of dividing by 100, so that "0.7%" gives exactly 0.007, and so the same `config_hash`.
-        let share = match text.strip_suffix('%') {
-            Some(percent) => format!("{}e-2", percent.trim_end()).parse(),
-            None => text.parse(),
-        };
-        let share = share.map_err(|_| self.wrong_type("a share, as 0.001 or \"0.1%\""))?;
+        let share =
+            parse_share(text).ok_or_else(|| self.wrong_type("a share, as 0.001 or \"0.1%\""))?;
         self.within(Some(share), &(0.0..=1.0), NOTE)
     }
 

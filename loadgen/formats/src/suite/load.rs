@@ -17,10 +17,10 @@ use crate::settings::{Setting, Topic};
 use crate::systems::System;
 use crate::workload::bounds::{MAX_DURATION, MAX_SEED, MIN_DURATION};
 use crate::workload::names::check_plain;
-use crate::workload::{Workload, counted};
+use crate::workload::{Tls, Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
-const KEYS: [&str; 12] = [
+const KEYS: [&str; 13] = [
     "name",
     "description",
     "nonce",
@@ -32,6 +32,7 @@ const KEYS: [&str; 12] = [
     "trials",
     "precision",
     "seed",
+    "samples",
     "network",
 ];
 /// The tables of a suite's file.
@@ -121,6 +122,10 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     if !has_duration {
         stages::lengthen(&mut suite)?;
     }
+    // A count takes the place of short trials.
+    suite
+        .short
+        .take_if(|_| suite.sweep.has(Setting::Operations));
     check_faults(&source, &suite, &offsets, overrides)?;
     let options = overrides.product_options().join(", ");
     let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
@@ -211,6 +216,7 @@ pub fn load_workload(name: &str, overrides: &Overrides) -> Result<Workload, Suit
         None => only_workload(name)?,
     };
     overrides::apply_to_workloads(std::slice::from_mut(&mut workload), overrides)?;
+    overrides.sweep.added().apply_to(&mut workload, Tls::Off)?;
     Ok(workload)
 }
 
@@ -415,7 +421,8 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         item.duration(MIN_DURATION..=MAX_DURATION)
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
-    let (sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
+    let (mut sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
+    sweep.writes_samples = table.read("samples", |item| item.flag())? == Some(true);
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),

@@ -6,6 +6,7 @@
 //! [`load`] reads a suite with its workloads and applies the [`Overrides`] of the command line.
 //! [`Suite::configurations`] lists what the suite runs.
 
+mod added;
 mod built_in;
 mod conditions;
 mod cpus;
@@ -55,7 +56,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 pub use write::resolved_text;
 
-use crate::settings;
+use crate::settings::Setting;
 use crate::systems::System;
 use crate::workload::trace::Columns;
 use crate::workload::{Targets, Transport, Workload, names};
@@ -131,7 +132,9 @@ impl Overrides {
         let lists = self.sweep.lists();
         let swept = lists
             .filter(|(setting, _)| !setting.definition().help.is_empty())
-            .filter(|(setting, list)| list.len() > 1 || *setting < settings::Setting::Tls)
+            .filter(|(setting, list)| {
+                list.len() > 1 || *setting < Setting::Tls || *setting == Setting::Operations
+            })
             .map(|(setting, _)| setting.name());
         let given = given.map(|(option, _)| option.to_owned());
         given.chain(swept.map(|name| format!("--{name}"))).collect()

@@ -62,6 +62,9 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         "\n{}: {load} of load,\nand the start and the audit of a cluster for each.\n",
         kinds.join(" and "),
     );
+    if added.values().any(|it| it.operations().is_some()) {
+        text += "These times are limits: a run ends once it has measured its operations.\n";
+    }
     let elections = configurations.iter();
     let elections = elections.map(|each| added[&each.name].elections() * each.trials as usize);
     if let elections @ 1.. = elections.sum() {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::{Suite, SuiteError};
+use crate::settings::Setting;
 use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::duration_text;
 use crate::workload::{Arrival, Workload};
@@ -22,8 +23,12 @@ pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Dura
     }
 }
 
-/// Lengthens the runs of a suite until they have all stages of every workload.
+/// Lengthens the runs of a suite until they have all stages of every workload, or time for any number of operations.
 pub(super) fn lengthen(suite: &mut Suite) -> Result<(), SuiteError> {
+    if suite.sweep.has(Setting::Operations) {
+        suite.duration = MAX_DURATION;
+        return Ok(());
+    }
     // Ignore an error here: the caller gets the same error when it asks for the configurations.
     for each in suite.configurations().unwrap_or_default() {
         let Some(needed) = needed_for_stages(&each.workload, suite.duration) else {

@@ -8,7 +8,7 @@ use super::fields::Assignment;
 use super::listed::distinct;
 use super::{Overrides, places};
 use crate::settings::sites::WORLD;
-use crate::settings::{Added, CPUS, Kind, Setting, Topic, Value};
+use crate::settings::{Added, CPUS, Kind, PERCENT, Setting, Topic, Value};
 use crate::systems::System;
 use crate::workload::Tls;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
@@ -16,7 +16,12 @@ use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 /// A list of values for each swept setting. A suite runs every combination of these values, which replace what the
 /// suite or its workloads set.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Sweep(BTreeMap<Setting, Vec<Value>>);
+pub struct Sweep {
+    lists: BTreeMap<Setting, Vec<Value>>,
+    /// Whether each run writes its samples. This never sweeps. It is here because [`Overrides`] and a suite cannot gain a field.
+    #[doc(hidden)]
+    pub writes_samples: bool,
+}
 
 /// One point of a sweep: it has one value of each swept setting.
 #[derive(Clone, Debug, Default)]
@@ -36,17 +41,19 @@ impl Sweep {
 
     pub(super) fn extend(&mut self, setting: Setting, values: &[Value]) {
         assert!(!values.is_empty(), "a list has at least one value");
-        self.0.entry(setting).or_default().extend(values);
+        self.lists.entry(setting).or_default().extend(values);
     }
 
     /// Returns each setting that has a list, with the list.
     pub(super) fn lists(&self) -> impl Iterator<Item = (Setting, &[Value])> {
-        self.0.iter().map(|(setting, list)| (*setting, &list[..]))
+        self.lists
+            .iter()
+            .map(|(setting, list)| (*setting, &list[..]))
     }
 
     /// Keeps the values that `keep` accepts, which may also change them.
     pub(super) fn retain(&mut self, mut keep: impl FnMut(Setting, &mut Value) -> bool) {
-        self.0.retain(|setting, list| {
+        self.lists.retain(|setting, list| {
             list.retain_mut(|value| keep(*setting, value));
             !list.is_empty()
         });
@@ -54,9 +61,9 @@ impl Sweep {
 
     /// Returns the lists of one topic.
     pub(super) fn about(&self, topic: Topic) -> Sweep {
-        let mut lists = self.0.clone();
+        let mut lists = self.lists.clone();
         lists.retain(|setting, _| setting.definition().topic == topic);
-        Sweep(lists)
+        Sweep { lists, ..*self }
     }
 
     /// Returns the number of combinations; it saturates.
@@ -110,8 +117,9 @@ impl Sweep {
     pub(super) fn apply(&mut self, overrides: &Overrides) {
         let has_network = overrides.conditions.network.is_some();
         let is_named = |it| overrides.field(it).is_some() || it == Setting::Rtt && has_network;
-        self.0.retain(|setting, _| !is_named(*setting));
-        self.0.extend(overrides.sweep.0.clone());
+        self.lists.retain(|setting, _| !is_named(*setting));
+        self.lists.extend(overrides.sweep.lists.clone());
+        self.writes_samples |= overrides.sweep.writes_samples;
     }
 
     /// Reads the settings of a suite or a part. It keeps the lists of `inherited` whose settings the table does not
@@ -126,7 +134,7 @@ impl Sweep {
     ) -> Result<(Sweep, Overrides), Invalid> {
         let (mut sweep, mut singles) = (inherited.clone(), Overrides::default());
         if let Some(network) = table.get("network") {
-            sweep.0.remove(&Setting::Rtt);
+            sweep.lists.remove(&Setting::Rtt);
             if network.as_text() == Some(WORLD) {
                 if let Some(own) = table.get(Setting::RoundTrips.key()) {
                     return Err(own.invalid(
@@ -134,7 +142,7 @@ impl Sweep {
                     ));
                 }
                 sweep
-                    .0
+                    .lists
                     .insert(Setting::RoundTrips, vec![Value::Word(WORLD)]);
             }
         }
@@ -143,7 +151,7 @@ impl Sweep {
                 continue;
             };
             let read = |item: &Item<'_>| value(setting, item);
-            sweep.0.remove(&setting);
+            sweep.lists.remove(&setting);
             if setting.definition().sweeps && item.list(usize::MAX, "").is_ok() {
                 sweep.extend(setting, &distinct(&item, "", read)?);
             } else if own.contains(&setting) {
@@ -160,12 +168,12 @@ impl Sweep {
 impl Sweep {
     /// Whether the setting has a list.
     pub fn has(&self, setting: Setting) -> bool {
-        self.0.contains_key(&setting)
+        self.lists.contains_key(&setting)
     }
 
     /// Returns the first value for TLS.
     pub fn tls(&self) -> Option<Tls> {
-        self.0.get(&Setting::Tls)?[0].to_string().parse().ok()
+        self.lists.get(&Setting::Tls)?[0].to_string().parse().ok()
     }
 
     /// Returns the first value of each added setting.
@@ -180,7 +188,7 @@ impl Sweep {
     /// Returns the replicas' tuning options for the suite's stress run: only those with a single value.
     pub fn for_stress(&self) -> Added {
         let mut single = self.about(Topic::Tuning);
-        single.0.retain(|_, list| list.len() == 1);
+        single.lists.retain(|_, list| list.len() == 1);
         single.added()
     }
 
@@ -201,6 +209,10 @@ pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
 /// Reads one value of a setting.
 pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
     Ok(match setting.definition().kind {
+        kind @ Kind::Count(_, PERCENT) => match item.as_text() {
+            Some(text) => kind.parse(text).map_err(|why| item.invalid_value(why))?,
+            None => Value::Rate(item.share()?),
+        },
         Kind::Count(bounds, note) => Value::Count(item.count(bounds, note)?),
         Kind::Size(bounds) => Value::Bytes(item.bytes(bounds, " bytes")?),
         Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " a second")?),

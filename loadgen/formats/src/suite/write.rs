@@ -27,6 +27,9 @@ pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
     out.key("warmup", time(suite.warmup));
     out.key("duration", time(suite.duration));
     out.key("trials", suite.trials);
+    if suite.sweep.writes_samples {
+        out.key("samples", true);
+    }
     // A TOML integer has 63 bits. Larger seeds are written as text.
     match i64::try_from(suite.seed) {
         Ok(seed) => out.key("seed", seed),

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `model.rs`, `sizes.rs`, `bounds.rs` | a workload's settings, and their bounds |
+//! | `reads.rs` | another share of reads |
 //! | `step.rs` | an operation |
 //! | `trace/` | recordings of operations |
 //! | `units.rs`, `names.rs`, `text.rs` | values, names and files as people write them |
@@ -10,6 +11,7 @@
 pub mod bounds;
 mod model;
 pub mod names;
+mod reads;
 mod sizes;
 mod step;
 pub mod text;

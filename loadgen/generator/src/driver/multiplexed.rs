@@ -255,6 +255,8 @@ struct MultiplexedSession<C> {
     handles: BTreeMap<Destination, (Slot<C>, C)>,
     /// The server for the next attempt, modulo their number, unless the clients send to the leader.
     next: usize,
+    /// Where the last attempt went.
+    last: Destination,
     delay: Duration,
 }
 
@@ -265,6 +267,7 @@ impl<C: Connection> MultiplexedSession<C> {
             slots: slots.clone(),
             handles: BTreeMap::new(),
             next: client,
+            last: Destination::Leader,
             delay: Duration::ZERO,
         })
     }
@@ -312,6 +315,7 @@ impl<C: Connection> MultiplexedSession<C> {
         loop {
             let (to, delay) = (self.destination(), self.delay);
             tries.attempts += 1;
+            self.last = to;
             let attempt = retry.limit(async {
                 travel(delay).await;
                 let done = call.attempt(self.handle(to).await?).await;
@@ -341,6 +345,13 @@ impl<C: Connection> Session for MultiplexedSession<C> {
 
     fn set_delay(&mut self, delay: Duration) {
         self.delay = delay;
+    }
+
+    fn last_endpoint(&self) -> Option<usize> {
+        match self.last {
+            Destination::Server(index) => Some(index),
+            Destination::Leader => None,
+        }
     }
 
     fn connect(&mut self) -> BoxFuture<'_, ()> {

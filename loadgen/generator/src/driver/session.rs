@@ -86,6 +86,14 @@ pub trait Session: Debug + Send + Sync {
     /// Adds a delay to each request, and to each answer.
     fn set_delay(&mut self, delay: Duration);
 
+    /// Sends its HTTP requests with reqwest, from its next move on.
+    fn use_reqwest(&mut self) {}
+
+    /// Returns the index of the endpoint that got its last attempt, if the driver knows it.
+    fn last_endpoint(&self) -> Option<usize> {
+        None
+    }
+
     /// Returns the address of a leader that the session should have used but did not know.
     fn outsider(&self) -> Option<&str> {
         None

@@ -175,6 +175,8 @@ pub struct Timeline {
     count: u64,
     /// The end of the run. Later operations are left out.
     end_ns: u64,
+    /// How many more operations the source may give, for all machines together.
+    left: u64,
     next: Option<Step>,
 }
 
@@ -189,10 +191,21 @@ impl Timeline {
             round: u64::MAX,
             count: 0,
             end_ns,
+            left: u64::MAX,
             next: None,
         };
         timeline.next = timeline.find();
         timeline
+    }
+
+    /// Ends a whole timeline after `count` operations from `from_ns` on; at least one. A time could not end it, because the
+    /// operations of a recording may be due together.
+    #[doc(hidden)]
+    pub fn at_most(mut self, count: u64, from_ns: u64) -> Self {
+        let earlier = self.clone().take_while(|step| step.due_ns < from_ns);
+        // The source has given `next` already.
+        self.left = earlier.count() as u64 + count - 1;
+        self
     }
 
     /// Returns the operations of one machine's share of the users.
@@ -248,6 +261,7 @@ impl Timeline {
 
     fn find(&mut self) -> Option<Step> {
         loop {
+            self.left = self.left.checked_sub(1)?;
             let step = match &mut self.source {
                 StepSource::Drawn(drawn) => drawn.next(),
                 StepSource::Recorded { trace, speed } => {

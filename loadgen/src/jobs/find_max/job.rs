@@ -54,6 +54,8 @@ pub struct Job {
     /// The bound for the 99th percentile of response times. It replaces that of the workload's SLOs
     /// for every operation.
     pub slo_p99: Option<Duration>,
+    /// The same for the 95th percentile.
+    pub slo_p95: Option<Duration>,
     /// The rate of the first probe, in operations a second.
     pub start_per_s: Option<f64>,
     /// The highest rate that is tried, in operations a second.
@@ -151,10 +153,24 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
         // The search varies the rate, so a bound for it would be missed at every lower rate.
         slo.ok_per_s = None;
     }
-    if job.slo_p99.is_some() {
-        for kind in workload.kinds() {
-            let slo = workload.slo.entry(kind.name().to_owned()).or_default();
-            slo.response_p99 = job.slo_p99;
+    for kind in workload.kinds() {
+        let slo = workload.slo.entry(kind.name().to_owned()).or_default();
+        slo.response_p95 = job.slo_p95.or(slo.response_p95);
+        slo.response_p99 = job.slo_p99.or(slo.response_p99);
+        // A limit also bounds all lower percentiles. `suite.toml` could not be read if one of them had a higher limit.
+        let mut limit = slo
+            .response_p999
+            .or(slo.response_max)
+            .unwrap_or(Duration::MAX);
+        let descending = [
+            &mut slo.response_p99,
+            &mut slo.response_p95,
+            &mut slo.response_p90,
+            &mut slo.response_p50,
+        ];
+        for own in descending.into_iter().flatten() {
+            limit = limit.min(*own);
+            *own = limit;
         }
     }
     workload.slo.retain(|_, slo| *slo != Slo::default());

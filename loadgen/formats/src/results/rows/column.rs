@@ -34,6 +34,9 @@ pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Measured(MeasuredColumn::Overloaded),
     Column::Setting(Setting::Cpus),
     Column::Measured(MeasuredColumn::CpusExceeded),
+    Column::Setting(Setting::Reads),
+    Column::Setting(Setting::Operations),
+    Column::Setting(Setting::HttpClient),
 ];
 
 impl Column {

@@ -46,6 +46,7 @@ fn sessions(urls: &[&str], targets: Targets, clients: usize) -> Vec<MultiplexedS
         slots: slots.clone(),
         handles: BTreeMap::new(),
         next: client,
+        last: Destination::Leader,
         delay: Duration::ZERO,
     };
     (0..clients).map(session).collect()

@@ -184,8 +184,7 @@ impl Caller {
             if self.transport == Transport::WebSocket {
                 self.connections.sockets.open(routes, place, client).await;
             } else {
-                // Ignore a failure: the first request connects again.
-                let _ = self.connections.pool.open(routes.server(place)).await;
+                self.connections.open(routes.server(place)).await;
             }
         }
     }
@@ -200,10 +199,21 @@ impl Caller {
         request: &Request<'_>,
         tries: &mut Tries,
     ) -> Result<Bytes, Failed> {
+        self.call_noting(request, tries, &mut 0).await
+    }
+
+    /// Does the same as [`call`](Self::call), and keeps the replica of the current try in `last`.
+    pub(super) async fn call_noting(
+        &mut self,
+        request: &Request<'_>,
+        tries: &mut Tries,
+        last: &mut ReplicaIndex,
+    ) -> Result<Bytes, Failed> {
         let mut retry = Retry::new(self.limits);
         let mut place = self.routes.first(self.client, self.operations);
         self.operations += 1;
         loop {
+            *last = place;
             let failed = match self.attempt(request, place, &retry, tries).await {
                 Ok(body) => return Ok(body),
                 Err(failed) => failed,

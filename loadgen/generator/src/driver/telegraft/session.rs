@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use hyper::Method;
 use telegraft_cluster::chat::SessionKey;
 use telegraft_cluster::env::BoxFuture;
@@ -13,6 +14,7 @@ use telegraft_formats::systems::{Promise, Promises};
 use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
 use super::frame::usual_sent;
+use super::routes::ReplicaIndex;
 use crate::body;
 use crate::driver::{
     Delivered, Failed, InboxRead, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries, Trouble,
@@ -27,6 +29,9 @@ pub struct HttpSession {
     pub(super) unused_room: Option<u64>,
     /// The part of a read's URL that asks for the consistency.
     consistency: &'static str,
+    uses_reqwest: bool,
+    /// The replica of the last attempt.
+    last: ReplicaIndex,
 }
 
 impl HttpSession {
@@ -36,12 +41,22 @@ impl HttpSession {
             caller,
             keys,
             unused_room: None,
+            uses_reqwest: false,
+            last: 0,
             consistency: match consistency {
                 Consistency::Linearizable => "",
                 Consistency::Lease => "&consistency=lease",
                 Consistency::Local => "&consistency=local",
             },
         }
+    }
+
+    fn call(
+        &mut self,
+        request: &Request<'_>,
+        tries: &mut Tries,
+    ) -> impl Future<Output = Result<Bytes, Failed>> {
+        self.caller.call_noting(request, tries, &mut self.last)
     }
 
     fn next_key(&mut self) -> Option<SessionKey> {
@@ -52,6 +67,17 @@ impl HttpSession {
 impl Session for HttpSession {
     fn move_to(&mut self, pool: &Pool) {
         self.caller.connections = pool.get();
+        if self.uses_reqwest {
+            self.caller.connections.use_reqwest();
+        }
+    }
+
+    fn use_reqwest(&mut self) {
+        self.uses_reqwest = true;
+    }
+
+    fn last_endpoint(&self) -> Option<usize> {
+        Some(self.last)
     }
 
     fn set_delay(&mut self, delay: Duration) {
@@ -93,7 +119,7 @@ impl Session for HttpSession {
     ) -> BoxFuture<'a, Result<Sent, Failed>> {
         let request = Request::send(message.room_id, message.content, self.next_key());
         Box::pin(async move {
-            let answer = self.caller.call(&request, tries).await?;
+            let answer = self.call(&request, tries).await?;
             let sent: MessageSent =
                 usual_sent(&answer).map_or_else(|| parsed("send", &answer, tries), Ok)?;
             Ok(Sent {
@@ -116,7 +142,7 @@ impl Session for HttpSession {
                 path.push_str("&after=");
                 path.push_str(&after.to_string());
             }
-            let answer = self.caller.call(&Request::get(&path), tries).await?;
+            let answer = self.call(&Request::get(&path), tries).await?;
             let page: MessagePage<'_> = parsed("read", &answer, tries)?;
             Ok(page.messages.iter().map(|message| message.seq).collect())
         })
@@ -144,7 +170,7 @@ impl Session for HttpSession {
                 Some(body.into()),
                 self.next_key(),
             );
-            let answer = self.caller.call(&request, tries).await?;
+            let answer = self.call(&request, tries).await?;
             let made: RoomCreated = parsed("create-room", &answer, tries)?;
             Ok(made.room_id)
         })
@@ -166,7 +192,7 @@ impl Session for HttpSession {
                 path.push_str("&after=");
                 path.push_str(cursor);
             }
-            let answer = self.caller.call(&Request::get(&path), tries).await?;
+            let answer = self.call(&Request::get(&path), tries).await?;
             parsed::<InboxPage<'_>>("inbox", &answer, tries).map(InboxRead::from)
         })
     }
@@ -180,7 +206,7 @@ impl Session for HttpSession {
         Box::pin(async move {
             let path = format!("/v1/rooms/{room_id}/members/{user_id}");
             let request = Request::new(&Method::PUT, &path, None, self.next_key());
-            self.caller.call(&request, tries).await.map(drop)
+            self.call(&request, tries).await.map(drop)
         })
     }
 }
