@@ -153,9 +153,10 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
     if args.directories.len() > 1 {
         say!("note: with several directories, some macros get the directory's name.");
     }
+    paper.left_out.iter().for_each(|it| say!("note: {it}"));
     if !paper.unanswered.is_empty() {
         say!(
-            "warning: these results have no answer on: {}. `telegraft bench exam` measures all five questions.",
+            "warning: these results have no answer on: {}. The suite `exam` measures them.",
             paper.unanswered.join(", ")
         );
     }

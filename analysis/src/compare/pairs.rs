@@ -1,7 +1,11 @@
 //! Selects the configurations that are compared with each other.
 
+use std::collections::HashSet;
+use std::fs::{self, Metadata};
+
 use telegraft_formats::results::{NOTHING, RunLine};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::SystemFile;
 
 use super::trial::{self, Trial};
 use crate::groups::group::as_planned;
@@ -12,6 +16,7 @@ use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{plain, spread};
+use crate::report::text::shortened;
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the comparison can name it.
 #[derive(Clone, Debug)]
@@ -28,6 +33,8 @@ pub(super) struct Configuration {
     /// The index of the first directory that was measured with the same machine and build ([`Run::machine_and_build`]);
     /// 0 if the comparison ignores machines and builds.
     pub(super) machine_and_build: usize,
+    /// The text of the system file, if the system has one.
+    system_file: Option<String>,
 }
 
 /// Two configurations, or two halves of one.
@@ -60,6 +67,9 @@ pub(super) enum Subject {
 
 /// A trial is an outlier if its slowest percentile is more than this many times that of its side's median trial.
 const OUTLIER: f64 = 5.0;
+
+/// The most characters that a warning quotes from a system file.
+const MAX_QUOTED: usize = 300;
 
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +142,7 @@ impl Configuration {
             system: system.to_owned(),
             trials,
             machine_and_build: 0,
+            system_file: None,
         }
     }
 
@@ -211,8 +222,19 @@ impl Configuration {
         differ.then(|| values.map(|value| value.replace(NOTHING, "as many as needed")))
     }
 
+    /// Returns the lines of each system file that the other lacks, if the files differ.
+    fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
+        let (a, b) = (self.system_file.as_ref()?, other.system_file.as_ref()?);
+        let only_in = |(one, other): (&String, &String)| {
+            let other: HashSet<&str> = other.lines().collect();
+            let lines = Vec::from_iter(one.lines().filter(|line| !other.contains(line)));
+            format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED))
+        };
+        (a != b).then(|| [(a, b), (b, a)].map(only_in))
+    }
+
     /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials, the mechanism of
-    /// delays, the table for the same places, or an open loop's connections. These change the hash, so it cannot show
+    /// delays, the table for the same places, an open loop's connections, or the system file. These change the hash, so it cannot show
     /// whether the workloads' files are equal.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
@@ -231,6 +253,7 @@ impl Configuration {
             && (self.length() != other.length()
                 || delays_differ(a, b)
                 || other_table
+                || self.edited_lines(other).is_some()
                 || other_connections)
             && settings(a).into_iter().zip(settings(b)).all(same)
     }
@@ -255,8 +278,8 @@ impl Configuration {
     }
 }
 
-/// Returns warnings about matched configurations that differ in trial length, mechanism of delays, table of sites or
-/// connections. Each configuration comes with its side's letter.
+/// Returns warnings about matched configurations that differ in trial length, mechanism of delays, table of sites,
+/// connections or system file. Each configuration comes with its side's letter.
 pub(super) fn twin_warnings<'a>(
     twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
 ) -> Vec<String> {
@@ -279,6 +302,9 @@ pub(super) fn twin_warnings<'a>(
                  ({b}); a changed file of a workload goes unnoticed then"
             )
         });
+        warnings.push(one.edited_lines(other).map(|[of_a, of_b]| {
+            format!("the system files differ: {of_a} ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then")
+        }));
         warnings.extend([lengths, one.delay_warning(other), tables, connections]);
     }
     distinct(warnings.into_iter().flatten())
@@ -331,6 +357,7 @@ fn grouped(
         system: String::new(),
         trials: runs.iter().map(|run| trial::of_run(run, data)).collect(),
         machine_and_build: machine_and_build(runs[0]),
+        system_file: system_file(data, runs[0]),
     };
     let mut found: Vec<Configuration> = groups.into_iter().map(configuration).collect();
     let rows: Vec<RunLine> = found.iter().filter_map(|one| one.row.clone()).collect();
@@ -355,6 +382,15 @@ fn grouped(
         (workload, system)
     });
     found
+}
+
+/// Reads the copy of a run's system file.
+fn system_file(data: &Data, run: &Run) -> Option<String> {
+    let name = SystemFile::copy_name(run.any().system.as_str());
+    let path = data.sources[run.source].path.join(name);
+    // A link in somebody else's results must not bring a private file into the output.
+    path.symlink_metadata().ok().filter(Metadata::is_file)?;
+    fs::read_to_string(path).ok()
 }
 
 /// A row of a configuration with its [`settings`].

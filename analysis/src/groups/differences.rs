@@ -14,7 +14,7 @@ pub(crate) fn differing(
     one: &Group<'_>,
     other: &Group<'_>,
 ) -> Option<Vec<(Aspect, String, String)>> {
-    let same_place = one.runs[0].machine_and_build == other.runs[0].machine_and_build;
+    let same_place = one.runs[0].pool() == other.runs[0].pool();
     let (own, others) = (one.any(), other.any());
     let same_system = (&own.workload, &own.system, own.replicas)
         == (&others.workload, &others.system, others.replicas);
@@ -30,7 +30,7 @@ pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> 
 /// Whether two groups are equal except for the number of replicas.
 pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
     let (own, others) = (one.any(), other.any());
-    one.runs[0].machine_and_build == other.runs[0].machine_and_build
+    one.runs[0].pool() == other.runs[0].pool()
         && (&own.workload, &own.system) == (&others.workload, &others.system)
         && one.settings == other.settings
         && !delays_differ(own, others)

@@ -276,7 +276,7 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
 
 /// Sets the labels of groups with the same workload, system and replicas. A label has the settings
 /// that differ from the first group, which is the suite's own configuration. It also has the rate
-/// and each added setting if any of their values differ, and the directory if machine or build differ.
+/// and each added setting if any of their values differ, and the directory if their pools differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     let similar = grouped_by(0..groups.len(), |at| {
         let row = groups[*at].any();
@@ -284,7 +284,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     });
     for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
         let all = Vec::from_iter(similar.iter().map(|at| groups[*at].settings.clone()));
-        let place = |at: usize| groups[at].runs[0].machine_and_build;
+        let place = |at: usize| groups[at].runs[0].pool();
         let elsewhere = similar.iter().any(|at| place(*at) != place(similar[0]));
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
@@ -302,8 +302,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
             let rows = similar.iter().map(|other| groups[*other].any());
             label += &delay_label(groups[*at].any(), rows);
             if elsewhere {
-                let machine_and_build = groups[*at].runs[0].machine_and_build;
-                label += &format!(", in {}", data.sources[machine_and_build].name);
+                label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }
             if label.is_empty() && nth > 0 {
                 label = format!(", configuration {}", groups[*at].any().config_hash);

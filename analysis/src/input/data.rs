@@ -1,4 +1,5 @@
 //! Everything that was read of one result directory or several.
+use std::path::PathBuf;
 
 use telegraft_formats::results::{
     Environment, LogStorage, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
@@ -11,6 +12,7 @@ use crate::input::machine_and_build::UNLIKE;
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
+use crate::input::system::Subject;
 use crate::lists::grouped_by;
 
 /// The content of one result directory or several.
@@ -32,6 +34,10 @@ pub(crate) struct Data {
     pub(crate) unused: Vec<String>,
     /// What is wrong with the files.
     pub(crate) problems: Vec<Problem>,
+    /// The system that the answers are about.
+    pub(crate) subject: Subject,
+    /// The subject's results alone, if it is a user's program beside other systems, or in several directories.
+    pub(crate) of_program: Option<Box<Data>>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
 }
@@ -41,6 +47,7 @@ pub(crate) struct Data {
 pub(crate) struct Source {
     /// The directory's name, or its path if several directories have the same name.
     pub(crate) name: String,
+    pub(crate) path: PathBuf,
     /// The text of `suite.toml`.
     pub(crate) suite: Option<String>,
     /// The workloads in `suite.toml`; none if it cannot be loaded.

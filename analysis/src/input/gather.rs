@@ -54,6 +54,7 @@ impl Data {
         }
         shards::merge(&mut data);
         data.name_runs();
+        data.choose_subject();
         Ok(data)
     }
 
@@ -72,6 +73,7 @@ impl Data {
         };
         let source = Source {
             name,
+            path: path.to_owned(),
             planned_trials: read.planned_trials(suite.as_ref()),
             workloads: suite.map_or_else(Vec::new, workloads),
             systems: read.systems(),

@@ -13,6 +13,7 @@
 //! | `read.rs` | reading one directory |
 //! | `data.rs` | the content of all directories |
 //! | `completeness.rs`, `drawn_runs.rs`, `shards.rs` | missing rows, runs drawn over time, and merging shares |
+//! | `subject.rs` | which system the answers are about, and its results alone |
 //! | `gather.rs` | reading all directories |
 
 pub(crate) mod audit_row;
@@ -33,3 +34,4 @@ mod completeness;
 mod drawn_runs;
 mod gather;
 mod read;
+mod subject;

@@ -13,7 +13,7 @@ use telegraft_formats::systems::System;
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, is_apart};
-use crate::input::system::{delay_by, is_baseline, is_default};
+use crate::input::system::{delay_by, has_system_file, is_baseline, is_default};
 use crate::input::timeline::Timeline;
 use crate::lists::distinct;
 use crate::stats::Responses;
@@ -60,8 +60,7 @@ pub(crate) struct Run {
     pub(crate) start: Option<Duration>,
     /// The index of the run's directory. For a merged run, it is that of the first share.
     pub(crate) source: usize,
-    /// The index of the first directory with an equal machine and build. Only runs that agree
-    /// in it are trials of one configuration.
+    /// The index of the first directory with an equal machine and build.
     pub(crate) machine_and_build: usize,
     /// The shares of a merged run, whose load several generators had.
     pub(crate) shares: Option<Shares>,
@@ -72,7 +71,7 @@ pub(crate) struct Run {
 }
 
 /// What is equal in all trials of a configuration: workload, system, replicas, the hash of all
-/// settings, what made the delay, and machine and build.
+/// settings, what made the delay, and the [pool](Run::pool).
 pub(crate) type ConfigurationKey<'a> = (
     &'a str,
     &'a OrOther<System>,
@@ -104,8 +103,18 @@ impl Run {
             row.replicas,
             &row.config_hash,
             delay_by(row),
-            self.machine_and_build,
+            self.pool(),
         )
+    }
+
+    /// The index of the first directory in which the system had the same code on an equal machine. Only runs that agree in it
+    /// are pooled or put on one curve. The files do not record the code of a user's program, so it may differ in each directory.
+    pub(crate) fn pool(&self) -> usize {
+        if has_system_file(self.any()) {
+            self.source
+        } else {
+            self.machine_and_build
+        }
     }
 
     /// The version of the program of `bench --baseline-bin`, if its replicas made the run.

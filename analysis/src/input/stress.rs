@@ -43,6 +43,12 @@ pub(crate) enum StressAnswer {
 }
 
 impl Stress {
+    /// Returns the system in the run's name, `SYSTEM-3-stress-s1`, because a verdict may have no row. Empty for another name.
+    pub(crate) fn system(&self) -> &str {
+        let cluster = self.run_id.rsplit_once("-stress").unwrap_or_default().0;
+        cluster.rsplit_once('-').unwrap_or_default().0
+    }
+
     /// Returns the run's answer. It is the file's judgement, unless something in the file is worse.
     pub(crate) fn answer(&self) -> StressAnswer {
         let broken = |verdict: &StressVerdict| {

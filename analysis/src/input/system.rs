@@ -3,6 +3,30 @@
 use telegraft_formats::results::{DelayBy, ReadConsistency, RunLine, RunRow, Word as _};
 use telegraft_formats::systems::{Promise, System};
 
+/// The system that the answers are about.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Subject {
+    #[default]
+    Telegraft,
+    /// A user's own program, behind a system file.
+    Program(String),
+    /// Another system, such as etcd.
+    Peer(String),
+}
+
+impl Subject {
+    pub(crate) fn name(&self) -> &str {
+        match self {
+            Subject::Telegraft => System::Telegraft.name(),
+            Subject::Program(name) | Subject::Peer(name) => name,
+        }
+    }
+
+    pub(crate) fn is_program(&self) -> bool {
+        matches!(self, Subject::Program(_))
+    }
+}
+
 /// Whether the system stores nothing. It measures the machine, HTTP and the load generator.
 pub(crate) fn is_baseline(row: &RunRow) -> bool {
     !row.promises().has(Promise::Stores)

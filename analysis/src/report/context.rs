@@ -15,7 +15,7 @@ use crate::groups::group::{Group, groups};
 use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
-use crate::input::system::{has_system_file, is_default};
+use crate::input::system::is_default;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -33,6 +33,8 @@ pub(crate) struct Context<'a> {
     pub(crate) varied: Vec<Varied>,
     /// The settings of the load that vary within a workload, with its name.
     varied_loads: Vec<(&'a str, Setting)>,
+    /// The context of [`Data::of_program`].
+    of_program: Option<Box<Context<'a>>>,
 }
 
 impl<'a> Context<'a> {
@@ -49,6 +51,7 @@ impl<'a> Context<'a> {
             varied: varied(&groups),
             groups,
             varied_loads,
+            of_program: data.of_program.as_deref().map(Context::new).map(Box::new),
         };
         for at in 0..context.groups.len() {
             // A stress run has no default to differ from.
@@ -57,6 +60,16 @@ impl<'a> Context<'a> {
             }
         }
         context
+    }
+
+    /// Returns the results that answers and verdicts may see. If a user's program was measured, they are only its own.
+    pub(crate) fn for_answers(&self) -> &Context<'a> {
+        self.of_program.as_deref().unwrap_or(self)
+    }
+
+    /// Whether a group measured the system that the answers are about.
+    pub(crate) fn is_subject(&self, group: &Group<'_>) -> bool {
+        group.any().system.as_str() == self.data.subject.name()
     }
 
     /// Returns a group's label with all settings that must be named. The first of several similar groups gets its settings too.
@@ -109,6 +122,12 @@ impl<'a> Context<'a> {
     pub(crate) fn curves(&self, varied: &Varied) -> Vec<Vec<&Group<'a>>> {
         let groups = |curve: &Vec<usize>| curve.iter().map(|at| &self.groups[*at]).collect();
         varied.curves.iter().map(groups).collect()
+    }
+
+    /// Returns the curves of a setting; none if it has only one value.
+    pub(crate) fn curves_of(&self, setting: Setting) -> Vec<Vec<&Group<'a>>> {
+        let varied = self.varied.iter().filter(|it| it.setting == setting);
+        varied.flat_map(|it| self.curves(it)).collect()
     }
 
     /// Returns the first directory that has one of a group's runs.
@@ -174,7 +193,7 @@ impl<'a> Context<'a> {
         of_first_directory(usual, |group| group.directory())
     }
 
-    /// Returns the configuration of each workload that the findings describe: the user's own program or else
+    /// Returns the configuration of each workload that the findings describe: the subject or else
     /// the default system, with the usual number of replicas if it was measured. Stress runs have none, because they do not
     /// measure what a workload can reach.
     pub(crate) fn usual_groups<'c>(&'c self) -> Vec<&'c Group<'a>> {
@@ -185,8 +204,8 @@ impl<'a> Context<'a> {
         let rank = |group: &&Group<'_>| {
             let row = group.any();
             (
+                !self.is_subject(group),
                 group.directory(),
-                !has_system_file(row),
                 !is_default(row),
                 row.replicas != USUAL_REPLICAS,
                 Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
@@ -197,7 +216,9 @@ impl<'a> Context<'a> {
             // The first one of equal rank.
             same.iter().filter(|it| !it.is_baseline()).min_by_key(rank)
         };
-        by_workload(&self.groups).filter_map(usual).collect()
+        let mut found: Vec<_> = by_workload(&self.groups).filter_map(usual).collect();
+        found.sort_by_key(|group| !self.is_subject(group));
+        found
     }
 }
 

@@ -41,7 +41,7 @@ fn differences(group: &Group<'_>, shown: &[&Group<'_>]) -> Vec<String> {
         let mut names = Vec::from_iter(changed.map(|(own, _)| own.0.to_string()));
         if group.any().system != row.any().system {
             names = vec!["system".to_owned()];
-        } else if group.runs[0].machine_and_build != row.runs[0].machine_and_build {
+        } else if group.runs[0].pool() != row.runs[0].pool() {
             names.push("machine or build (if known)".to_owned());
         }
         names

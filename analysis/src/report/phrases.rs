@@ -168,26 +168,33 @@ pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     }
 }
 
-/// Returns the fraction of a workload's operations that are sends: by the weights of a closed loop, or else as measured.
+/// Returns the fraction of a workload's operations that are sends.
 pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
+    share_of(context, group, SEND)
+}
+
+/// Returns the share of an operation: by the weights of a closed loop, or else as measured.
+pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
     let workload = context.workload(group).filter(|_| !group.is_open());
-    if let Some(share) = workload.and_then(weight_of_sends) {
+    if let OrOther::Known(Operation::Kind(kind)) = op
+        && let Some(share) = workload.and_then(|it| share_by_weight(it, *kind))
+    {
         return share;
     }
     let of = |op| group.ok_per_s(op).unwrap_or(0.0);
     match of(ALL) {
-        all if all > 0.0 => of(SEND) / all,
+        all if all > 0.0 => of(op) / all,
         _ => 0.0,
     }
 }
 
-/// Returns the share of sends in a workload's weights; `None` if these do not decide the mix.
-fn weight_of_sends(workload: &Workload) -> Option<f64> {
+/// Returns the share of an operation in a workload's weights; `None` if these do not decide the mix.
+fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     let all = &workload.operations;
     let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
     let sum: f64 = Kind::ALL.map(weight).iter().sum();
     let decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
-    decide.then(|| weight(Kind::Send) / sum)
+    decide.then(|| weight(kind) / sum)
 }
 
 /// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.

@@ -75,11 +75,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
 
 /// Returns the first closed loop that was measured with several numbers of clients, as a curve for each size of the cluster.
 pub(super) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, 'a>> {
-    let varied = context
-        .varied
-        .iter()
-        .filter(|it| it.setting == Setting::Clients);
-    let mut curves: Vec<_> = varied.flat_map(|it| context.curves(it)).collect();
+    let mut curves = context.curves_of(Setting::Clients);
     for curve in &mut curves {
         curve.retain(|it| !it.counted.is_empty() && !it.is_open() && !context.is_overload(it));
     }

@@ -30,6 +30,8 @@ const SHARES: &str = "\
 A replica with a share of a processor is stopped whenever it has used that up, and all its measured times include these stops. \
 No run on separate machines has confirmed the ratios that such shares give.";
 
+const CLOCKS: &str = "Lease reads are safe only if all clocks run at nearly the same speed, and no fault changed a clock.";
+
 /// A title, and the sentences below it. A threat without sentences does not apply to the results.
 type Threat = (&'static str, Vec<String>);
 
@@ -175,9 +177,11 @@ fn faults(context: &Context<'_>) -> Threat {
         let runs = counted(stress.len(), "stress run");
         found.push(format!(
             "The results have {runs}, and other seeds give other faults. No machine lost power or corrupted a write, so a \
-             missing sync would not show. Lease reads are safe only if all clocks run at nearly the same speed, and no fault \
-             changed a clock."
+             missing sync would not show."
         ));
+        let mut rows = context.data.runs.iter().map(Run::any);
+        let has_lease = rows.any(|row| row.promises().has(Promise::Lease));
+        found.extend(has_lease.then(|| CLOCKS.to_owned()));
         let effective = effective_faults(stress);
         let absent = FaultKind::ALL.iter().filter(|it| !effective.contains(it));
         let absent = absent.map(|it| it.name().to_owned());

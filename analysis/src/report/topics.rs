@@ -17,8 +17,9 @@ use super::{figures, original, over_time, runs, sweep_figures, threats};
 struct Topic {
     anchor: &'static str,
     title: &'static str,
-    /// The sentences that begin the section. The summary has them too.
-    answers: fn(&Context<'_>) -> Vec<Ranked>,
+    /// The sentences that begin the section. The summary has them too. The first context has the results that answers may see.
+    /// The second has all results, for ranks and for comparisons that name each system.
+    answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
     /// Adds the rest of the section.
     content: fn(&Context<'_>, &mut Section),
 }
@@ -47,7 +48,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "speed",
         title: "How fast is the cluster?",
-        answers: |context| {
+        answers: |context, _| {
             [
                 ranked(Rank::Usual, Question::Speed, speed::answer(context)),
                 // A search sweeps the rate only to find the limit.
@@ -68,7 +69,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "latency",
         title: "How long does an operation take?",
-        answers: |context| {
+        answers: |context, _| {
             let rank = subject_if(delivery::is_the_subject(context));
             ranked(rank, Question::Latency, latency::answer(context))
         },
@@ -94,8 +95,8 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "replicas",
         title: "What do more replicas change?",
-        answers: |context| {
-            let rank = swept(context, Setting::Replicas);
+        answers: |context, all| {
+            let rank = swept(all, Setting::Replicas);
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
         content: |context, section| {
@@ -107,9 +108,9 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "settings",
         title: "What do the workload and the settings change?",
-        answers: |context| {
+        answers: |context, all| {
             let sweeps = context.swept().filter(|it| is_further(it)).flat_map(|it| {
-                let rank = swept(context, it.setting);
+                let rank = swept(all, it.setting);
                 ranked(rank, Question::Sweep, sweep::answer(context, it))
             });
             let has_no_sweep = swept(context, Setting::Durability) == Rank::Usual;
@@ -134,7 +135,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "places",
         title: "What do places change?",
-        answers: |context| {
+        answers: |context, _| {
             let texts = places::answers(context);
             let is_alone = texts.len() > 1 && places::is_the_subject(context);
             let rank = if is_alone { Rank::Alone } else { Rank::Detail };
@@ -148,13 +149,14 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "failover",
         title: "How long do writes fail after a fault?",
-        answers: |context| {
+        answers: |context, all| {
             // If systems are compared, this answer compares them too, and follows the one on their speed.
-            let rank = match swept(context, Setting::System) {
+            let rank = match swept(all, Setting::System) {
                 Rank::Swept { nth, .. } => Rank::Swept { nth, follows: true },
                 usual => usual,
             };
-            ranked(rank, Question::Failover, failover::answer(context))
+            let text = failover::comparison(all).or_else(|| failover::answer(context));
+            ranked(rank, Question::Failover, text)
         },
         content: |context, section| {
             section.list(failover::findings(context));
@@ -165,7 +167,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "elections",
         title: "How long does an election take?",
-        answers: |context| {
+        answers: |context, _| {
             // `Question` cannot grow, and an election is a part of a fail-over.
             let rank = subject_if(elections::is_the_subject(context));
             ranked(rank, Question::Failover, elections::answer(context))
@@ -179,7 +181,7 @@ const TOPICS: [Topic; 11] = [
         anchor: "actors",
         title: "How does the actor model serve Raft?",
         // The experiment varies the settings of the actor.
-        answers: |context| ranked(Rank::Usual, Question::Sweep, actors::answer(context)),
+        answers: |context, _| ranked(Rank::Usual, Question::Sweep, actors::answer(context)),
         content: |context, section| {
             section.list(actors::findings(context));
             section.figures(actors::figure(context));
@@ -189,7 +191,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "growth",
         title: "What does a large log cost?",
-        answers: |context| ranked(Rank::Usual, Question::Latency, growth::answer(context)),
+        answers: |context, _| ranked(Rank::Usual, Question::Latency, growth::answer(context)),
         content: |context, section| {
             section.list(growth::findings(context));
             section.table(growth::table(context));
@@ -198,9 +200,9 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "systems",
         title: "How do other systems compare?",
-        answers: |context| {
-            let rank = swept(context, Setting::System);
-            ranked(rank, Question::Systems, systems::answer(context))
+        answers: |_, all| {
+            let rank = swept(all, Setting::System);
+            ranked(rank, Question::Systems, systems::answer(all))
         },
         content: |context, section| {
             section.figures(plots(context, |it| it.setting == Setting::System));
@@ -210,7 +212,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "original",
         title: "How does it compare with the original?",
-        answers: |_| Vec::new(),
+        answers: |_, _| Vec::new(),
         content: |context, section| section.table(original::table(context)),
     },
 ];
@@ -239,6 +241,13 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
         let mut texts = answers.into_iter().map(|(_, it)| Text::plain(it.text));
         section.blocks.extend(texts.next().map(Block::Answer));
         section.list(texts.collect());
+        let is_of_others = context.data.of_program.is_some() && section.is_empty();
+        if is_of_others && !(topic.answers)(context, context).is_empty() {
+            let name = context.data.subject.name();
+            section.paragraph(Text::plain(format!(
+                "The runs of {name} do not answer this question. Those of other systems follow."
+            )));
+        }
         (topic.content)(context, &mut section);
         section
     };
@@ -251,7 +260,7 @@ pub(super) fn is_topic(section: &Section) -> bool {
 }
 
 fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
-    let mut all = TOPICS.map(|topic| (topic.answers)(context));
+    let mut all = TOPICS.map(|topic| (topic.answers)(context.for_answers(), context));
     let is_alone = |(rank, _): &Ranked| *rank == Rank::Alone;
     if all.iter().flatten().any(is_alone) {
         all.iter_mut().for_each(|answers| answers.retain(is_alone));

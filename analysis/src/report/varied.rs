@@ -93,7 +93,7 @@ fn curves(
     let by_system = Setting::ALL[nth] == Setting::System;
     let frame = |at: usize| {
         let (run, row) = (groups[at].runs[0], groups[at].any());
-        (run.machine_and_build, &row.workload, &row.arrival)
+        (run.pool(), &row.workload, &row.arrival)
     };
     let similar = |one: usize, other: usize| {
         if by_system {

@@ -46,7 +46,7 @@ fn each_transport_has_its_own_ceiling() {
         ("abstract", "No stress run was made."),
         (
             "abstract",
-            "from 64 clients over HTTP (90\\,\\% sends), at a median",
+            "from 64 clients over HTTP (mostly sends), at a median",
         ),
         (
             "speed-answer",
@@ -57,7 +57,7 @@ fn each_transport_has_its_own_ceiling() {
             "conclusions",
             "over HTTP (90\\,\\% sends), consensus with its log lowers the throughput by 50\\,\\%.",
         ),
-        ("method", "& 64 clients & HTTP, WebSocket & 93\\,\\% sends"),
+        ("method", "& 64 clients & HTTP, WebSocket & 90\\,\\% sends"),
     ] {
         let text = generated(name);
         assert!(text.contains(expected), "{expected} in {text}");
@@ -144,7 +144,7 @@ fn the_data_select_the_lessons() {
         (
             3,
             replicas(3, 465),
-            "from one replica to three lowers the throughput by 50",
+            "from one to three replicas lowers the throughput by 50",
         ),
         (
             3,
@@ -154,12 +154,12 @@ fn the_data_select_the_lessons() {
         (
             3,
             replicas(3, 1_860),
-            "to three raises the throughput by 100",
+            "to three replicas raises the throughput by 100",
         ),
         (
             3,
             replicas(3, 930),
-            "to three shows no clear effect on the throughput (0 to 0",
+            "to three replicas shows no clear effect on the throughput (0 to 0",
         ),
         (
             3,
@@ -219,10 +219,14 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         directory,
         "machine with",
         "over loopback",
-        "95\\,\\% interval",
+        "writes stop for",
     ] {
         assert!(plain("abstract").contains(expected), "{expected}");
     }
+    let words = plain("abstract");
+    let words = words.split([' ', '~']);
+    let numbers = Vec::from_iter(words.filter(|it| it.contains(char::is_numeric)));
+    assert!(numbers.len() <= 10, "{numbers:?}");
     let threats = plain("threats");
     let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
     assert_eq!(titles.len(), 5, "{threats}");
@@ -244,15 +248,16 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     }
 
     for (name, reason) in [
-        (
-            "abstract",
-            "less than the same server handles without consensus and log",
-        ),
+        ("abstract", "consensus with its log lowers the throughput"),
         (
             "consistency-answer",
             "one order of the messages that explains every answer",
         ),
         ("consistency-answer", "The kinds of faults were kill, "),
+        ("method", "follows a warm-up of "),
+        ("replicas-answer", "In the workload write-heavy"),
+        ("replicas-answer", "In the workload read-heavy"),
+        ("replicas-table", "read-heavy &"),
         ("elections-answer", "splits the votes: an election takes 2."),
         ("replicas-answer", "no clear change from three to five"),
     ] {

@@ -250,5 +250,5 @@ fn the_paper_does_not_say_that_writes_resume_if_they_once_did_not() {
         &conclusions,
         "did not always resume before the trial ended.}",
     );
-    assert_has(&conclusions, "writes stop for more than");
+    assert_has(&conclusions, "accept no write for more than");
 }

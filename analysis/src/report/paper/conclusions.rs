@@ -6,11 +6,12 @@ use telegraft_formats::settings::Setting;
 use super::latency::{loads, sentence};
 use super::replicas::flat_steps;
 use super::speed::{clients, usual};
+use super::workloads::mostly;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
-use crate::input::system::is_default;
+use crate::input::system::Subject;
 use crate::number::{Number, percent_off, sig3};
 use crate::report::cells::{self, ms};
 use crate::report::context::Context;
@@ -84,16 +85,23 @@ pub(super) fn on_bets(context: &Context<'_>) -> Option<Conclusion> {
     Conclusion::new(context, &groups, lesson, reasons)
 }
 
+/// Whether a stress run or a situation has checked the answers under faults.
+pub(super) fn has_faults(context: &Context<'_>) -> bool {
+    !context.data.stress.is_empty() || !context.data.situations.is_empty()
+}
+
 fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
-    let lesson = match (summary.consistent, context.data.stress.is_empty()) {
+    let lesson = match (summary.consistent, !has_faults(context)) {
         (None, _) => "These runs do not show whether the replicas are consistent.",
         (Some(false), _) => "The cluster does not keep its promises.",
         (Some(true), true) => {
-            "The replicas agree after a load, but no stress run has checked them during one."
+            "The audits found all acknowledged messages after a load, but no stress run has checked them during one."
         }
-        (Some(true), false) => "Under the faults that were tried, the replicas agree on one order.",
+        (Some(true), false) => "Under the faults that were tried, one order explains every answer.",
     };
-    let is_shown = summary.consistent == Some(true) && !context.data.stress.is_empty();
+    // The results do not show how another system elects and reads.
+    let is_known = context.data.subject == Subject::Telegraft;
+    let is_shown = is_known && summary.consistent == Some(true) && has_faults(context);
     let why = "A replica votes only for a log that is as up to date as its own, and any two majorities share a replica. \
                So a new leader has every acknowledged message. But a follower learns of a commit later than its leader, \
                and not at all while it is cut off. So only a read that asks a majority is sure to be fresh.";
@@ -104,14 +112,19 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
-/// Says where, under which load and by how much a change moves the throughput of `group`.
-fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
+/// Says by how much something moves the throughput.
+fn moves(found: Difference) -> String {
     let percent = percent_off(found.ratio.value);
-    let effect = match found.unseen_range() {
+    match found.unseen_range() {
         Some(range) => format!("shows no clear effect on the throughput ({range})"),
         None if found.ratio.value < 1.0 => format!("lowers the throughput by {percent} %"),
         None => format!("raises the throughput by {percent} %"),
-    };
+    }
+}
+
+/// Says where, under which load and by how much a change moves the throughput of `group`.
+fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
+    let effect = moves(found);
     let place = match group.any() {
         row if row.cpus().is_some() => {
             format!("With {} and", phrases::setting(Setting::Cpus, row))
@@ -131,22 +144,32 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
 
 /// Returns the usual cluster, with its share of the ceiling.
 fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
-    // The ceiling is Telegraft's server, so another system differs from it in more than consensus.
-    let group = usual(context).filter(|it| is_default(it.any()))?;
+    let group = usual(context)?;
     Some((group, share_of_ceiling(group, whole(group), context)?))
 }
 
-/// Gives the loss against the ceiling, if the trials show one. The sentence follows one with the usual cluster's rate.
+/// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
-    let (group, found) =
-        beside_ceiling(context).filter(|(_, it)| it.is_seen() && it.ratio.value < 1.0)?;
-    let interval = found.ratio.interval?;
-    let [loss, least, most] = [found.ratio.value, interval.high, interval.low].map(percent_off);
-    Some(format!(
-        "That is {loss} % ({least} to {most} %) less than the same server handles without consensus and log{}.{}",
-        phrases::basis(found),
-        other_losses(context, group).1
-    ))
+    let (group, found) = beside_ceiling(context)?;
+    Some(in_short(context, group, "consensus with its log", found))
+}
+
+/// Gives the cost of the largest cluster, for the abstract.
+pub(super) fn replicas_in_short(context: &Context<'_>) -> Option<String> {
+    let sizes = replicas::curves(context).into_iter().next()?;
+    let (change, found) = more_replicas(&sizes)?;
+    Some(in_short(context, sizes[0], &change, found))
+}
+
+/// Like [`effect`], with fewer numbers.
+fn in_short(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
+    let load = [
+        vec![mostly(context, group)],
+        phrases::settings(context, group, &[]),
+    ]
+    .concat();
+    let (load, untested) = (listed(&load, "and"), phrases::untested(found.ratio.trials));
+    format!("With {load}, {change} {}{untested}.", moves(found))
 }
 
 /// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
@@ -183,7 +206,7 @@ fn other_losses<'c, 'a>(
     usual: &Group<'a>,
 ) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
-    others.retain(|it| !std::ptr::eq(*it, usual) && is_default(it.any()));
+    others.retain(|it| !std::ptr::eq(*it, usual));
     let loss = |it: &&Group<'_>| {
         let found = share_of_ceiling(it, whole(it), context)?;
         let (mix, transport) = (phrases::mix(context, it), transports::phrase(it));
@@ -223,6 +246,8 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
             "No software can answer before the round trips and the sync that a request needs. In the slowest case, these take {floor} ms, \
              and the median is {p50} ms."
         )));
+    } else {
+        reasons.push(floor::answer(context));
     }
     Conclusion::new(context, &[group], lesson, reasons)
 }
@@ -245,17 +270,14 @@ fn slowest<'t>(tables: impl Iterator<Item = &'t Table>) -> Option<[Number; 2]> {
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress run may cost more.
 fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
-    let [_, most] = failover::election_ms(group.any())?;
-    let (effect, why) = if failover::unended(group) > 0 {
-        ("did not always resume before the trial ended", None)
-    } else if failover::outage_ms(group)?.value > most.value * MUCH {
-        ("stop for much longer than an election timeout", None)
-    } else {
-        let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap, if its range is wide enough to avoid split votes.";
-        (
-            "resume within about one election timeout",
-            Some(why.to_owned()),
-        )
+    let ms = failover::outage_ms(group)?.value;
+    let is_long = failover::election_ms(group.any()).map(|[_, most]| ms > most.value * MUCH);
+    let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap, if its range is wide enough to avoid split votes.";
+    let (effect, why) = match is_long {
+        _ if failover::unended(group) > 0 => ("did not always resume before the trial ended", None),
+        None => ("resume", None),
+        Some(true) => ("stop for much longer than an election timeout", None),
+        Some(false) => ("resume within about one election timeout", Some(why)),
     };
     let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
         format!("Under the faults of the stress test, writes stopped for up to {longest}.")
@@ -265,8 +287,16 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
         context,
         &[group],
         lesson,
-        [why, failover::answer(context), stressed],
+        [why.map(str::to_owned), failover::answer(context), stressed],
     )
+}
+
+/// Returns the words for the step from the smallest cluster to the largest, and its effect.
+fn more_replicas(sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
+    let (small, large) = (sizes.first()?, sizes.last()?);
+    let found = difference(large, small, whole(large), Metric::OkPerS)?;
+    let [from, to] = [small, large].map(|it| number(it.any().replicas));
+    Some((format!("going from {from} to {to} replicas"), found))
 }
 
 /// Compares the largest cluster with the smallest.
@@ -274,9 +304,8 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let [small, .., large] = replicas::curves(context).first()?[..] else {
         return None;
     };
-    let found = difference(large, small, whole(large), Metric::OkPerS)?;
+    let (change, found) = more_replicas(&[small, large])?;
     let more = number(large.any().replicas);
-    let change = format!("going from {} to {more}", phrases::replicas(context, small));
     // With a slow network, the loss is mostly the round trip.
     let is_work = found.is_seen() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
     let why = match [small, large].map(sharing::leader_us) {
@@ -285,7 +314,7 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
             let [from, to] = [from, to].map(sig3);
             format!("The leader sends each entry to every follower, and its own time for an operation grows from {from} to {to} µs.")
         }),
-        _ => Some("The leader sends each entry to every follower, and handles each answer.".to_owned()),
+        _ => None,
     };
     let spare = Some((large.any().replicas - 1) / 2).filter(|it| *it > 0);
     let spare = spare.map(|it| {

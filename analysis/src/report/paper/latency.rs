@@ -1,19 +1,23 @@
 //! The response times that users of a chat would see.
 
+use telegraft_formats::settings::Setting;
+
 use super::workloads::chat_first;
 use crate::groups::group::Group;
 use crate::report::cells;
 use crate::report::context::{Context, of_first_directory};
 use crate::report::phrases::mix;
+use crate::report::results::floor;
 use crate::report::results::latency::{generator_delay, of_load};
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
     Column::text("op", "operation"),
     Column::text("replicas", "replicas"),
+    Column::text("rtt", "added round trip"),
     Column::number("ops_per_s", "rate", "ops/s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p90_ms", "p90", "ms"),
@@ -38,14 +42,11 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
     of_load(context, group, &label)
 }
 
-/// Gives the same to a reader who does not know the workloads yet.
-pub(super) fn without_name(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    of_load(context, group, &mix(context, group))
-}
-
-/// Has a row for each operation of each load.
+/// Has a row for each operation of each load. The delayed runs of a user's program follow, because no table of floors has them.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let groups = loads(context);
+    let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
+    groups.retain(|group| !delayed.iter().any(|it| std::ptr::eq(*it, *group)));
+    groups.extend(&delayed);
     let mut table = context.table("latency", CAPTION, &groups, &COLUMNS);
     table.caveats.extend(generator_delay(&groups));
     for group in groups {
@@ -55,11 +56,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 Cell::text(&group.any().workload),
                 Cell::text(op),
                 Cell::text(group.any().replicas.to_string()),
+                Cell::text(Setting::Rtt.amount(group.any())),
                 Cell::number(group.ok_per_s(op)),
             ];
             row.extend([500, 900, 990].map(|it| cells::pooled(pooled.as_deref(), it)));
             table.row(row);
         }
     }
-    table
+    table.without_columns(|column, _| column.key == "rtt" && delayed.is_empty())
 }

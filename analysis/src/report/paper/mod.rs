@@ -1,6 +1,7 @@
 //! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below `generated/`.
 
 mod conclusions;
+mod in_short;
 mod latency;
 mod questions;
 mod replicas;
@@ -11,8 +12,6 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::results::RunLine;
-
 use super::cells::numbered;
 use super::compose::compose;
 use conclusions::Conclusion;
@@ -21,16 +20,14 @@ use questions::{Part, present};
 use super::context::Context;
 use super::document::{Block, Document, Figure};
 use super::lists::{distinct, listed};
-use super::phrases::counted;
-use super::results::stress;
-use super::summary::{Question, Summary};
+use super::summary::Summary;
 use super::table::Table;
 use super::table::latex::escape;
 use super::text::Text;
 use super::warnings::Reader;
-use super::{caveats, own_files, site, threats, values, warnings};
+use super::{own_files, threats, values, warnings};
 use crate::input::data::{Data, Source};
-use crate::input::system::{has_system_file, is_default};
+use crate::input::system::Subject;
 use crate::{AnalysisError, io_failure};
 
 const MAIN: &str = include_str!("main.tex");
@@ -41,10 +38,6 @@ const GENERATED: &str = "generated";
 /// The first line of each of these files.
 const MARK: &str = "% Written by `telegraft report --paper`, which replaces this file.\n";
 
-/// Explains the words of the verdicts on the actors, for the abstract.
-const BETS: &str = "The actors are meant to gain from writes that share a sync (group commit), from a small mailbox that refuses \
-    load early, and from lanes that put heartbeats before clients.";
-
 /// What was written.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -53,8 +46,10 @@ pub struct Paper {
     pub is_new: bool,
     /// The questions that the results do not answer.
     pub unanswered: Vec<&'static str>,
-    /// Says which result directories gave the numbers. The abstract ends with the same words.
+    /// Says which result directories gave the numbers. The method ends with the same words.
     pub origin: String,
+    /// Says what was not read or not used.
+    pub left_out: Vec<String>,
 }
 
 /// Writes the paper on the result directories `paths` into `out`, which is created if necessary.
@@ -62,21 +57,26 @@ pub struct Paper {
 /// # Errors
 /// If the results cannot be read, a file cannot be written, or a file below `generated/` is not from this function.
 pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
-    let data = Data::read(paths)?;
-    data.readable()?;
-    let context = Context::new(&data);
+    let read = Data::read(paths)?;
+    read.readable()?;
+    let data = read.of_system(&read.subject);
+    // Only the comparison of systems and the macros see all results.
+    let (context, all) = (Context::new(&data), Context::new(&read));
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
-    let parts = questions::parts(&context, &summary, &document);
+    let parts = questions::parts(&context, &summary, &document, &all);
+    let values = if read.of_others().next().is_none() {
+        values::values(&context, &summary, &document)
+    } else {
+        let summary = Summary::new(&all);
+        values::values(&all, &summary, &compose(&all, &summary))
+    };
     let answered = parts.iter().filter(|part| !part.answer.is_empty());
-    let switches =
-        answered.filter_map(|part| Some(format!("\\newcommand{{\\{}}}{{}}\n", part.switch?)));
+    let switches = answered.filter_map(|part| Some(define(part.switch?, "")));
     let mut texts = vec![
         (
             "values".to_owned(),
-            values::values(&context, &summary, &document)
-                + &credit(&context)
-                + &switches.collect::<String>(),
+            values + &credit(&context) + &switches.collect::<String>(),
         ),
         ("abstract".to_owned(), in_short(&context, &summary)),
         ("method".to_owned(), method(&context, &document)),
@@ -91,7 +91,7 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
         let tables = part.tables.iter().map(Table::latex_on_wide_page);
         let floats = figures(part).map(|(name, figure)| float(&name, figure));
         texts.extend([
-            (format!("{}-answer", part.name), answer(part)),
+            (format!("{}-answer", part.name), answer(part, &data.subject)),
             (format!("{}-figure", part.name), floats.collect()),
             (format!("{}-table", part.name), tables.collect()),
         ]);
@@ -104,11 +104,12 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
     replace(&out.join(GENERATED), &files)?;
     let unanswered = parts.iter().filter(|part| {
         let is_open = part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
-        is_open && part.switch.is_none()
+        is_open && part.switch.is_none() && part.command(&data.subject).is_some()
     });
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),
+        left_out: [read.unread(), read.unused.clone()].concat(),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }
@@ -198,18 +199,7 @@ fn origin(data: &Data) -> String {
     }
 }
 
-/// Whether the paper is about the author's own program behind a system file, and not about Telegraft's cluster.
-fn is_own(context: &Context<'_>) -> bool {
-    subject(context).is_some_and(|row| has_system_file(row))
-}
-
-/// Returns a row of the system that the answers are about.
-fn subject<'a>(context: &Context<'a>) -> Option<&'a RunLine> {
-    let usual = context.usual_groups().into_iter();
-    Some(usual.min_by_key(|it| it.directory())?.any())
-}
-
-/// Returns the macros with which `main.tex` credits Telegraft.
+/// Returns the macros that tell `main.tex` its subject, and the version of Telegraft.
 fn credit(context: &Context<'_>) -> String {
     let built = context
         .data
@@ -220,83 +210,24 @@ fn credit(context: &Context<'_>) -> String {
         let revision = it.git_revision.as_deref().unwrap_or("unknown");
         format!("{}, revision {revision:.12}", it.version)
     });
-    let own = if is_own(context) {
-        "\\newcommand{\\IsOwnProgram}{}\n"
-    } else {
-        ""
+    let switch = match context.data.subject {
+        Subject::Telegraft => "IsTelegraft",
+        Subject::Program(_) => "IsOwnProgram",
+        Subject::Peer(_) => "IsOtherSystem",
     };
-    format!(
-        "\\newcommand{{\\TelegraftVersion}}{{{}}}\n{own}",
-        escape::escape(&version)
-    )
+    let name = define("SubjectName", context.data.subject.name());
+    define("TelegraftVersion", &version) + &name + &define(switch, "")
 }
 
-/// Returns the abstract. It answers the title's question first, for the load of a chat.
+fn define(name: &str, text: &str) -> String {
+    format!("\\newcommand{{\\{name}}}{{{}}}\n", escape::escape(text))
+}
+
 fn in_short(context: &Context<'_>, summary: &Summary) -> String {
-    let answer = |question| summary.answers_to(question).next().map(str::to_owned);
-    let lessons = [
-        conclusions::on_consensus(context),
-        conclusions::on_replicas(context),
-        conclusions::on_bets(context),
-    ];
-    let quoted = present([
-        speed::usual(context),
-        latency::loads(context).first().copied(),
-    ]);
-    let has_caveats = lessons.iter().flatten().any(|it| !it.caveats.is_empty())
-        || !caveats::of(context, &quoted).is_empty();
-    let [consensus, replicas, bets] = lessons.map(|it| Some(it?.lesson));
-    let load = latency::loads(context).first().copied();
-    let cost = present([
-        speed::answer(context),
-        conclusions::below_ceiling(context).or(consensus),
-        load.and_then(|it| latency::without_name(context, it)),
-        replicas.or_else(|| answer(Question::Replicas)),
-    ]);
-    let first = context.data.runs.first();
-    let site = first.map_or(String::new(), |run| site::sentence(context.data, run));
-    // An audit after the load says nothing about the time before it.
-    let consistency = if context.data.stress.is_empty() {
-        "No stress run was made. Do the replicas agree after the load?".to_owned()
-    } else {
-        let stress = &context.data.stress;
-        let runs = counted(stress.len(), "stress run");
-        let faults = counted(stress::happened(stress) as usize, "fault");
-        format!(
-            "Are all replicas really consistent at any time? The answer rests on {runs} with {faults}."
-        )
-    };
-    let subject = match subject(context).filter(|row| !is_default(row)) {
-        Some(row) if has_system_file(row) => {
-            "the author's own replicated chat, with the load generator of Telegraft".to_owned()
-        }
-        Some(row) => format!(
-            "a chat on {}, with the load generator of Telegraft",
-            row.system
-        ),
-        None => "Telegraft, an existing chat that is replicated with Raft and built from actors"
-            .to_owned(),
-    };
-    let rest = present([
-        Some(format!("{consistency} {}", summary.verdict)),
-        answer(Question::Failover),
-        bets.map(|it| format!("{BETS} {it}")),
-    ]);
-    let caveats = if has_caveats {
-        " Some of these figures have caveats, which stand beside the results."
-    } else {
-        ""
-    };
-    let paragraphs = [
-        format!("What does consensus cost a chat? This report measures {subject}. {site}"),
-        cost.join(" "),
-        rest.join(" "),
-        origin(context.data) + caveats,
-    ];
-    let text: String = paragraphs.map(|it| paragraph(&Text::plain(it))).concat();
+    let texts = in_short::paragraphs(context, summary).map(|it| paragraph(&Text::plain(it.trim())));
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
-        text.trim_end()
+        texts.concat().trim_end()
     )
 }
 
@@ -312,6 +243,9 @@ fn method(context: &Context<'_>, document: &Document) -> String {
     let mut paragraphs: Vec<String> = paragraphs.collect();
     if let Some(extent) = paragraphs.first_mut() {
         *extent = format!("The experiments consist of {}\n", extent.trim_end());
+        if let Some(seconds) = workloads::warmup_s(&context.all()) {
+            *extent += &format!("Each trial follows a warm-up of {seconds}~s.\n");
+        }
         let workloads = workloads::table(context);
         if !workloads.is_empty() {
             // Reports have no such table, so it has no title of its own.
@@ -328,12 +262,16 @@ fn method(context: &Context<'_>, document: &Document) -> String {
         paragraphs
             .extend(table.map(|it| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{it}")));
     }
-    paragraphs.concat()
+    paragraphs.concat() + &paragraph(&Text::plain(origin(context.data)))
 }
 
-fn answer(part: &Part) -> String {
+fn answer(part: &Part, subject: &Subject) -> String {
+    let advised = |lack: &str| match part.command(subject) {
+        Some(command) => paragraph(&Text::parse(&format!("{lack} `{command}` measures this."))),
+        None => paragraph(&Text::parse(lack)),
+    };
     if part.answer.is_empty() {
-        return "\\emph{These results do not answer this question. \\texttt{telegraft bench exam} measures it.}\n".to_owned();
+        return advised("*These results do not answer this question.*");
     }
     let figures: Vec<_> = figures(part)
         .map(|(name, _)| format!("\\ref{{fig:{name}}}"))
@@ -355,9 +293,7 @@ fn answer(part: &Part) -> String {
         _ => format!(" {floats} show the measurements."),
     };
     let text: String = part.answer.iter().map(paragraph).collect();
-    let lack = part
-        .lack
-        .map_or(String::new(), |it| paragraph(&Text::parse(it)));
+    let lack = part.lack.map_or(String::new(), advised);
     let caveats = distinct(part.tables.iter().flat_map(|it| it.caveats.clone()));
     let caveats = match caveats.join(" ").as_str() {
         "" => String::new(),

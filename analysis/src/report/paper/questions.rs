@@ -2,31 +2,35 @@
 
 use telegraft_formats::places::Places;
 
-use super::{latency, replicas, speed};
+use super::{conclusions, latency, replicas, speed};
+use crate::groups::group::Group;
+use crate::input::system::Subject;
 use crate::report::context::Context;
 use crate::report::document::{Block, Document, Figure};
 use crate::report::lists::listed;
-use crate::report::results::{self, consistency, failover, floor, places, stress, transports};
+use crate::report::results::{
+    self, consistency, failover, floor, places, stress, systems, transports,
+};
 use crate::report::summary::{Question, Summary};
 use crate::report::table::{Cell, Table};
 use crate::report::text::Text;
-use crate::report::{english, sweep_figures};
+use crate::report::{english, site, sweep_figures};
 
 const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
-    before it. `telegraft bench exam` has a stress run with faults.";
+    before it.";
 
 const ONE_ORDER: &str = "The checker found one order of the messages that explains every answer.";
 
-const NO_CONDITIONS: &str =
-    "These results have no slower network or disk. `telegraft bench exam` measures them.";
+const NO_CONDITIONS: &str = "These results have no slower network or disk.";
 
 /// What the paper says on a question.
+#[derive(Default)]
 pub(super) struct Part {
     /// The beginning of the names of its files.
     pub(super) name: &'static str,
     /// The paragraphs of the answer; none if the results have no answer.
     pub(super) answer: Vec<Text>,
-    /// Says what the results lack for a whole answer, and which command measures it.
+    /// Says what the results lack for a whole answer.
     pub(super) lack: Option<&'static str>,
     /// The findings that follow the answer as a list.
     pub(super) details: Vec<Text>,
@@ -34,6 +38,18 @@ pub(super) struct Part {
     pub(super) tables: Vec<Table>,
     /// The macro that tells `main.tex` that there is an answer. The five main questions are there in any case.
     pub(super) switch: Option<&'static str>,
+}
+
+impl Part {
+    /// Returns the command that measures the answer. None measures the actors of another system than Telegraft.
+    pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
+        match subject {
+            Subject::Telegraft => Some("telegraft bench exam"),
+            _ if self.name == "actors" => None,
+            Subject::Program(_) => Some("telegraft bench exam --system-file FILE"),
+            Subject::Peer(_) => None,
+        }
+    }
 }
 
 /// Returns the answers and the findings of a section of the report.
@@ -57,7 +73,13 @@ fn conditions<'s>(
     all.filter(move |text| !on_places.iter().any(|it| it == text))
 }
 
-pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Document) -> [Part; 7] {
+/// Returns the parts in their order. `all` also has the results of other systems than the subject.
+pub(super) fn parts(
+    context: &Context<'_>,
+    summary: &Summary,
+    document: &Document,
+    all: &Context<'_>,
+) -> [Part; 8] {
     // Each takes the first of several names that the report has.
     let figure = |names: &[&str]| {
         let named = |name: &&str| {
@@ -83,7 +105,8 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         let texts = questions.iter().flat_map(|it| summary.answers_to(*it));
         joined(texts.map(Text::plain))
     };
-    let mut stressed = stress::short(context).into_iter();
+    // The first sentence is a part of the summary's verdict.
+    let stressed = stress::short(context).into_iter().skip(1);
     let outage = stress::longest_outage(&context.data.stress);
     let outage = outage.map(|it| Text::plain(format!("Writes stopped for up to {it}.")));
     let order =
@@ -103,11 +126,10 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
     let of_section = |name, switch| Part {
         name,
         answer: answers_of(document, name),
-        lack: None,
-        details: Vec::new(),
         figures: figure(&[name]),
         tables: table(&[name]).into_iter().collect(),
         switch,
+        ..Part::default()
     };
     let mut actors = of_section("actors", None);
     if !actors.answer.is_empty() {
@@ -146,12 +168,15 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
         })
     });
     times.extend(more.filter(|it| !it.is_empty()).map(str::to_owned));
+    let lags = table(&["consistency"]).filter(|it| it.position("lag_max_entries").is_some());
+    let is_slowed = |it: &Group<'_>| !it.has_elections() && site::is_simulated(it.runs[0]);
+    let compared = present([systems::answer(all), failover::comparison(all)]);
     let parts = [
         actors,
         Part {
             name: "consistency",
             answer: [
-                joined(stressed.next().into_iter().chain(order)),
+                joined([Text::plain(&summary.verdict)].into_iter().chain(order)),
                 joined(
                     stressed
                         .chain(stress::unknown(&context.data.stress))
@@ -161,18 +186,19 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 ),
             ]
             .concat(),
-            lack: (context.data.stress.is_empty() && summary.consistent != Some(false))
+            lack: (!conclusions::has_faults(context) && summary.consistent != Some(false))
                 .then_some(NO_STRESS),
-            details: Vec::new(),
             figures: figure(&["stress-"]),
-            tables: Vec::from_iter(
-                table(&["stress-staleness", "stress-runs", "consistency"]).map(without_only_run),
-            ),
-            switch: None,
+            tables: present([
+                table(&["situations"]).map(without_only_name),
+                table(&["stress-staleness", "stress-runs"])
+                    .map(without_only_name)
+                    .or(lags),
+            ]),
+            ..Part::default()
         },
         Part {
             name: "speed",
-            lack: None,
             answer: [
                 joined(plain(present([
                     speed::answer(context),
@@ -186,7 +212,6 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 ]))),
             ]
             .concat(),
-            details: Vec::new(),
             figures: present([
                 speed::by_workload(context),
                 sweep_figures::saturation(context),
@@ -195,11 +220,11 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 speed::table(context).map(for_paper),
                 table(&["transports", "summary"]),
             ]),
-            switch: None,
+            ..Part::default()
         },
         Part {
             name: "latency",
-            lack: (floor::short_table(context).is_empty() && placed.answer.is_empty())
+            lack: (floor::short_table(context).is_empty() && !context.groups.iter().any(is_slowed))
                 .then_some(NO_CONDITIONS),
             answer: [
                 joined(plain(times)),
@@ -210,29 +235,35 @@ pub(super) fn parts(context: &Context<'_>, summary: &Summary, document: &Documen
                 ),
             ]
             .concat(),
-            details: Vec::new(),
             figures: figure(&["floor", &percentiles]),
             tables: present([
                 own(latency::table(context)),
                 own(floor::short_table(context)).or_else(|| table(&["latency-typical"])),
                 table(&["failover"]),
             ]),
-            switch: None,
+            ..Part::default()
         },
         placed,
         elections,
         Part {
             name: "replicas",
-            lack: None,
             answer: joined(
                 answers(&[Question::Replicas])
                     .into_iter()
-                    .chain(replicas::flat_steps(context).map(Text::plain)),
+                    .chain(replicas::flat_steps(context).map(Text::plain))
+                    .chain(plain(replicas::by_load(context))),
             ),
-            details: Vec::new(),
-            figures: figure(&["cost-replicas", "throughput-replicas", "latency-replicas"]),
+            figures: ["cost-replicas", "throughput-replicas", "latency-replicas"]
+                .map(|name| figure(&[name]))
+                .concat(),
             tables: present([own(replicas::table(context)).or_else(|| table(&["replicas"]))]),
-            switch: None,
+            ..Part::default()
+        },
+        Part {
+            name: "systems",
+            answer: joined(plain(compared)),
+            switch: Some("HasSystems"),
+            ..Part::default()
         },
     ];
     parts.map(|part| match part.answer.as_slice() {
@@ -312,9 +343,9 @@ fn without_p99_of_few(table: Table) -> Table {
     table.without_columns(|column, _| is_max && column.key == "p99_ms")
 }
 
-/// Drops the column with the names of the runs if they are all the same.
-fn without_only_run(table: Table) -> Table {
+/// Drops the column with the names of the runs or systems if they are all the same.
+fn without_only_name(table: Table) -> Table {
     table.without_columns(|column, cells| {
-        column.key == "run" && cells.iter().all(|it| *it == cells[0])
+        ["run", "system"].contains(&column.key) && cells.iter().all(|it| *it == cells[0])
     })
 }

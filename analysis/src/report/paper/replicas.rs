@@ -2,23 +2,27 @@
 
 use telegraft_formats::settings::Setting;
 
+use super::speed;
 use crate::groups::differences::same_but_replicas;
+use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::lists::grouped_by;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::Context;
 use crate::report::lists::listed;
-use crate::report::phrases::{number, whole};
+use crate::report::phrases::{self, number, share_of_sends, whole};
 use crate::report::results::replicas::curves;
 use crate::report::results::sharing::leader_us;
 use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "\
-*Ratio*: the throughput divided by that of the row above, in the trials that both have. *Leader*: the leader's own processor \
-time for an operation.";
+*Ratio*: the throughput divided by that of the row above, in the trials that both have.";
 
-const COLUMNS: [Column; 8] = [
+const LEADER: &str = " *Leader*: the leader's own processor time for an operation.";
+
+const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("cpus", "processors each"),
     Column::text("replicas", "replicas"),
@@ -26,6 +30,8 @@ const COLUMNS: [Column; 8] = [
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::number("ops_per_s_ratio", "ratio", ""),
     Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::number("p99_ms", "p99", "ms"),
     Column::number("leader_cpu_us", "leader", "µs"),
 ];
 
@@ -47,11 +53,35 @@ pub(super) fn flat_steps(context: &Context<'_>) -> Option<String> {
     (!flat.is_empty()).then(|| format!("{subject} throughput shows no clear change {flat}."))
 }
 
+/// Returns the clusters of each size under a write-heavy load, and under a read-heavy one.
+fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    let mut curves = context.curves_of(Setting::Replicas);
+    curves.retain(|curve| !curve[0].is_open() && !context.has_own_section(curve[0]));
+    curves.sort_by_key(|curve| curve[0].directory());
+    let kinds = grouped_by(curves, |curve| share_of_sends(context, curve[0]) < 0.5);
+    kinds.into_iter().map(|mut it| it.remove(0)).collect()
+}
+
+/// Gives throughput and response time of the smallest and the largest cluster under each of these loads.
+pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
+    let sentence = |curve: &Vec<&Group<'_>>| {
+        let mut counted = curve.iter().filter(|it| !it.counted.is_empty());
+        let ends = [*counted.next()?, *counted.next_back()?];
+        let load = phrases::with(&phrases::load(context, ends[0], &[]));
+        speed::change(ends, load.trim(), |it| Setting::Replicas.phrase(it.any()))
+    };
+    loads(context).iter().filter_map(sentence).collect()
+}
+
 /// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to compare.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let mut sizes = curves(context).concat();
-    sizes.retain(|group| !group.is_open());
-    let mut table = context.table("replicas", CAPTION, &sizes, &COLUMNS);
+    let loads = loads(context).concat();
+    sizes.retain(|group| !group.is_open() && !loads.iter().any(|it| std::ptr::eq(*it, *group)));
+    sizes.extend(loads);
+    let has_leader = sizes.iter().any(|it| leader_us(it).is_some());
+    let caption = [CAPTION, if has_leader { LEADER } else { "" }].concat();
+    let mut table = context.table("replicas", &caption, &sizes, &COLUMNS);
     let has_shares = sizes.iter().any(|it| it.any().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
         let (row, op) = (group.any(), whole(group));
@@ -73,6 +103,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             rate,
             ratio,
             interval,
+            cells::latency(cells::response(group, op, 500)),
+            cells::latency(cells::response(group, op, 990)),
             Cell::number(leader_us(group)),
         ]);
     }

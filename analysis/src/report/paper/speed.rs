@@ -2,7 +2,7 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::workloads::chat_first;
+use super::workloads::{chat_first, mostly};
 use crate::groups::group::{Group, ceiling};
 use crate::number::sig3;
 use crate::plots::Colour;
@@ -10,7 +10,7 @@ use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::cells::{self, estimate, heading};
 use crate::report::context::Context;
 use crate::report::document::Figure;
-use crate::report::phrases::{self, mix, replicas, verb_ending, whole};
+use crate::report::phrases::{self, PER_SECOND, mix, replicas, whole};
 use crate::report::results::settings::twin_without_syncs;
 use crate::report::results::transports;
 use crate::report::table::{Cell, Column, Table};
@@ -87,6 +87,13 @@ pub(super) fn answer(context: &Context<'_>) -> Option<String> {
     handles(context, usual(context)?, "")
 }
 
+/// Gives the same rate with fewer numbers.
+pub(super) fn in_short(context: &Context<'_>) -> Option<String> {
+    let group = usual(context)?;
+    let rate = rate(group)? + PER_SECOND;
+    Some(sentence(context, group, &rate, mostly(context, group)))
+}
+
 /// Gives the highest rate of that cluster, if another load reached it. The highest of many rates tends to be a lucky one,
 /// so the abstract leaves it out.
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
@@ -97,39 +104,49 @@ pub(super) fn peak(context: &Context<'_>) -> Option<String> {
 
 /// Gives a rate with its interval, its load and its median response time.
 fn handles(context: &Context<'_>, group: &Group<'_>, up_to: &str) -> Option<String> {
-    let said = [Setting::Clients, Setting::Transport, Setting::MessageBytes];
-    let mut load = vec![mix(context, group)];
-    load.extend(phrases::settings(context, group, &said));
     let interval = match estimate(group.throughput(whole(group))) {
         [_, Cell::Unknown] => String::new(),
         [_, interval] => format!(" (95 % interval {})", interval.shown()),
     };
+    let rate = format!("{up_to}{}{PER_SECOND}{interval}", rate(group)?);
+    Some(sentence(context, group, &rate, mix(context, group)))
+}
+
+fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -> String {
+    let said = [Setting::Clients, Setting::Transport, Setting::MessageBytes];
+    let load = [vec![mix], phrases::settings(context, group, &said)].concat();
     let median = median(group).map(|it| format!(", at a median response time of {it}"));
     let text = format!(
-        "{} handle{} {up_to}{} operations a second{interval} from {} {} ({}){}",
-        replicas(context, group),
-        verb_ending(group),
-        rate(group)?,
+        "{} {rate} from {} {} ({}){}",
+        phrases::with_verb(context, group, "handle"),
         clients(group),
         transports::phrase(group),
         load.join(", "),
         median.unwrap_or_default()
     );
-    Some(phrases::ended(context, &text, group, &Setting::ALL))
+    phrases::ended(context, &text, group, &Setting::ALL)
 }
 
 /// Says how throughput and response time change from the fewest clients to the most.
 pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
-    let [few, many] = sweep_figures::fewest_and_most_clients(context)?;
+    let ends = sweep_figures::fewest_and_most_clients(context)?;
+    change(ends, &format!("of {}", replicas(context, ends[0])), clients)
+}
+
+/// Gives throughput and response time of two configurations. `name` tells them apart, and `shared` is true of both.
+pub(super) fn change(
+    [few, many]: [&Group<'_>; 2],
+    shared: &str,
+    name: impl Fn(&Group<'_>) -> String,
+) -> Option<String> {
     Some(format!(
-        "In the workload {}, the throughput of {} goes from {} operations a second with {} to {} with {}. \
+        "In the workload {}, the throughput {shared} goes from {} operations a second with {} to {} with {}. \
          The median response time goes from {} to {}.",
         few.any().workload,
-        replicas(context, few),
         rate(few)?,
-        clients(few),
+        name(few),
         rate(many)?,
-        clients(many),
+        name(many),
         median(few)?,
         median(many)?
     ))
@@ -213,6 +230,10 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
             label.clear();
         }
     }
+    let what = match series[2].0.as_str() {
+        "" => "",
+        _ => "A ceiling is the rate of the same server without consensus and log.",
+    };
     let plot = sweep::draw(&sweep::Sweep {
         heading: heading("throughput-workload", "Throughput by workload"),
         what: "Operations per second by workload".to_owned(),
@@ -221,6 +242,5 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         quantities,
         ..sweep::Sweep::default()
     });
-    let what = "A ceiling is the rate of the same server without consensus and log.";
     Some(Figure::from_plot(plot, what).noting(trials::in_caption(&usual)))
 }

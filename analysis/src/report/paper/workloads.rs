@@ -9,8 +9,8 @@ use crate::input::op::ALL;
 use crate::lists::grouped_by;
 use crate::number::plain;
 use crate::report::context::Context;
-use crate::report::lists::{distinct, listed};
-use crate::report::phrases::{several, share_of_sends};
+use crate::report::lists::{distinct, listed, span};
+use crate::report::phrases::{self, several, share_of, share_of_sends};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
 
@@ -22,7 +22,7 @@ a user. Reads are linearizable unless the text says otherwise. A size with “ab
 /// A load with a smaller share of sends has many more reads than writes.
 const MOSTLY_READS: f64 = 0.25;
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 8] = [
     Column::text("workload", "workload"),
     Column::text("load", "load"),
     Column::text("transport", "transport"),
@@ -30,6 +30,7 @@ const COLUMNS: [Column; 7] = [
     Column::number("users", "users", ""),
     Column::number("rooms", "rooms", ""),
     Column::text("message", "message"),
+    Column::text("warmup_s", "warm-up"),
 ];
 
 /// Puts the loads of a chat first: those with writes, and with many more reads.
@@ -64,7 +65,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             )),
             Cell::text(transports.join(", ")),
             same.iter()
-                .find_map(|it| mix(it))
+                .find_map(|it| mix(context, it))
                 .map_or(Cell::Unknown, Cell::Text),
             count(workload.map(|it| it.population.users)),
             count(workload.map(|it| it.population.rooms)),
@@ -72,9 +73,25 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 "{about}{}",
                 Setting::MessageBytes.amount(same[0].any())
             )),
+            warmup_s(same).map_or(Cell::Unknown, |it| Cell::Text(it + " s")),
         ]);
     }
     table.without_empty_columns()
+}
+
+/// For example `0.25 to 2`. A stress run has no warm-up.
+pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
+    let loads = groups.iter().filter(|it| !it.is_stress());
+    span(loads.map(|it| it.any().warmup_s), plain)
+}
+
+/// Describes a mix of operations, if possible without a number.
+pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
+    match share_of_sends(context, group) {
+        f64::MIN_POSITIVE..MOSTLY_READS => "mostly reads".to_owned(),
+        0.75..1.0 => "mostly sends".to_owned(),
+        _ => phrases::mix(context, group),
+    }
 }
 
 /// For example `64 or 256 clients`, or `400 a second`.
@@ -97,21 +114,18 @@ fn load(groups: &[&Group<'_>]) -> String {
     }
 }
 
-/// Returns the measured share of each operation: `90 % sends, 10 % reads`.
-fn mix(group: &Group<'_>) -> Option<String> {
+/// Returns the share of each operation: `90 % sends, 10 % reads`.
+fn mix(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let operations = group.operations();
     if let [only] = operations.as_slice() {
         return Some(several(only));
     }
-    let all = group.ok_per_s(ALL).filter(|all| *all > 0.0)?;
-    let shares = operations
-        .into_iter()
-        .filter(|op| *op != ALL)
-        .filter_map(|op| {
-            Some(match group.ok_per_s(op)? / all * 100.0 {
-                ..1.0 => format!("a few {}", several(op)),
-                share => format!("{share:.0} % {}", several(op)),
-            })
-        });
+    group.ok_per_s(ALL).filter(|all| *all > 0.0)?;
+    let shares = operations.into_iter().filter(|op| *op != ALL).map(|op| {
+        match share_of(context, group, op) * 100.0 {
+            ..1.0 => format!("a few {}", several(op)),
+            share => format!("{share:.0} % {}", several(op)),
+        }
+    });
     Some(shares.collect::<Vec<_>>().join(", "))
 }

@@ -120,10 +120,12 @@ fn timeout(group: &Group<'_>) -> [Option<u64>; 2] {
     [group.any().election_min_ms, group.any().election_max_ms]
 }
 
-/// For example `150–300 ms`.
+/// For example `150–300 ms`. The timeout of a user's program is unknown.
 fn range(group: &Group<'_>) -> String {
-    let [least, most] = timeout(group).map(|ms| count(ms.unwrap_or(0)));
-    format!("{least}–{most} ms")
+    match timeout(group) {
+        [Some(least), Some(most)] => format!("{}–{} ms", count(least), count(most)),
+        _ => format!("the timeout of {}", group.any().system),
+    }
 }
 
 /// Names the settings that distinguish a group from others with the same timeout, and the `wanted` settings of its cluster.
@@ -190,7 +192,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             ms if ms.is_finite() => sig3(ms),
             _ => format!("more than {}", plain(it.limit_ms())),
         };
-        let name = if nth == 0 { "a timeout of " } else { "" };
+        let is_named = nth == 0 && timeout(it.group)[0].is_some();
+        let name = if is_named { "a timeout of " } else { "" };
         let median = format!("{time} ms with {name}{}", range(it.group));
         let groups = all.iter().map(|it| it.group);
         let own = differences(it.group, groups, |it| !is_shared(it), phrases::setting);

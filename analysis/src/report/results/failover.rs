@@ -187,9 +187,27 @@ pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
     sets.min_by_key(|set| (set.len() == 1, set[0].any().replicas != USUAL_REPLICAS))
 }
 
+/// Gives the usual cluster's mean outage, without the details of its load.
+pub(crate) fn in_short(context: &Context<'_>) -> Option<String> {
+    let group = usual(context)?[0];
+    let (fault, bound, ms) = (faults(group), bound(group), rounded(outage_ms(group)?));
+    Some(format!("After {fault}, writes stop for {bound}{ms} ms."))
+}
+
+/// Compares the subject's usual cluster with the systems that had the same faults.
+pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
+    let own = &usual(context.for_answers())?[0].runs[0].name;
+    let has_own = |set: &Vec<&Group<'_>>| set.iter().any(|it| it.runs[0].name == *own);
+    let set = measured(context).into_iter().find(has_own)?;
+    sentence(context, &set).filter(|_| set.len() > 1)
+}
+
 /// Says how long the usual cluster accepts no writes after a fault, or how long each system does.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let set = usual(context)?;
+    sentence(context, &usual(context)?)
+}
+
+fn sentence(context: &Context<'_>, set: &[&Group<'_>]) -> Option<String> {
     let first = set[0];
     let outage = |group: &&Group<'_>| {
         let row = group.any();

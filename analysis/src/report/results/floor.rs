@@ -8,15 +8,16 @@ use telegraft_formats::workload::AS_NEEDED;
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
+use crate::input::system::has_system_file;
 use crate::number::{sig3, spread};
 use crate::plots::{self, Colour, MOST_LINES};
 use crate::report::cells::{self, heading, ms, numbered};
-use crate::report::context::{Context, of_first_directory};
+use crate::report::context::{Context, USUAL_REPLICAS, of_first_directory};
 use crate::report::document::Figure;
 use crate::report::facets::Facets;
 use crate::report::lists::{evenly, span};
 use crate::report::table::{Cell, Column, Table};
-use crate::report::{phrases, trials};
+use crate::report::{english, phrases, trials};
 
 const CAPTION: &str = "\
 *Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
@@ -149,8 +150,25 @@ fn table_of(
     table
 }
 
-/// Says how far a single client's sends are above the floor.
+/// Returns the configurations of a user's program that differ only in the round trip. They have no floor, because the files
+/// do not say how the program uses its disk.
+pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut curves = context.curves_of(Setting::Rtt);
+    curves.retain(|curve| has_system_file(curve[0].any()));
+    let rank = |it: &Group<'_>| (it.any().replicas != USUAL_REPLICAS, it.any().clients != 1);
+    curves.sort_by_key(|curve| (curve[0].directory(), rank(curve[0])));
+    curves.into_iter().next().unwrap_or_default()
+}
+
+/// Says how far a single client's sends are above the floor, or else how they grow with the round trip.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    if let [near, .., far] = by_round_trip(context)[..] {
+        let change = english::change(&[Setting::Rtt], far.any(), near.any());
+        let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
+        let who = phrases::replicas(context, far);
+        let text = format!("{change}, the median send takes {slow} instead of {fast} ms on {who}");
+        return Some(phrases::ended(context, &text, far, &[Setting::Rtt]));
+    }
     let alone = measured(context).into_iter().filter(|(group, _)| {
         let row = group.any();
         row.clients == 1 && row.replicas > 1

@@ -101,11 +101,11 @@ fn not_used(group: &Group<'_>) -> String {
     }
 }
 
-/// Compares the systems in one sentence.
+/// Compares the subject with other systems in one sentence.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let rate = |group: &Group<'_>| group.throughput(whole(group)).map(rounded);
     let usual = context.usual_groups().into_iter();
-    let closed = usual.filter(|group| !group.is_open());
+    let closed = usual.filter(|group| !group.is_open() && context.is_subject(group));
     for usual in closed {
         let all: Vec<_> = std::iter::once(usual)
             .chain(beside(context, usual))

@@ -9,8 +9,22 @@ use crate::report::phrases::counted;
 use crate::report::results::{situations, stress};
 use crate::report::table::MARK;
 
-/// Returns whether the replicas kept what was acknowledged, and the same in sentences. The worst evidence decides, and leads.
+/// Returns the verdict of a report. That on a user's program sees only its results, and then names each other system that failed.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
+    let (mut consistent, mut text) = judged(context.for_answers());
+    if context.data.of_program.is_some() {
+        for other in context.data.of_others() {
+            if let (Some(false), found) = judged(&Context::new(&other)) {
+                text += &format!(" Another system, {}, failed. {found}", other.subject.name());
+                consistent = Some(false);
+            }
+        }
+    }
+    (consistent, text)
+}
+
+/// Returns whether the replicas kept what was acknowledged, and the same in sentences. The worst evidence decides, and leads.
+fn judged(context: &Context<'_>) -> (Option<bool>, String) {
     let (data, stressed) = (context.data, stress::verdict(context));
     let has_failed = data
         .runs

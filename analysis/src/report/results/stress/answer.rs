@@ -40,7 +40,7 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
 
 /// Returns the most important findings: the answer, and how old reads were.
 pub(crate) fn short(context: &Context<'_>) -> Vec<Text> {
-    let stress = &context.data.stress;
+    let stress = &context.for_answers().data.stress;
     if stress.is_empty() {
         return Vec::new();
     }
@@ -62,7 +62,7 @@ pub(crate) fn short(context: &Context<'_>) -> Vec<Text> {
 /// Returns whether all stress runs were consistent (`None` if some of them show too little), and the
 /// same as a sentence. Returns `None` without stress runs.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
-    let stress = &context.data.stress;
+    let stress = &context.for_answers().data.stress;
     let any = |answer| of(stress, answer).next().is_some();
     let consistent = if any(StressAnswer::Violated) {
         Some(false)
@@ -77,7 +77,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 /// Returns all findings.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let mut found = short(context);
-    let stress = &context.data.stress;
+    let stress = &context.for_answers().data.stress;
     found.extend(unknown(stress));
     found.extend(digests(stress));
     found.extend(outage(stress));
@@ -102,7 +102,7 @@ fn total(stress: &[Stress], figure: impl Fn(&StressVerdict) -> u64) -> u64 {
 }
 
 /// Returns the number of faults that had an effect.
-pub(crate) fn happened(stress: &[Stress]) -> u64 {
+fn happened(stress: &[Stress]) -> u64 {
     total(stress, |it| sum(it.faults.values().map(|of| of.happened)))
 }
 
@@ -249,10 +249,10 @@ fn fresh(stress: &[Stress]) -> Option<Text> {
             "{MARK} No linearizable read and no lease read was answered, so the run says nothing about them."
         )));
     }
+    let lease = String::from_iter((lease > 0).then(|| format!(" and {} lease", count(lease))));
     let reads = format!(
-        "The replicas answered {} linearizable and {} lease reads",
-        count(linearizable),
-        count(lease)
+        "The replicas answered {} linearizable{lease} reads",
+        count(linearizable)
     );
     let stale = violated(stress, STALE);
     let is_violated = of(stress, StressAnswer::Violated).next().is_some();
@@ -328,7 +328,7 @@ fn local(stress: &[Stress]) -> Option<Text> {
 
 /// Returns the main figures of all stress runs, with their names in `values.tex`.
 pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
-    let stress = &context.data.stress;
+    let stress = &context.for_answers().data.stress;
     let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
         return Vec::new();
     };

@@ -13,9 +13,7 @@ mod figure;
 mod tables;
 mod violations;
 
-pub(crate) use answer::{
-    effective_faults, happened, longest_outage, short, unknown, values, verdict,
-};
+pub(crate) use answer::{effective_faults, longest_outage, short, unknown, values, verdict};
 
 use crate::report::context::Context;
 use crate::report::document::Section;
@@ -38,12 +36,11 @@ check cannot see.";
 pub(crate) fn section(context: &Context<'_>) -> Section {
     let title = "Are all replicas consistent at any time?";
     let mut section = Section::new("stress", title);
-    if let Some((_, verdict)) = situations::verdict(context) {
-        let mut scripted = Section::new("situations", "Scripted situations");
-        scripted.list(vec![Text::plain(verdict)]);
-        scripted.table(situations::table(context));
-        section.section(scripted);
-    }
+    let mut scripted = Section::new("situations", "Scripted situations");
+    let verdict = situations::verdict(context.for_answers());
+    scripted.list(Vec::from_iter(verdict.map(|it| Text::plain(it.1))));
+    scripted.table(situations::table(context));
+    section.section(scripted);
     if context.data.stress.is_empty() {
         return section;
     }
@@ -51,8 +48,9 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     section.figures(figure::figures(context));
     section.table(tables::staleness(context));
     section.table(tables::runs(context));
-    section.table(tables::faults(context));
-    section.table(tables::operations(context));
+    // These tables add up the runs, and name no system.
+    section.table(tables::faults(context.for_answers()));
+    section.table(tables::operations(context.for_answers()));
     section.paragraph(Text::parse(CHECKED));
     section.section(violations::section(context));
     section

@@ -1,0 +1,140 @@
+//! Chooses the system that the answers are about, and separates its results from the others.
+
+use std::collections::HashSet;
+
+use telegraft_formats::results::OrOther;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::System;
+
+use crate::input::data::Data;
+use crate::input::run::Run;
+use crate::input::situations::{Situation, Standing};
+use crate::input::stress::{Stress, StressAnswer};
+use crate::input::system::{Subject, has_system_file, is_baseline};
+use crate::lists::distinct;
+
+impl Data {
+    /// Returns the directory and the name of each tested system, without the baseline.
+    fn systems(&self) -> Vec<(usize, &str)> {
+        let runs = self.runs.iter().filter(|run| !is_baseline(run.any()));
+        let runs = runs.map(|run| (run.source, run.any().system.as_str()));
+        let stress = self.stress.iter().map(|it| (it.source, it.system()));
+        let situations = self.situations.iter().map(|it| (it.source, &*it.system));
+        let all = runs.chain(stress).chain(situations);
+        distinct(all.filter(|(_, name)| !name.is_empty()))
+    }
+
+    /// Returns a system as a subject.
+    fn classified(&self, name: &str) -> Subject {
+        let mut rows = self.runs.iter().map(Run::any);
+        let row = rows.find(|row| row.system.as_str() == name);
+        match OrOther::<System>::from(name).known() {
+            Some(System::Telegraft) => Subject::Telegraft,
+            None if row.is_none_or(|it| has_system_file(it)) => Subject::Program(name.to_owned()),
+            _ => Subject::Peer(name.to_owned()),
+        }
+    }
+
+    /// Chooses the subject. A user's program comes before all other systems. Apart from that, the first directory decides.
+    pub(super) fn choose_subject(&mut self) {
+        let systems = self.systems();
+        let first = systems.iter().min_by_key(|(source, name)| {
+            let (it, listed) = (self.classified(name), &self.sources[*source].systems);
+            let nth = listed.iter().position(|other| other == name);
+            (!it.is_program(), *source, it != Subject::Telegraft, nth)
+        });
+        let Some(&(_, name)) = first else { return };
+        let own = systems.iter().filter(|it| it.1 == name).count();
+        let mut notes = Vec::new();
+        if own < systems.len() {
+            notes.push(format!("The verdict and the answers are about {name}, the first program of your own in these results."));
+        }
+        if own > 1 {
+            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. The first one with an experiment decides. Every violation counts."));
+        }
+        self.subject = self.classified(name);
+        if self.subject.is_program() && !notes.is_empty() {
+            self.unused.extend(notes);
+            self.of_program = Some(Box::new(self.of_system(&self.subject)));
+        }
+    }
+
+    /// Returns the results of each system but the subject.
+    pub(crate) fn of_others(&self) -> impl Iterator<Item = Data> {
+        let mut others = distinct(self.systems().iter().map(|it| self.classified(it.1)));
+        others.retain(|it| *it != self.subject);
+        others.into_iter().map(|it| self.of_system(&it))
+    }
+
+    /// Returns the results of one system, as if nothing else had been read.
+    pub(crate) fn of_system(&self, subject: &Subject) -> Data {
+        let (name, systems) = (subject.name(), self.systems());
+        let mut own = self.clone();
+        (own.subject, own.of_program) = (subject.clone(), None);
+        // The baseline is Telegraft's server, so it is no ceiling of another system.
+        let is_ceiling = |run: &Run| is_baseline(run.any()) && *subject == Subject::Telegraft;
+        own.runs
+            .retain(|run| run.any().system.as_str() == name || is_ceiling(run));
+        own.failed_audits.retain(|row| row.system.as_str() == name);
+        // A damaged file may not name its system, and so casts doubt on any.
+        own.stress.retain(|it| [name, ""].contains(&it.system()));
+        own.situations
+            .retain(|it| [name, ""].contains(&&*it.system));
+        if subject.is_program() {
+            own.drop_repetitions();
+        }
+        for source in (0..self.sources.len()).rev() {
+            let is_here = |it: &(usize, &str)| it.0 == source;
+            if systems.iter().any(is_here) && !own.systems().iter().any(is_here) {
+                own.remove_source(source);
+            }
+        }
+        own
+    }
+
+    /// Drops the experiments that an earlier directory has too, unless they found a violation.
+    ///
+    /// A directory keeps all runs of a workload if one of them is new, because it can be compared only with these.
+    fn drop_repetitions(&mut self) {
+        let (mut known, mut new) = (Vec::new(), HashSet::new());
+        for run in &self.runs {
+            let row = run.any();
+            let experiment = (&row.workload, Setting::ALL.map(|it| it.of(row)));
+            if !known.contains(&experiment) {
+                known.push(experiment);
+                new.insert((run.source, row.workload.clone()));
+            }
+        }
+        let is_new = |run: &Run| new.contains(&(run.source, run.any().workload.clone()));
+        let is_violated = |it: &Stress| it.answer() == StressAnswer::Violated;
+        let is_kept = |it: &&Stress| is_violated(it) || self.run_of(it).is_none_or(is_new);
+        self.stress = self.stress.iter().filter(is_kept).cloned().collect();
+        self.runs.retain(|run| is_new(run) || !run.audit_fine());
+        let all = self.situations.clone();
+        self.situations.retain(|it| {
+            let is_earlier = |other: &Situation| other.source < it.source && other.name == it.name;
+            it.standing == Standing::Violated || !all.iter().any(is_earlier)
+        });
+    }
+
+    /// Removes a directory, and renumbers the later ones.
+    fn remove_source(&mut self, source: usize) {
+        let prefix = self.sources.remove(source).name + "/";
+        self.problems.retain(|it| !it.file.starts_with(&prefix));
+        // Returns whether the index was that of another directory.
+        let renumber = |index: &mut usize| {
+            let is_kept = *index != source;
+            *index -= usize::from(*index > source);
+            is_kept
+        };
+        self.runs.retain_mut(|it| renumber(&mut it.source));
+        self.stress.retain_mut(|it| renumber(&mut it.source));
+        self.situations.retain_mut(|it| renumber(&mut it.source));
+        let mut next_alike = None;
+        for run in &mut self.runs {
+            if !renumber(&mut run.machine_and_build) {
+                run.machine_and_build = *next_alike.get_or_insert(run.source);
+            }
+        }
+    }
+}
