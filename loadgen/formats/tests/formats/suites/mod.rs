@@ -4,6 +4,7 @@ mod errors;
 mod explain;
 mod mutations;
 mod overrides;
+mod own_program;
 mod parts;
 mod places;
 mod round_trip;

@@ -1,0 +1,93 @@
+//! Tests the suites in which a user's own program takes Telegraft's place.
+
+use std::fs;
+
+use telegraft_formats::suite::{self, Configuration, Overrides};
+
+fn program(has: &str) -> Overrides {
+    let dir = tempfile::tempdir().expect("a directory");
+    let path = dir.path().join("mine.toml");
+    let text = format!("name = 'mine'\ncommand = ['false', '{{listen}}']\nhas = [{has}]");
+    fs::write(&path, text).expect("it is written");
+    Overrides {
+        systems: Some(vec![suite::load_system(&path).expect("it is right")]),
+        ..Overrides::default()
+    }
+}
+
+/// Returns the configurations and the note.
+fn planned(name: &str, overrides: &Overrides) -> (Vec<Configuration>, String) {
+    let (suite, note) = suite::load_with_note(name, overrides).expect(name);
+    (
+        suite.configurations().expect(name),
+        note.unwrap_or_default(),
+    )
+}
+
+#[test]
+fn three_routes_suffice_for_the_exam() {
+    let (runs, note) = planned("exam", &program(""));
+    for name in [
+        "mine-1-write-heavy",
+        "mine-5-read-heavy-rooms",
+        "mine-3-crowd-curve-clients-4",
+        "mine-3-send-only-network-rtt-20ms",
+        "mine-3-failover-killed",
+        "mine-5-elections-timeouts",
+    ] {
+        assert!(runs.iter().any(|it| it.name == name), "{name}");
+    }
+    assert!(runs.iter().all(|it| it.name.starts_with("mine-")));
+    assert!(note.contains("reads rooms instead of inboxes"), "{note}");
+    assert!(note.contains("socket, no-sync, disk"), "{note}");
+}
+
+#[test]
+fn open_loops_suit_a_slow_program_unless_the_user_chooses_the_load() {
+    let highest = |name, overrides: &Overrides| {
+        let rates = planned(name, overrides).0.into_iter().map(|it| {
+            let polls = it
+                .workload
+                .polling
+                .map(|polling| polling.rate(&it.workload.population));
+            it.workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0)
+        });
+        rates.fold(0.0, f64::max)
+    };
+    let mut overrides = program("'accounts', 'inbox'");
+    for name in ["default", "exam", "conditions", "failover", "peers"] {
+        assert!((20.0..=40.0).contains(&highest(name, &overrides)), "{name}");
+    }
+    assert!(highest("community", &overrides) >= 240.0);
+    overrides.rate = Some(700.0);
+    assert!(highest("failover", &overrides) >= 700.0);
+}
+
+#[test]
+fn a_note_names_the_optional_part_that_adds_runs() {
+    let has_lease = |runs: &[Configuration]| runs.iter().any(|it| it.name.ends_with("lease"));
+    let (runs, note) = planned("full", &program(""));
+    assert!(note.contains("does not list \"lease\": reads"), "{note}");
+    assert!(!has_lease(&runs));
+    assert!(has_lease(&planned("full", &program("'lease'")).0));
+}
+
+#[test]
+fn a_stored_suite_plans_the_same_runs() {
+    let (dir, overrides) = (tempfile::tempdir().unwrap(), program(""));
+    for name in [
+        "exam",
+        "full",
+        "conditions",
+        "elections",
+        "peers",
+        "original",
+    ] {
+        let first = suite::load(name, &overrides).unwrap();
+        let path = dir.path().join("suite.toml");
+        fs::write(&path, suite::resolved_text(&first, "0")).unwrap();
+        let (again, note) = planned(path.to_str().unwrap(), &overrides);
+        assert!(!again.is_empty() && note.is_empty(), "{name}: {note}");
+        assert_eq!(again, first.configurations().unwrap(), "{name}");
+    }
+}
