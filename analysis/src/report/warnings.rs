@@ -14,6 +14,9 @@ use super::{disturbed, phrases, precision};
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::run::Run;
 
+/// With fewer clients, a slow leader would often wait for its followers.
+const FEWEST_CLIENTS_FOR_SHARES: usize = 8;
+
 /// Returns the warnings of a report.
 pub(super) fn all(context: &Context<'_>) -> Vec<Text> {
     let sentences = sentences(context, Reader::User);
@@ -47,6 +50,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     }
     found.extend(runs.iter().filter_map(apart));
     found.extend(no_fail_over(runs));
+    found.extend(few_clients(context));
     found.extend(delivery::missed(context));
     found.extend(context.data.warnings());
     for source in &context.data.sources {
@@ -109,6 +113,20 @@ fn elections(runs: &[Run], reader: Reader) -> Option<String> {
         runs.len(),
         reader.reference(&worst.name)
     ))
+}
+
+/// Warns of shares with few clients. A follower that has not used up its share answers at full speed, unlike a slow machine.
+fn few_clients(context: &Context<'_>) -> Option<String> {
+    let closed = context.groups.iter().filter(|it| !it.is_open());
+    let mut limited = closed
+        .map(|it| it.any())
+        .filter(|it| it.cpus().is_some() && it.replicas > 1);
+    limited.any(|it| it.clients < FEWEST_CLIENTS_FOR_SHARES).then(|| {
+        format!(
+            "With fewer than {FEWEST_CLIENTS_FOR_SHARES} clients, shares of a processor hide the wait for the followers, so more \
+             replicas seem to cost too little."
+        )
+    })
 }
 
 /// Whether a warning tells of the invalid runs. Otherwise a note does.

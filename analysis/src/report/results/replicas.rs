@@ -117,6 +117,9 @@ pub(super) fn sizes_of<'c, 'a>(
 pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut usual = context.usual_groups();
     usual.sort_by_key(|group| (group.directory(), group.is_open()));
+    // A later directory may have sizes that the first one lacks.
+    let is_later = |it: &&Group<'_>| it.directory() > 0 && !it.is_stress();
+    usual.extend(context.groups.iter().filter(is_later));
     let Some(sizes) = usual.into_iter().find_map(|it| sizes_of(context, it)) else {
         return Vec::new();
     };
@@ -145,6 +148,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [shares, main] = &curves[..] {
         sentences.extend(with_shares(shares, main));
     }
+    sentences.extend(lower_bound(&curves));
     sentences.extend(busy(&curves[0]));
     Some(sentences.join(" "))
 }
@@ -174,7 +178,7 @@ fn with_shares(shares: &[&Group<'_>], main: &[&Group<'_>]) -> Option<String> {
             let [all, rest] =
                 [together, apart].map(|it| ((1.0 - it.ratio.value).max(0.0) * 100.0).round());
             format!(
-                " So shared processors cause about {} of the {all} percentage points.",
+                " So shared processors cause up to {} of the {all} percentage points.",
                 all - rest
             )
         }
@@ -187,6 +191,30 @@ fn with_shares(shares: &[&Group<'_>], main: &[&Group<'_>]) -> Option<String> {
         number(largest.any().replicas),
         phrases::untested(apart.ratio.trials)
     ))
+}
+
+/// Says if shares understate the loss of the largest cluster. The limiter's stops cost each leader about the same processor time,
+/// which brings their rates together. The leaders' times without shares show by how much.
+fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<String> {
+    let shares = curves
+        .first()
+        .filter(|it| it[0].any().cpus().is_some() && !it[0].is_open())?;
+    let unlimited_us = |own: &Group<'_>| {
+        let mut unlimited = curves.get(1)?.iter();
+        sharing::leader_us(unlimited.find(|it| it.any().replicas == own.any().replicas)?)
+    };
+    let mut larger = shares[1..].iter().rev();
+    let Some((largest, expected)) =
+        larger.find_map(|it| Some((it, unlimited_us(shares[0])? / unlimited_us(it)?)))
+    else {
+        return Some("Shares may understate a loss.".to_owned());
+    };
+    let found = difference(largest, shares[0], whole(largest), Metric::OkPerS)?;
+    let [found, expected] = [found.ratio.value, expected].map(|it| ((1.0 - it) * 100.0).round());
+    (expected > found.max(0.0)).then(|| {
+        let replicas = number(largest.any().replicas);
+        format!("The loss with shares is a lower bound: the leader's processor time without them suggests {expected} % for {replicas}.")
+    })
 }
 
 /// Says if the replicas of the largest cluster competed for processors.
@@ -211,7 +239,9 @@ pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
             phrases::untested(trials)
         ))
     });
-    let sentences = busy(curves.first()?).into_iter().chain(whole);
+    let sentences = [lower_bound(&curves), busy(curves.first()?), whole]
+        .into_iter()
+        .flatten();
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
