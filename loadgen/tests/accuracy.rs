@@ -27,7 +27,7 @@ use harness::{OtherProcesses, Plan, Ran, SleepProbe, alone, due, run, scenario};
 use hdrhistogram::Histogram;
 use server::Server;
 use telegraft_formats::results::LatencyUs;
-use telegraft_formats::workload::{Kind, Step};
+use telegraft_formats::workload::Step;
 
 use crate::fit::{ks_distance, ks_p_value};
 
@@ -319,8 +319,7 @@ fn operations_without_a_free_connection_are_unfinished() {
         row.ok_per_s <= 41.0 && row.ok_per_s < row.ok as f64 / 2.0,
         "{row:?}"
     );
-    let backlog = ran.measured.backlog.as_ref().unwrap();
-    assert!(backlog.is_overloaded(Kind::Send, ran.measured.window, false));
+    assert!(ran.measured.flow.is_overloaded(ran.measured.window, false));
 }
 
 #[test]

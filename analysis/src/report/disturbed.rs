@@ -16,6 +16,9 @@ use crate::input::run::Run;
 use crate::number::{Number, sig3};
 use crate::stats::MIN_TRIALS;
 
+/// In a trial of this length, a drift is no slow moment of the machine.
+const LONG_TRIAL_S: f64 = 20.0;
+
 /// Returns a warning for each kind of disturbance that may have made a figure wrong.
 pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let mut groups = context.all();
@@ -35,8 +38,9 @@ pub(super) fn note(context: &Context<'_>) -> Option<String> {
 /// Whether enough trials are undisturbed, and each figure of the group lies within the interval of those.
 fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
+    let drifts = !unsteady(group).is_empty();
     let mut calm = group.counted.clone();
-    calm.retain(|run| run.causes().is_empty() && !run.is_unsteady());
+    calm.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
     calm.retain(|run| !stalls.iter().any(|it| std::ptr::eq(it.0, *run)));
     if calm.len() == group.runs.len() {
         return true;
@@ -75,16 +79,26 @@ fn sentences(context: &Context<'_>, groups: &[&Group<'_>], reader: Reader) -> Ve
         ));
     }
 
-    let counted = groups.iter().flat_map(|it| &it.counted);
-    let unsteady = Vec::from_iter(counted.filter(|run| run.is_unsteady() && !run.is_stress()));
+    let unsteady = Vec::from_iter(groups.iter().flat_map(|it| unsteady(it)));
     if let Some(first) = unsteady.first() {
         found.push(format!(
-            "{} of {total} runs did not reach a steady state, so their figures depend on the length of the run{}.",
+            "{} of {total} runs did not reach a steady state, so their figures depend on the warm-up and the duration: {}{}.",
             unsteady.len(),
+            first.any().steady,
             reader.reference(&first.name)
         ));
     }
     found
+}
+
+/// Returns the trials of a group that were not steady. A short trial may have met a slow moment of the machine, so short trials
+/// count only if they are the majority.
+fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
+    let mut runs = group.counted.clone();
+    runs.retain(|run| run.is_unsteady() && !run.is_stress());
+    let is_majority = runs.len() * 2 > group.counted.len();
+    runs.retain(|run| is_majority || run.any().duration_s >= LONG_TRIAL_S);
+    runs
 }
 
 /// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.

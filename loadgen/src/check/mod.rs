@@ -4,8 +4,6 @@
 //! |---|---|
 //! | `interface/` | Does the program of a system file answer as it should, before any load? |
 //! | `flushes.rs` | Does the system sync a write before it acknowledges it? |
-//! | `steady.rs` | Was the throughput steady? |
 
 pub(crate) mod flushes;
 pub mod interface;
-pub mod steady;

@@ -121,7 +121,10 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
         .set_up(scenario, &context, Instant::now())
         .await
         .unwrap();
-    let clients = run.connect(scenario, clients, None).await.unwrap();
+    let clients = run
+        .connect(scenario, &context, clients, None)
+        .await
+        .unwrap();
     let before = server.messages();
     let start = Instant::now();
     if let Some((after, length)) = plan.stall {

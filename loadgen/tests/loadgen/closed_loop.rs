@@ -234,7 +234,10 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
             .set_up(&scenario, &context, Instant::now())
             .await
             .unwrap();
-        let clients = run.connect(&scenario, clients, None).await.unwrap();
+        let clients = run
+            .connect(&scenario, &context, clients, None)
+            .await
+            .unwrap();
         let loading = run.load(
             &scenario,
             &context,

@@ -10,6 +10,5 @@ mod exports;
 mod find_max;
 mod scrape;
 mod scrape_replica;
-mod steady;
 #[path = "../../generator/tests/generator/support/mod.rs"]
 mod support;

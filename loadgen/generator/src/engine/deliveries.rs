@@ -95,9 +95,8 @@ impl Deliveries {
         }
     }
 
-    /// Notes that one member has got these messages just now.
-    pub(crate) fn arrived(&self, ids: &[MessageId]) {
-        let now = Instant::now();
+    /// Notes that one member has these messages at the moment `at`.
+    pub(crate) fn arrived(&self, ids: &[MessageId], at: Instant) {
         let Delivering { open, counts } = &mut *locked(&self.state);
         for id in ids {
             let Some(message) = open.get_mut(id) else {
@@ -106,7 +105,7 @@ impl Deliveries {
             counts.ok += 1;
             put(
                 &mut counts.response,
-                now.saturating_duration_since(message.due),
+                at.saturating_duration_since(message.due),
             );
             (message.missing, message.exists) = (message.missing - 1, true);
             if message.missing == 0 {
@@ -161,7 +160,7 @@ mod tests {
         }
         assert!(!deliveries.is_waiting());
         tokio::time::advance(Duration::from_millis(2)).await;
-        deliveries.arrived(&[early, late]);
+        deliveries.arrived(&[early, late], Instant::now());
         deliveries.acknowledged(acknowledged);
         let counts = deliveries.counts();
         assert_eq!((counts.ok, counts.unfinished), (1, 2 + 3));

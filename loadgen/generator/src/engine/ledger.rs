@@ -1,5 +1,7 @@
 //! A client's record of its messages. It needs two bits per message, and one hash for all.
 
+use std::ops::Range;
+
 use xxhash_rust::xxh3::xxh3_64;
 
 /// A set of small numbers.
@@ -20,6 +22,17 @@ impl Bitmap {
         let new = self.0[word] & bit == 0;
         self.0[word] |= bit;
         new
+    }
+
+    /// Adds `numbers`, a word at a time.
+    pub(super) fn insert_all(&mut self, mut numbers: Range<u32>) {
+        while !numbers.is_empty() {
+            let first = numbers.start;
+            let count = (numbers.end - first).min(64 - first % 64);
+            self.insert(first);
+            self.0[Self::place(first).0] |= (u64::MAX >> (64 - count)) << (first % 64);
+            numbers.start += count;
+        }
     }
 
     /// Whether `number` is in the set.

@@ -58,17 +58,20 @@ pub struct Listeners {
 struct Shared {
     world: Arc<World>,
     routes: Routes,
+    /// The simulated delay from a replica to a listener.
+    way_back: Duration,
     connecting: Semaphore,
     findings: Mutex<Findings>,
 }
 
 impl Listeners {
-    /// Starts the listeners, and waits until each has its first page.
+    /// Starts the listeners, and waits until each has its first page. `round_trip` is their simulated distance from the replicas.
     pub async fn start(
         listening: Listening,
         world: &Arc<World>,
         driver: &dyn Driver,
         endpoints: &[Endpoint],
+        round_trip: Duration,
     ) -> Result<Self, ListenError> {
         let urls: Vec<String> = endpoints.iter().map(|each| each.url.clone()).collect();
         let leader = driver.leader(&urls).await;
@@ -84,6 +87,7 @@ impl Listeners {
         let shared = Arc::new(Shared {
             world: Arc::clone(world),
             routes: Routes::to(endpoints, Targets::Any)?,
+            way_back: round_trip / 2,
             connecting: Semaphore::new(CONNECTING),
             findings: Mutex::default(),
         });
@@ -213,7 +217,8 @@ impl Listener<'_> {
         let InboxRead { messages, cursor } = page.into();
         let ids = self.inbox.next(&messages).map_err(wrong)?;
         if let Some(deliveries) = world.deliveries.get() {
-            deliveries.arrived(&ids);
+            // A sleep would hold up the next page, which a real network does not.
+            deliveries.arrived(&ids, Instant::now() + self.shared.way_back);
         }
         (self.cursor, self.subscription) = (Some(cursor), Some(subscription));
         Ok(())

@@ -6,11 +6,13 @@
 //! that time it goes to an idle client; without one it waits (`queue.rs`). The queue stores no
 //! operations, because it can compute the due times again. If operations wait, `growth.rs` adds clients.
 
-pub mod backlog;
 pub mod client;
 pub mod collect;
 pub mod deliveries;
+#[cfg(test)]
+mod drawn;
 pub mod findings;
+pub mod flow;
 pub mod growth;
 mod inbox;
 pub mod ledger;
@@ -18,8 +20,10 @@ pub mod listeners;
 mod queue;
 pub mod recorder;
 mod set_up;
+pub mod steady;
 mod thread;
 pub mod world;
+pub mod writes;
 
 use std::io;
 use std::sync::Arc;
@@ -32,12 +36,13 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
-use self::backlog::Backlog;
+use self::flow::Flow;
 use self::growth::Growth;
 use self::thread::ThreadLoad;
+use self::writes::Writes;
 use crate::driver::{OPERATION_DEADLINE, Pool};
 use crate::engine::client::Client;
-use crate::engine::recorder::{Second, Timing, Window, Writes};
+use crate::engine::recorder::{Second, Timing, Window};
 use crate::locked;
 use crate::plan::{ClientPlan, Timeline};
 pub use crate::stop::Stop;
@@ -116,8 +121,8 @@ pub struct Loaded {
     pub writes: Writes,
     /// How well the generator kept time.
     pub timing: Timing,
-    /// The operations of an open loop over time.
-    pub backlog: Option<Backlog>,
+    /// The operations over time; none if no load ran.
+    pub flow: Option<Flow>,
     /// The recording of each thread.
     pub recording: Vec<RecordingPart>,
 }
@@ -126,6 +131,8 @@ pub struct Loaded {
 #[derive(Debug)]
 pub struct Threads {
     numbers: Vec<usize>,
+    /// The number of clients that have their connections. The others are spare.
+    connected: usize,
     threads: Vec<Thread>,
 }
 
@@ -136,17 +143,19 @@ struct Thread {
 }
 
 impl Threads {
-    /// Deals the clients out to `count` threads, at most one for each client, and waits until they have opened their connections.
-    /// What is not open by `until` is opened when an operation needs it.
+    /// Deals the clients out to at most `count` threads, and waits until the first `connected` have opened their connections. What
+    /// is not open by `until` is opened when an operation needs it. The other clients are spare, and only for a load with a [`Growth`].
     ///
     /// # Errors
     /// When a thread cannot be started.
     pub async fn connect(
         clients: Vec<Client>,
+        connected: usize,
         count: usize,
         until: Instant,
     ) -> Result<Self, LoadError> {
-        let count = count.clamp(1, clients.len().max(1));
+        let connected = connected.min(clients.len());
+        let count = count.clamp(1, connected.max(1));
         let numbers = clients.iter().map(|it| it.number() as usize).collect();
         let mut parts = Vec::from_iter((0..count).map(|_| (Pool::default(), Vec::new())));
         for (nth, client) in clients.into_iter().enumerate() {
@@ -164,6 +173,7 @@ impl Threads {
                 // The receiver may have been dropped; ignore the error.
                 let _ = answer.send(thread::main(
                     clients,
+                    (nth..connected).step_by(count).len(),
                     pool,
                     (together, until),
                     connecting,
@@ -176,7 +186,11 @@ impl Threads {
         }
         drop(connecting);
         all_connected.recv().await;
-        Ok(Threads { numbers, threads })
+        Ok(Threads {
+            numbers,
+            connected,
+            threads,
+        })
     }
 
     /// The number of threads.
@@ -196,9 +210,10 @@ impl Load {
     /// # Errors
     /// When a thread fails.
     pub async fn run(self) -> Result<Loaded, LoadError> {
-        let (count, clients) = (self.threads.count(), self.threads.numbers.len());
+        let (count, clients) = (self.threads.count(), self.threads.connected);
         let of = u32::try_from(count).expect("threads are few");
-        let mut backlog = None;
+        let is_closed = matches!(self.work, LoadPlan::Closed(_));
+        let flow = Flow::new(self.start, self.window, is_closed.then_some(clients));
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut dealt = Vec::from_iter((0..count).map(|_| Vec::new()));
@@ -212,7 +227,6 @@ impl Load {
                 targets,
                 growth,
             } => {
-                backlog = Some(Backlog::new(&timeline, self.start, self.window));
                 let timeline = timeline.among(clients);
                 let own = |nth| LoadPlan::Open {
                     timeline: timeline.of_thread(Share { nth, of }),
@@ -229,7 +243,7 @@ impl Load {
                 work,
                 start: self.start,
                 window: self.window,
-                backlog: backlog.clone(),
+                flow: flow.clone(),
                 drain: self.drain,
                 stop: self.stop.clone(),
                 seconds: self.seconds.clone(),
@@ -238,7 +252,7 @@ impl Load {
             outcomes.push(thread.outcome);
         }
         let mut loaded = Loaded {
-            backlog,
+            flow: Some(flow),
             ..Loaded::default()
         };
         for outcome in outcomes {
@@ -246,7 +260,7 @@ impl Load {
             loaded.clients.extend(part.clients);
             loaded.writes.add(&part.writes);
             loaded.timing.add(&part.timing);
-            if let (Some(sum), Some(more)) = (&mut loaded.backlog, &part.backlog) {
+            if let (Some(sum), Some(more)) = (&mut loaded.flow, &part.flow) {
                 sum.add(more);
             }
             loaded.recording.extend(part.recording);

@@ -7,7 +7,7 @@
 //! window is not cut off. The operation counts in the second in which it completed.
 //!
 //! The rate counts other operations: those that were completed in the window, whenever they were due. A closed loop counts an
-//! operation at an edge of the window by its part inside it. `backlog.rs` has the rule for an open loop.
+//! operation at an edge of the window by its part inside it. `flow.rs` corrects the count after the load.
 //!
 //! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
 //! witness of it. To add it for each client would raise the count. So it takes the place of the client's next success of its kind, if it
@@ -22,9 +22,9 @@ use telegraft_formats::results::{LatencyUs, Operation, RunRow, SCHEMA_VERSION, T
 use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
-use super::ledger::Bitmap;
+use super::flow::Flow;
+use super::writes::Writes;
 use crate::driver::{Tries, Trouble};
-use crate::engine::backlog::Backlog;
 use crate::engine::client::Ending;
 use crate::stop::Stop;
 
@@ -306,47 +306,13 @@ impl Timing {
     }
 }
 
-/// The milliseconds since the start of the window in which a write succeeded, as a bitmap.
-#[derive(Clone, Debug, Default)]
-pub struct Writes(Bitmap);
-
-impl Writes {
-    fn insert(&mut self, since: Duration) {
-        let milli = u32::try_from(since.as_millis()).expect("runs are bounded");
-        self.0.insert(milli);
-    }
-
-    /// Adds the writes of another thread.
-    pub fn add(&mut self, other: &Writes) {
-        self.0.add(&other.0);
-    }
-
-    /// Returns the last millisecond in which a write succeeded.
-    pub fn last(&self) -> Option<u64> {
-        self.0.last()
-    }
-
-    /// Returns the longest time without a successful write that begins between `lost` and `until`. It lasts until the next
-    /// write, or until `until` if none follows. All times are in milliseconds.
-    pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
-        let written = |at: &u64| u32::try_from(*at).is_ok_and(|at| self.0.contains(at));
-        let (mut last, mut longest) = (lost, 0);
-        let next = (until..=self.last().unwrap_or(0)).find(written);
-        for at in (lost..until).filter(written).chain([next.unwrap_or(until)]) {
-            longest = longest.max(at.saturating_sub(last));
-            last = at;
-        }
-        longest
-    }
-}
-
 /// Records the operations of one thread.
 #[derive(Debug)]
 pub struct Recorder {
     window: Window,
     stop: Stop,
-    /// The operations of an open loop over time; none in a closed loop.
-    pub(super) backlog: Option<Backlog>,
+    /// The operations over time; none in a stress run.
+    pub(super) flow: Option<Flow>,
     /// The current second.
     second: usize,
     counts: Box<ByKind>,
@@ -356,19 +322,19 @@ pub struct Recorder {
     started: usize,
     /// Seconds that are over and not passed on yet.
     over: VecDeque<Second>,
-    /// When writes succeeded.
+    /// When writes waited and succeeded.
     pub writes: Writes,
     /// How punctual the generator was.
     pub timing: Timing,
 }
 
 impl Recorder {
-    /// Returns an empty recorder. An open loop has a `backlog`.
-    pub fn new(window: Window, stop: Stop, backlog: Option<Backlog>) -> Self {
+    /// Returns an empty recorder. Without a `flow`, the load is a closed loop.
+    pub fn new(window: Window, stop: Stop, flow: Option<Flow>) -> Self {
         Recorder {
             window,
             stop,
-            backlog,
+            flow,
             second: 0,
             counts: Box::default(),
             queued: 0,
@@ -382,6 +348,10 @@ impl Recorder {
     /// The window, which a stop has ended early.
     pub fn window(&self) -> Window {
         self.window.until(&self.stop)
+    }
+
+    fn is_open(&self) -> bool {
+        self.flow.as_ref().is_some_and(Flow::is_open)
     }
 
     /// Ends all seconds before `second`.
@@ -418,12 +388,12 @@ impl Recorder {
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.started = self.started.saturating_sub(1);
-        // A final error such as 404, or a wrong answer, is no sign of overload, so it does not add to the backlog.
-        let is_final = |it: &Trouble| !it.is_transient() && *it != Trouble::Status(429);
-        if let Some(backlog) = &mut self.backlog
-            && (outcome == Ending::Ok || !tries.troubles.last().is_some_and(is_final))
+        // Other errors, such as 404, 500 or a broken connection, are no sign of overload.
+        if let Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504)) = tries.troubles.last()
+            && outcome != Ending::Ok
+            && let Some(flow) = &mut self.flow
         {
-            backlog.was_due(kind, times.due);
+            flow.shed(kind, times.due);
         }
         let window = self.window();
         self.complete(window, kind, times, outcome);
@@ -471,35 +441,44 @@ impl Recorder {
     /// Advances to the second in which an operation ended, and adds a success to the throughput.
     fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
         let since = times.done - window.from;
-        self.reach(window.second_at(since));
+        if since.as_secs() > self.second as u64 {
+            self.reach(window.second_at(since));
+        }
+        if kind == Kind::Send && times.done >= window.from {
+            self.writes
+                .insert(times.due - window.from, since, outcome == Ending::Ok);
+        }
         if outcome != Ending::Ok {
             return;
         }
-        let counts = &mut self.counts[kind.index()];
-        counts.completed += match &mut self.backlog {
-            Some(backlog) => f64::from(window.contains(backlog.succeeded(kind, times))),
-            None => window.part_of(times.due, times.done),
+        if let Some(flow) = &mut self.flow {
+            flow.succeeded(kind, times);
+        }
+        let completed = if self.is_open() {
+            f64::from(window.contains(times.done))
+        } else {
+            window.part_of(times.due, times.done)
         };
+        let counts = &mut self.counts[kind.index()];
+        counts.completed += completed;
         if window.contains(times.done) {
             // If the operation's second was already passed on, the operation is counted at the start of the current one.
             let in_second = since.saturating_sub(Duration::from_secs(self.second as u64));
             counts.ok_per_100ms.0[in_second.subsec_millis() as usize / 100] += 1;
-        }
-        if kind == Kind::Send && times.done >= window.from {
-            self.writes.insert(since);
         }
     }
 
     /// Counts an operation with its times, in the current second.
     fn count(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         let Times { due, taken, done } = times;
+        let is_open = self.is_open();
         let counts = &mut self.counts[kind.index()];
         counts.add_attempts(tries);
         match outcome {
             Ending::Ok => {
                 counts.ok += 1;
                 put(&mut counts.response, done - due);
-                if self.backlog.is_some() {
+                if is_open {
                     put(counts.service.get_or_insert_with(histogram), done - taken);
                 }
             }
@@ -535,10 +514,16 @@ impl Recorder {
     /// Records that an operation was given up at `now`, or that no client has taken it.
     pub fn unfinished(&mut self, kind: Kind, due: Instant, now: Instant, tries: &Tries) {
         let window = self.window();
-        if let Some(backlog) = &mut self.backlog {
-            backlog.was_due(kind, due);
+        if let Some(flow) = &mut self.flow {
+            flow.shed(kind, due);
         }
-        if window.contains(due) || self.backlog.is_none() && window.overlaps(due, now) {
+        if kind == Kind::Send {
+            // An operation that no client took has waited behind others, which mark the time since. There may be millions of them.
+            let until = if tries.attempts == 0 { due } else { now };
+            self.writes
+                .insert(due - window.from, until - window.from, false);
+        }
+        if window.contains(due) || !self.is_open() && window.overlaps(due, now) {
             self.reach(window.second_at(now - window.from));
             let counts = &mut self.counts[kind.index()];
             counts.add_attempts(tries);

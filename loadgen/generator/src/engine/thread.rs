@@ -1,7 +1,9 @@
 //! One thread of the generator: its clients, and the tasks that dispatch operations to them, pass its
 //! measurements on and watch how well it keeps time.
 
+use std::ops::Range;
 use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -15,7 +17,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::backlog::Backlog;
+use super::flow::Flow;
 use super::growth::{Growth, MOST_OPENING, Pace};
 use super::queue::{Next, Queue};
 use super::{LoadError, LoadPlan, Loaded, Stop, locked};
@@ -38,7 +40,7 @@ const GROWTH_PAUSE: Duration = Duration::from_millis(1);
 #[derive(Debug)]
 pub(super) struct ThreadLoad {
     pub(super) work: LoadPlan,
-    pub(super) backlog: Option<Backlog>,
+    pub(super) flow: Flow,
     pub(super) start: Instant,
     pub(super) window: Window,
     pub(super) drain: Duration,
@@ -61,6 +63,10 @@ struct Shared {
     targets: usize,
     /// For each client that the thread may get, wakes it when there is an operation for it.
     wake: Vec<Notify>,
+    /// The places of the clients that have a session, but connect only when they are first woken.
+    spare: Range<usize>,
+    /// The number of spare clients that are woken and not yet connected.
+    connecting: AtomicUsize,
     /// Wakes the task that adds clients.
     lack: Notify,
     pace: Mutex<Pace>,
@@ -94,10 +100,11 @@ impl Shared {
     }
 }
 
-/// Runs a thread. It connects `together` clients at a time, but not beyond `until`. Then it drops `connecting` to signal that
-/// it is ready, and waits for its `load`.
+/// Runs a thread. It connects the first `connected` clients, `together` at a time, but not beyond `until`. Then it drops
+/// `connecting` to signal that it is ready, and waits for its `load`.
 pub(super) fn main(
     mut clients: Vec<Client>,
+    connected: usize,
     pool: Pool,
     (together, until): (usize, Instant),
     connecting: mpsc::Sender<()>,
@@ -109,18 +116,24 @@ pub(super) fn main(
         .build()
         .map_err(LoadError::Runtime)?;
     runtime.block_on(async {
-        let all = stream::iter(&mut clients).for_each_concurrent(together, Client::connect);
+        let all =
+            stream::iter(&mut clients[..connected]).for_each_concurrent(together, Client::connect);
         let _ = timeout_at(until, all).await;
         drop(connecting);
         match load.await {
-            Ok(load) => load.run(clients, pool).await,
+            Ok(load) => load.run(clients, connected, pool).await,
             Err(_) => Ok(Loaded::default()),
         }
     })
 }
 
 impl ThreadLoad {
-    async fn run(self, clients: Vec<Client>, pool: Pool) -> Result<Loaded, LoadError> {
+    async fn run(
+        self,
+        clients: Vec<Client>,
+        connected: usize,
+        pool: Pool,
+    ) -> Result<Loaded, LoadError> {
         let timer = || Timer::new().map_err(LoadError::Timer);
         let (plans, queue, targets, growth) = match self.work {
             LoadPlan::Closed(plans) => (plans, None, 1, None),
@@ -137,11 +150,17 @@ impl ThreadLoad {
             start: self.start,
             window: self.window,
             stop: self.stop.clone(),
-            recorder: Mutex::new(Recorder::new(self.window, self.stop.clone(), self.backlog)),
+            recorder: Mutex::new(Recorder::new(
+                self.window,
+                self.stop.clone(),
+                Some(self.flow),
+            )),
             recording: Mutex::new(self.recording),
             queue: queue.map(Mutex::new),
             targets,
             wake: (0..most).map(|_| Notify::new()).collect(),
+            spare: connected..clients.len(),
+            connecting: AtomicUsize::new(0),
             lack: Notify::new(),
             pace: Mutex::new(Pace::new(self.start)),
             give_up: Stop::default(),
@@ -158,7 +177,6 @@ impl ThreadLoad {
                 Arc::clone(&shared),
                 growth,
                 Arc::new(pool),
-                clients.len(),
                 add,
             ));
         }
@@ -232,7 +250,7 @@ impl Shared {
             clients,
             writes: recorder.writes,
             timing: recorder.timing,
-            backlog: recorder.backlog,
+            flow: recorder.flow,
             recording: recording.into_iter().collect(),
         }
     }
@@ -320,6 +338,14 @@ async fn open_loop(
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
     let target = client.number() as usize % shared.targets;
+    if shared.spare.contains(&place) {
+        shared.wake[place].notified().await;
+        if shared.waiting(Instant::now()) == 0 && locked(queue).next_due_ns().is_none() {
+            return;
+        }
+        client.connect().await;
+        shared.connecting.fetch_sub(1, Ordering::Relaxed);
+    }
     let mut free = Instant::now().max(shared.start);
     loop {
         let taken = Instant::now();
@@ -381,29 +407,45 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
     let end = shared.stop.at().unwrap_or(shared.window.to);
     let end = shared.nanos(end.min(shared.window.to));
     locked(queue).end_at(end, |place| shared.wake[place].notify_one());
+    // The woken clients take the last operations first. Then the spare clients help with what still waits, or end.
+    sleep(GROWTH_PAUSE).await;
+    shared
+        .connecting
+        .fetch_add(shared.spare.len(), Ordering::Relaxed);
+    shared.wake[shared.spare.clone()]
+        .iter()
+        .for_each(Notify::notify_one);
 }
 
-/// Adds clients while the thread has too few, and passes each to `added` once it is connected. `clients` is the initial number.
+/// Adds clients while the thread has too few, and passes each to `added` once it is connected.
 async fn add_clients(
     shared: Arc<Shared>,
     growth: Arc<Growth>,
     pool: Arc<Pool>,
-    mut clients: usize,
     added: mpsc::Sender<Client>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
     // Sessions are opened on separate connections, so that they never occupy a connection that an operation needs.
     let (mut for_sessions, mut opening) = (Pool::default(), JoinSet::new());
+    let (mut spare, mut clients) = (shared.spare.clone(), shared.spare.end);
     while !shared.stop.is_stopped() {
         let before = shared.waiting(Instant::now());
         sleep(GROWTH_PAUSE).await;
         let now = Instant::now();
         while opening.try_join_next().is_some() {}
         let lacking = locked(queue).lacking(shared.nanos(now));
+        // Spare clients join even if nothing succeeds, because one replica that hangs may hold the few others.
+        while (shared.connecting.load(Ordering::Relaxed) as u64) < lacking
+            && let Some(place) = spare.next()
+        {
+            shared.connecting.fetch_add(1, Ordering::Relaxed);
+            shared.wake[place].notify_one();
+        }
         // A queue that shrinks, as after a stall, needs no more clients.
         let is_shrinking = shared.waiting(now) < before;
         let useful = locked(&shared.pace).useful_clients(now);
         while !is_shrinking
+            && spare.is_empty()
             && (opening.len() as u64) < lacking
             && clients < useful
             && let Some(session) = growth.open(&for_sessions)

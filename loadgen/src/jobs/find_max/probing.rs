@@ -280,16 +280,18 @@ mod tests {
     use telegraft_formats::suite::{Overrides, load_workload};
     use telegraft_formats::workload::{Share, Tls};
     use telegraft_generator::engine::collect::Collected;
-    use telegraft_generator::engine::recorder::{ByKind, Counts, Timing, Writes};
+    use telegraft_generator::engine::flow::Flow;
+    use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
     use telegraft_generator::engine::world::Checks;
+    use telegraft_generator::engine::writes::Writes;
     use tokio::time::Instant;
 
     use super::*;
     use crate::jobs::run::{Audited, ClusterFacts, Measured, RunContext};
     use crate::scrape::Scraped;
 
-    /// Concludes half a minute of `chat` within its goals, with the successes and the median of each second.
-    fn concluded(ok: fn(u64) -> u64, p50_us: fn(u64) -> u64) -> Done {
+    /// Concludes half a minute of `chat` within its goals, with the median of each second.
+    fn concluded(p50_us: fn(u64) -> u64) -> Done {
         let workload = load_workload("chat", &Overrides::default()).unwrap();
         let scenario = Scenario::new(workload, 1, None).unwrap();
         let run = Run {
@@ -320,20 +322,20 @@ mod tests {
             (total[kind.index()].ok, total[kind.index()].completed) = (100, 100.0);
             total[kind.index()].response.record_n(1_000, 100).unwrap();
         }
+        let window = run.window(Instant::now());
         let measured = Measured {
             elections: Vec::new(),
             clients: Vec::new(),
             collected: Collected {
                 total,
-                rows: Vec::new(),
-                ok: (0..30).map(ok).collect(),
                 p50_us: (0..30).map(p50_us).collect(),
+                ..Collected::default()
             },
             seen: Counts::default(),
             writes: Writes::default(),
             timing: Timing::default(),
-            backlog: None,
-            window: run.window(Instant::now()),
+            flow: Flow::new(window.from, window, None),
+            window,
             began: SystemTime::now(),
             generator_cpu_s: 0.0,
             machine: None,
@@ -362,20 +364,24 @@ mod tests {
     }
 
     #[test]
-    fn an_unsteady_run_counts_with_a_warning_and_a_growing_queue_is_a_miss() {
-        let steady = concluded(|_| 400, |_| 1_000);
-        assert!(steady.notes.is_empty() && judge(400.0, 1, &steady).meets);
-        let slowing = concluded(|second| 400 - 8 * second, |_| 1_000);
-        let growing = concluded(|_| 400, |second| 1_000 + 500 * second);
-        for done in [&slowing, &growing] {
+    fn an_unsteady_run_counts_and_a_growing_queue_is_a_miss() {
+        let steady = concluded(|_| 1_000);
+        assert!(steady.unsteady.is_none() && judge(400.0, 1, &steady).meets);
+        let warming = concluded(|second| 20_000 - 500 * second);
+        let growing = concluded(|second| 1_000 + 500 * second);
+        for done in [&warming, &growing] {
             assert_eq!(done.judgement.flaw, None);
-            let finding = format!("counts, but was not steady: {}", done.judgement.steady);
-            assert!(done.notes[0].contains(&finding), "{:?}", done.notes);
+            assert!(
+                done.line
+                    .steady
+                    .as_str()
+                    .starts_with("the median response time")
+            );
         }
-        assert!(judge(400.0, 1, &slowing).meets);
+        assert!(judge(400.0, 1, &warming).meets);
         let probe = judge(400.0, 1, &growing);
         assert!(
-            probe.valid && !probe.meets && probe.why.contains("grows"),
+            probe.valid && !probe.meets && probe.why.contains("rose"),
             "{probe:?}"
         );
     }

@@ -1,7 +1,8 @@
 //! Opens the connections with which a load begins, and says how many more an open loop may add.
 //!
 //! By Little's law, an open loop needs its rate times the response time. It begins with enough for answers that are several times as
-//! slow as a write to the idle cluster, because a new session takes as long as a write.
+//! slow as a write to the idle cluster, because a new session takes as long as a write. Its further sessions are spare and have no
+//! connection yet, because an idle connection may hold one of a server's few threads.
 
 use std::sync::Arc;
 use std::thread::available_parallelism;
@@ -19,11 +20,15 @@ use telegraft_generator::engine::world::World;
 use telegraft_generator::plan::Scenario;
 use tokio::time::{Instant, sleep_until};
 
-use super::{LEAD, Measured, Run, RunError, all};
+use super::{LEAD, Measured, Run, RunContext, RunError, all};
 use crate::jobs::descriptors;
 
 /// How long the first connections may take to open. They are not opened earlier either, because a server may close idle ones.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
+/// The first connections of an open loop suffice for answers that take at least so long.
+const LEAST_RESPONSE: Duration = Duration::from_millis(10);
+/// An open loop begins with so many more connections, because random arrivals come in clusters.
+const RESERVE: usize = 3;
 
 /// The clients of a run, ready for its load.
 #[derive(Debug)]
@@ -49,6 +54,7 @@ impl Run {
     pub async fn connect(
         &self,
         scenario: &Scenario,
+        context: &RunContext<'_>,
         mut clients: Vec<Client>,
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
@@ -63,7 +69,7 @@ impl Run {
         let threads = available_parallelism()
             .map_or(1, usize::from)
             .min(descriptors::most_threads(files));
-        let mut growth = None;
+        let (mut growth, mut connected) = (None, clients.len());
         if workload.fixed_connections().is_none() {
             let mut most = *NEEDED_CONNECTIONS.end();
             if !shares_sockets {
@@ -74,14 +80,18 @@ impl Run {
                 (workload.connections()..).filter(|number| self.share.has(*number as u64));
             let numbers = numbers.take(most.saturating_sub(clients.len())).collect();
             let mut own = Growth::new(&clients, numbers).await?;
-            let first = scenario.most_due_within(LEAST_SLOW.max((own.idle_write() + way) * SLOW));
-            own.add_until(first, &mut clients).await?;
+            let slow = (own.idle_write() + way) * SLOW;
+            own.add_until(scenario.most_due_within(slow.max(LEAST_SLOW)), &mut clients)
+                .await?;
+            let needed = scenario.most_due_within(slow.max(LEAST_RESPONSE));
+            connected = (needed.div_ceil(self.share.of as usize) + RESERVE)
+                .next_multiple_of(self.spread(scenario, context));
             growth = Some(Arc::new(own));
         }
         let until = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
         sleep_until(until - CONNECT_LIMIT).await;
         let world = Arc::clone(clients[0].world());
-        let threads = Threads::connect(clients, threads, until).await?;
+        let threads = Threads::connect(clients, connected, threads, until).await?;
         Ok(Connected {
             threads,
             growth,
@@ -102,14 +112,14 @@ impl Run {
         measured: &mut Measured,
         allowed: usize,
     ) {
-        let Some(backlog) = &measured.backlog else {
+        if !measured.flow.is_open() {
             return;
-        };
+        }
         let total = &measured.collected.total;
         let due = all(total).due().max(1) as f64;
         let of_kind = |kind: Kind| {
             let share = total[kind.index()].due() as f64 / due;
-            Some(backlog.fastest(kind)?.mul_f64(share))
+            Some(measured.flow.usual_service(kind)?.mul_f64(share))
         };
         let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
         let needed = scenario.most_due_within(idle * SLOW) / self.share.of as usize;

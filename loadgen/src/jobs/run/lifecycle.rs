@@ -15,7 +15,7 @@ use telegraft_generator::plan::Scenario;
 use telegraft_generator::{audit, driver};
 use tokio::time::Instant;
 
-use super::summary::{caveat, delay_warning, unsteady_warning};
+use super::summary::{caveat, delay_warning};
 use super::verdict::{is_overloaded, steadiness};
 use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError};
 use crate::check::flushes;
@@ -74,11 +74,14 @@ impl Run {
             let listeners = match scenario.workload().listening {
                 Some(listening) => {
                     let (world, driver) = (clients[0].world(), driver::of(self.system));
-                    Some(Listeners::start(listening, world, driver, context.endpoints).await?)
+                    let way = self.client_round_trip(scenario.workload().targets);
+                    Some(Listeners::start(listening, world, driver, context.endpoints, way).await?)
                 }
                 None => None,
             };
-            let clients = self.connect(scenario, clients, steps.start_at).await?;
+            let clients = self
+                .connect(scenario, context, clients, steps.start_at)
+                .await?;
             Ok::<_, RunError>((clients, flushes, listeners))
         };
         let Some(prepared) = context.stop.unless_stopped(preparing).await else {
@@ -257,7 +260,7 @@ impl Run {
         }
     }
 
-    /// Judges the run, and writes its results. The notes say if it does not count, was not steady, or had a late generator.
+    /// Judges the run, and writes its results. The notes say if it does not count, or had a late generator.
     pub(crate) fn conclude(
         &self,
         scenario: &Scenario,
@@ -266,8 +269,7 @@ impl Run {
     ) -> Result<Done, ResultsError> {
         let (judgement, line) = self.write(scenario, context, &measured, &facts)?;
         let (_, unsteady) = steadiness(scenario.workload(), &facts, &measured);
-        let note = caveat(scenario, &measured, &judgement, &line)
-            .or_else(|| Some(unsteady_warning(self, scenario, &judgement, unsteady?)));
+        let note = caveat(scenario, &measured, &judgement, &line);
         let workload = scenario.workload();
         let is_news = judgement.flaw.is_none() && workload.is_closed() && !workload.overload;
         let late = delay_warning(&line).filter(|_| is_news);

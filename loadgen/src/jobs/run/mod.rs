@@ -45,17 +45,18 @@ use telegraft_formats::results::{
 use telegraft_formats::settings::{Added, Setting, Value};
 use telegraft_formats::systems::{Promise, Promises, System};
 use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
-use telegraft_formats::workload::{Kind, Share, Targets, Tls};
+use telegraft_formats::workload::{Share, Targets, Tls};
 use telegraft_generator::audit::{Expected, audit};
 use telegraft_generator::driver::{Endpoint, SetUpError, SetUpParams};
-use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::{Collected, Collector, Tick};
 use telegraft_generator::engine::deliveries::Deliveries;
 use telegraft_generator::engine::findings::Findings;
+use telegraft_generator::engine::flow::Flow;
 use telegraft_generator::engine::ledger::Ledger;
-use telegraft_generator::engine::recorder::{Counts, Timing, Window, Writes};
+use telegraft_generator::engine::recorder::{Counts, Timing, Window};
 use telegraft_generator::engine::world::Checks;
+use telegraft_generator::engine::writes::Writes;
 use telegraft_generator::engine::{Load, LoadPlan, SECONDS_CAPACITY, Stop, set_up};
 pub use telegraft_generator::plan::{Scenario, ScenarioError};
 use telegraft_generator::{audit, driver};
@@ -135,8 +136,8 @@ pub struct Measured {
     pub writes: Writes,
     /// How punctual the generator was.
     pub timing: Timing,
-    /// The operations of an open loop over time.
-    pub backlog: Option<Backlog>,
+    /// The operations over time.
+    pub flow: Flow,
     /// The window that was measured. A stop ends it early.
     pub window: Window,
     /// When the window started.
@@ -294,6 +295,17 @@ impl Run {
         }
     }
 
+    /// Returns the number of replicas if each client keeps to one of them; otherwise 1.
+    fn spread(&self, scenario: &Scenario, context: &RunContext<'_>) -> usize {
+        let targets = scenario.workload().targets;
+        let is_spread = targets == Targets::Any && self.entry(targets).is_none();
+        if is_spread {
+            context.endpoints.len()
+        } else {
+            1
+        }
+    }
+
     /// Returns the work of this machine's clients.
     fn work(
         &self,
@@ -306,12 +318,9 @@ impl Run {
             return Ok(LoadPlan::Closed(plans));
         }
         let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
-        let targets = scenario.workload().targets;
-        let is_spread = targets == Targets::Any && self.entry(targets).is_none();
-        let replicas = context.endpoints.len();
         Ok(LoadPlan::Open {
             timeline: timeline.of_machine(self.share),
-            targets: if is_spread { replicas } else { 1 },
+            targets: self.spread(scenario, context),
             growth: clients.growth.clone(),
         })
     }
@@ -398,16 +407,8 @@ impl Run {
             processors_in(window, context.stop)
         );
         let (mut loaded, mut collected) = (loaded?, collected?);
-        if let Some(backlog) = &loaded.backlog {
-            // A load that keeps up completes what it offers. Which answers fall into the window is then a matter of chance.
-            for (kind, counts) in Kind::ALL.into_iter().zip(collected.total.iter_mut()) {
-                counts.completed = if backlog.ends_behind(kind, window.until(context.stop)) {
-                    counts.completed.min(counts.due() as f64)
-                } else {
-                    counts.ok as f64
-                };
-            }
-        }
+        let flow = loaded.flow.expect("the load ran");
+        flow.settle(&mut collected.total, window.until(context.stop));
         loaded.clients.sort_unstable_by_key(Client::number);
         let mut measured = Measured {
             clients: loaded.clients,
@@ -416,7 +417,7 @@ impl Run {
             elections: Vec::new(),
             writes: loaded.writes,
             timing: loaded.timing,
-            backlog: loaded.backlog,
+            flow,
             window: window.until(context.stop),
             began,
             generator_cpu_s,

@@ -2,12 +2,11 @@
 
 use std::ops::Range;
 
-use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use super::{ClusterFacts, Measured};
 
-/// The longest time without a successful write after a fault.
+/// The longest time after a fault in which writes were wanted and none succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Outage {
     pub(super) ms: u64,
@@ -27,12 +26,11 @@ impl Outage {
         };
         let (first, (last, end)) = (facts.faults.first()?.0, *facts.faults.last()?);
         let [first, last, end] = [first, last, end].map(milli);
-        let ms = measured.writes.longest_gap(first, end);
-        let since = measured.writes.last().unwrap_or(0).max(first);
-        let has_failed = measured.collected.total[Kind::Send.index()].missed() > 0;
+        let ms = measured.writes.longest_outage(first, end);
+        let stopped = measured.writes.stopped_at().map(|at| at.max(first));
         Some(Outage {
             ms,
-            unended_from_ms: (has_failed && is_outage(since..end, ms, last)).then_some(since),
+            unended_from_ms: stopped.filter(|since| is_outage(*since..end, ms, last)),
         })
     }
 }

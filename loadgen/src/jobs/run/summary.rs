@@ -110,21 +110,6 @@ pub(super) fn delay_warning(line: &RunLine) -> Option<String> {
     ))
 }
 
-/// Warns about a run that is valid, but was not steady.
-pub(super) fn unsteady_warning(
-    run: &Run,
-    scenario: &Scenario,
-    judgement: &Judgement,
-    unsteady: Flaw,
-) -> String {
-    format!(
-        "warning: {} counts, but was not steady: {}. {}",
-        run.id,
-        judgement.steady,
-        unsteady.advice(scenario.workload())
-    )
-}
-
 fn numbers(measured: &Measured) -> String {
     let counts = all(&measured.collected.total);
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));

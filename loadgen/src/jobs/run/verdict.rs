@@ -4,17 +4,19 @@ use std::time::Duration;
 
 use telegraft_formats::results::cause::{Cause, MAX_BUSY, verdict_advice};
 use telegraft_formats::results::slo::Miss;
-use telegraft_formats::results::{LatencyUs, OrOther, RunVerdict, SloResult, SteadyResult, slo};
-use telegraft_formats::workload::{Arrival, Kind, SEEN, Spacing, Workload};
+use telegraft_formats::results::{
+    LatencyUs, MeasuredColumn, OrOther, RunVerdict, SloResult, SteadyResult, Word as _, slo,
+};
+use telegraft_formats::workload::{Arrival, Kind, SEEN, Spacing, Stage, Workload};
 use telegraft_generator::audit;
 use telegraft_generator::driver::OPERATION_DEADLINE;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
+use telegraft_generator::engine::steady::{self, Unsteady};
 use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
 use super::{ClusterFacts, Measured, Run};
-use crate::check::steady::{self, Steadiness};
 
 /// The largest share of operations that may fail, if the workload sets no other. With more
 /// failures, the run does not measure its workload.
@@ -24,10 +26,9 @@ const MAX_ERRORS: f64 = 0.01;
 const MAX_LAG_US: u64 = 5_000;
 /// A larger delay is fine if it is at most this share of the 99th percentile of response times.
 const LAG_SHARE: f64 = 0.05;
-/// If the median response time of an open loop grows by at least this share, a queue grows: the
-/// offered rate is higher than the system's throughput, and latencies depend on the length of the
-/// run.
-const GROWS: f64 = 1.0;
+/// In a run of this length, rising response times show an overload that is too slight for [`is_overloaded`]. In a shorter run, they
+/// may be a slow moment of the machine.
+const LONG_RUN: Duration = Duration::from_secs(20);
 
 /// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +47,7 @@ pub enum Flaw {
     Errors,
     /// Operations started late although connections were free.
     ScheduleMissed,
-    /// The throughput changed during the run.
+    /// The figures changed during the run, or the run was too short.
     NotSteady,
     /// Response times grew during the run.
     QueueGrew,
@@ -237,9 +238,7 @@ pub(super) fn is_overloaded(
     );
     // Each operation's kind is drawn at random.
     let is_random = !is_even || scenario.kinds().len() > 1;
-    let backlog = measured.backlog.as_ref();
-    let is_overloaded = |kind| backlog.is_some_and(|it| it.is_overloaded(kind, window, is_random));
-    Kind::ALL.into_iter().any(is_overloaded)
+    measured.flow.is_overloaded(window, is_random)
 }
 
 /// Returns the text for the column `steady`, and how the run was not steady.
@@ -248,65 +247,36 @@ pub(super) fn steadiness(
     facts: &ClusterFacts,
     measured: &Measured,
 ) -> (String, Option<Flaw>) {
-    let throughput = match throughput_steadiness(workload, facts, measured) {
-        Ok(throughput) => throughput,
-        Err(why) => return (format!("not judged: {why}"), None),
-    };
-    if let Some(grows) = queue_grows(workload, measured) {
-        return (grows, Some(Flaw::QueueGrew));
+    if let Some(why) = why_not_judged(workload, facts) {
+        return (format!("not judged: {why}"), None);
     }
-    let flaw = match throughput {
-        Steadiness::Steady | Steadiness::NotJudged { .. } => None,
-        _ => Some(Flaw::NotSteady),
+    let is_overloaded = measured.measures.get(MeasuredColumn::Overloaded) > Some(0.0);
+    let p50_us = &measured.collected.p50_us;
+    let unsteady = match steady::judge(&measured.flow, measured.window, p50_us, is_overloaded) {
+        Some(unsteady) => unsteady,
+        None if is_overloaded => return ("not judged: the load was too high".to_owned(), None),
+        None => return (SteadyResult::Steady.name().to_owned(), None),
     };
-    (throughput.to_string(), flaw)
+    let is_long = measured.window.length() >= LONG_RUN;
+    let flaw = match unsteady {
+        Unsteady::Response(change) if is_long && change.to > change.from => Flaw::QueueGrew,
+        _ => Flaw::NotSteady,
+    };
+    (unsteady.to_string(), Some(flaw))
 }
 
-/// Returns whether the throughput was steady, or why that is not judged.
-fn throughput_steadiness(
-    workload: &Workload,
-    facts: &ClusterFacts,
-    measured: &Measured,
-) -> Result<Steadiness, &'static str> {
-    if !facts.faults.is_empty() {
-        return Err("replicas were hit by faults");
-    }
+/// Says why no steady state can be expected of a run, if that is so.
+fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static str> {
+    let changes = |stages: &[Stage]| {
+        let mut rates = stages
+            .iter()
+            .flat_map(|it| [it.rate, it.to.unwrap_or(it.rate)]);
+        rates.any(|rate| rate != stages[0].rate)
+    };
     match &workload.arrival {
-        Arrival::Trace { .. } => return Err("the load of a recording varies"),
-        Arrival::Open { stages, .. } => {
-            let first = stages.first().map(|stage| stage.rate);
-            let changes = |stage: &telegraft_formats::workload::Stage| {
-                Some(stage.rate) != first || stage.to.is_some_and(|to| Some(to) != first)
-            };
-            if stages.iter().any(changes) {
-                return Err("the offered load changes");
-            }
-        }
-        Arrival::Closed { .. } => {}
-    }
-    Ok(steady::judge(&whole(measured, &measured.collected.ok)))
-}
-
-/// Returns the values of the window's whole seconds.
-fn whole(measured: &Measured, per_second: &[u64]) -> Vec<f64> {
-    let whole = usize::try_from(measured.window.length().as_secs()).expect("runs are bounded");
-    let seconds = per_second.iter().take(whole);
-    seconds.map(|value| *value as f64).collect()
-}
-
-/// Says that the queue of an open loop grew, if it did. In a long run, the response times show even an overload
-/// that is too slight for [`is_overloaded`].
-fn queue_grows(workload: &Workload, measured: &Measured) -> Option<String> {
-    if workload.is_closed() {
-        return None;
-    }
-    match steady::judge(&whole(measured, &measured.collected.p50_us)) {
-        Steadiness::Trend { change, .. } | Steadiness::Shift { change, .. } if change >= GROWS => {
-            Some(format!(
-                "the median response time grows by {:.0} % over the window: operations arrive faster than they finish",
-                change * 100.0
-            ))
-        }
+        _ if !facts.faults.is_empty() => Some("replicas were hit by faults"),
+        Arrival::Trace { .. } => Some("the load of a recording varies"),
+        Arrival::Open { stages, .. } if changes(stages) => Some("the offered load changes"),
         _ => None,
     }
 }

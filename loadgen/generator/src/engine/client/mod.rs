@@ -297,7 +297,7 @@ impl Client {
             state.cursor = Some(page.cursor);
             state.inbox = inbox.lasts;
             if let Some(deliveries) = world.deliveries.get().filter(|it| it.is_poller(user)) {
-                deliveries.arrived(&ids);
+                deliveries.arrived(&ids, Instant::now());
             }
         }
         Ok(!complete)

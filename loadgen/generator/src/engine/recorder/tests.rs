@@ -1,9 +1,8 @@
 use super::*;
-use crate::engine::queue::tests::timeline;
 
 fn open_loop(window: Window) -> Recorder {
-    let backlog = Backlog::new(&timeline(&[]), window.from, window);
-    Recorder::new(window, Stop::default(), Some(backlog))
+    let flow = Flow::new(window.from, window, None);
+    Recorder::new(window, Stop::default(), Some(flow))
 }
 
 fn millis(count: u64) -> Duration {
@@ -287,26 +286,4 @@ fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
         [10; 10],
         "a success while the run drains is in no tenth"
     );
-}
-
-#[test]
-fn the_longest_gap_counts_from_the_loss_of_the_leader() {
-    let (mut one, mut other) = (Writes::default(), Writes::default());
-    // The gap before 500 ms is no fail-over. The leader is killed at 1000, and writes succeed again
-    // from 1740.
-    for at in (500..1_000).step_by(2).chain((1_740..4_000).step_by(2)) {
-        one.insert(millis(at));
-        other.insert(millis(at + 1));
-    }
-    one.add(&other);
-    assert_eq!((one.last(), Writes::default().last()), (Some(3_999), None));
-    assert_eq!(one.longest_gap(1_000, 4_000), 740);
-    assert_eq!(
-        one.longest_gap(1_000, 1_100),
-        740,
-        "the window ends before the next write"
-    );
-    assert_eq!(one.longest_gap(3_000, 4_000), 1);
-    assert_eq!(one.longest_gap(3_000, 9_000), 5_001);
-    assert_eq!(Writes::default().longest_gap(1_000, 4_000), 3_000);
 }

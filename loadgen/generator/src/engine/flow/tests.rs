@@ -1,7 +1,6 @@
 //! Loads against simulated servers, whose truth is known.
 
 use super::*;
-use crate::engine::queue::tests::timeline;
 use crate::plan::draw::Draws;
 
 /// The due times of a constant rate for `seconds`.
@@ -44,30 +43,30 @@ fn judged(
         from: at(warmup),
         to: at(warmup + duration),
     };
-    let nanos = Vec::from_iter(dues.iter().map(|due| (due * 1e9).ceil() as u64));
-    let mut backlog = Backlog::new(&timeline(&nanos), start, window);
-    dues.iter()
-        .for_each(|due| backlog.was_due(Kind::Send, at(*due)));
-    let mut answers = Vec::from_iter(
-        dues.iter()
-            .filter_map(|due| Some((at(server(*due)?), at(*due)))),
-    );
-    answers.sort_unstable();
-    let counted = answers.into_iter().map(|(done, due)| {
-        backlog.succeeded(
-            Kind::Send,
-            Times {
-                due,
-                taken: due,
-                done,
-            },
-        )
-    });
-    let rate = counted.filter(|moment| window.contains(*moment)).count() as f64 / duration;
+    let (mut flow, mut total) = (Flow::new(start, window, None), ByKind::default());
+    let counts = &mut total[Kind::Send.index()];
+    for (due, done) in dues.iter().map(|due| (at(*due), server(*due).map(at))) {
+        if let Some(done) = done {
+            flow.succeeded(
+                Kind::Send,
+                Times {
+                    due,
+                    taken: due,
+                    done,
+                },
+            );
+            counts.ok += u64::from(window.contains(due));
+            counts.completed += f64::from(window.contains(done));
+        } else {
+            flow.shed(Kind::Send, due);
+            counts.failed += u64::from(window.contains(due));
+        }
+    }
+    flow.settle(&mut total, window);
     (
-        backlog.ends_behind(Kind::Send, window),
-        backlog.is_overloaded(Kind::Send, window, is_random),
-        rate,
+        flow.ends_behind(Kind::Send, window),
+        flow.is_overloaded(window, is_random),
+        total[Kind::Send.index()].completed / duration,
     )
 }
 

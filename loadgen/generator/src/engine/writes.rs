@@ -1,0 +1,95 @@
+//! Notes when writes waited and when they succeeded, to find an outage. A time in which nobody wants to write is none.
+
+use std::time::Duration;
+
+use super::ledger::Bitmap;
+
+/// The writes in each millisecond since the start of the window.
+#[derive(Clone, Debug, Default)]
+pub struct Writes {
+    succeeded: Bitmap,
+    /// The milliseconds in which a write failed, or at whose end a write was due and had no outcome yet.
+    wanted: Bitmap,
+}
+
+impl Writes {
+    /// Notes a write. Its times count from the start of the window.
+    pub(super) fn insert(&mut self, due: Duration, done: Duration, is_ok: bool) {
+        let [due, done] =
+            [due, done].map(|it| u32::try_from(it.as_millis()).expect("runs are bounded"));
+        self.wanted.insert_all(due..done + u32::from(!is_ok));
+        if is_ok {
+            self.succeeded.insert(done);
+        }
+    }
+
+    /// Adds the writes of another thread.
+    pub fn add(&mut self, other: &Writes) {
+        self.succeeded.add(&other.succeeded);
+        self.wanted.add(&other.wanted);
+    }
+
+    /// Returns the millisecond of the last success, or 0, if a write was wanted in vain after it.
+    pub fn stopped_at(&self) -> Option<u64> {
+        let last = self.succeeded.last().unwrap_or(0);
+        (self.wanted.last()? >= last).then_some(last)
+    }
+
+    /// Returns the longest outage that begins between `lost` and `until`. An outage begins when a write is wanted. It lasts until
+    /// any write succeeds, or until `until` if none does. All times are in milliseconds.
+    pub fn longest_outage(&self, lost: u64, until: u64) -> u64 {
+        let has = |set: &Bitmap, at: u64| u32::try_from(at).is_ok_and(|at| set.contains(at));
+        let (mut began, mut longest) = (None, 0);
+        for at in lost..=until.max(self.succeeded.last().unwrap_or(0)) {
+            if has(&self.succeeded, at) {
+                longest = longest.max(began.take().map_or(1, |began| at - began));
+            }
+            if at < until && has(&self.wanted, at) {
+                began.get_or_insert(at);
+            }
+        }
+        longest.max(began.map_or(0, |began| until - began))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Merges writes that each had a thread of their own.
+    fn writes(all: &[(u64, u64, bool)]) -> Writes {
+        let mut sum = Writes::default();
+        for &(due, done, is_ok) in all {
+            let mut own = Writes::default();
+            own.insert(
+                Duration::from_millis(due),
+                Duration::from_millis(done),
+                is_ok,
+            );
+            sum.add(&own);
+        }
+        sum
+    }
+
+    #[test]
+    fn an_outage_counts_from_the_fault_and_idle_time_is_none() {
+        let writes = writes(&[(0, 900, true), (990, 1_740, true), (3_500, 3_502, true)]);
+        assert_eq!(writes.longest_outage(1_000, 9_000), 740);
+        assert_eq!(writes.longest_outage(1_000, 1_100), 740);
+        assert_eq!(writes.longest_outage(2_000, 9_000), 2);
+        assert_eq!(writes.longest_outage(4_000, 9_000), 0);
+        assert_eq!(writes.stopped_at(), None);
+    }
+
+    #[test]
+    fn a_failed_write_begins_an_outage_that_only_a_success_ends() {
+        let writes = writes(&[
+            (1_200, 1_200, false),
+            (1_800, 1_801, true),
+            (3_000, 3_001, false),
+        ]);
+        assert_eq!(writes.longest_outage(1_000, 3_100), 601);
+        assert_eq!(writes.longest_outage(1_000, 5_000), 2_000);
+        assert_eq!(writes.stopped_at(), Some(1_801));
+    }
+}
