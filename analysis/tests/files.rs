@@ -15,6 +15,8 @@ mod histograms;
 mod large;
 #[path = "files/mutated.rs"]
 mod mutated;
+#[path = "files/nothing_vanishes.rs"]
+mod nothing_vanishes;
 #[path = "files/scale.rs"]
 mod scale;
 

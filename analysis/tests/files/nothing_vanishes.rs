@@ -1,0 +1,265 @@
+//! Whatever a report is given and does not use is counted in its summary, and no violation is lost.
+
+use proptest::collection::vec;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+use telegraft_analysis::compare;
+use telegraft_analysis::report::Summary;
+
+use super::*;
+
+fn summary(paths: &[&Path]) -> Summary {
+    let paths = Vec::from_iter(paths.iter().map(|it| it.to_path_buf()));
+    report::draft(&paths).unwrap().summary().clone()
+}
+
+/// Returns the warnings and the notes.
+fn remarks(summary: &Summary) -> String {
+    [&summary.warnings[..], &summary.notes].concat().join("\n")
+}
+
+fn copy_tree(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().flatten() {
+        if entry.path().is_dir() {
+            copy_tree(&entry.path(), &to.join(entry.file_name()));
+        } else {
+            fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+        }
+    }
+}
+
+/// Sets a column of `runs.csv` in the rows whose index `is_chosen`.
+fn set(dir: &Path, column: &str, text: &str, is_chosen: impl Fn(usize) -> bool) {
+    let path = dir.join("runs.csv");
+    let Ok(bytes) = fs::read(&path) else { return };
+    let mut reader = ::csv::Reader::from_reader(&bytes[..]);
+    let mut writer = ::csv::Writer::from_path(path).unwrap();
+    let names = reader.headers().unwrap().clone();
+    assert!(names.iter().any(|it| it == column), "{column}");
+    writer.write_record(&names).unwrap();
+    for (at, row) in reader.records().flatten().enumerate() {
+        let cell = |(name, old)| {
+            if name == column && is_chosen(at) {
+                text
+            } else {
+                old
+            }
+        };
+        writer
+            .write_record(names.iter().zip(&row).map(cell))
+            .unwrap();
+    }
+}
+
+fn write_situations(dir: &Path, standing: &str, interrupted: bool) {
+    let file = json!({"schema_version": 1, "system": "mine", "interrupted": interrupted, "situations": [
+        {"name": "killed-leader", "standing": "passed"},
+        {"name": "figure-8", "standing": standing, "reason": null},
+    ]});
+    fs::create_dir_all(dir).unwrap();
+    fs::write(dir.join("situations.json"), file.to_string()).unwrap();
+}
+
+#[test]
+fn situations_get_a_report_and_the_worst_one_decides() {
+    let dir = tempfile::tempdir().unwrap();
+    for (standing, interrupted, expected) in [
+        ("passed", false, Some(true)),
+        ("passed", true, None),
+        ("failed", false, None),
+        ("a later word", false, None),
+        ("violated", true, Some(false)),
+    ] {
+        write_situations(dir.path(), standing, interrupted);
+        let found = summary(&[dir.path()]);
+        assert_eq!(found.consistent, expected, "{standing}");
+        assert_eq!(remarks(&found), "");
+    }
+    report(dir.path());
+    assert!(table_row(dir.path(), "situations", "| mine | figure-8").contains("⚠ violated"));
+    let sides = [committed("open"), dir.path().to_owned()];
+    let compared = compare::sides(&sides[..1], &sides, 0.02).unwrap();
+    assert!(compared.terminal().contains("(1 violated)"));
+
+    edit(&dir.path().join("situations.json"), |text| {
+        text[..40].to_owned()
+    });
+    let found = summary(&[&committed("stress/five"), dir.path()]);
+    assert_eq!(found.consistent, None);
+    assert!(remarks(&found).contains("situations.json:1"));
+}
+
+#[test]
+fn the_error_of_a_formula_is_named_with_its_line_in_any_column() {
+    for column in ["ok_per_s", "workload", "audit"] {
+        let dir = copy("open");
+        set(dir.path(), column, "#REF!", |at| at == 0);
+        let found = summary(&[dir.path()]);
+        let place = format!("runs.csv:2: column {column}: \"#REF!\"");
+        assert!(remarks(&found).contains(&place), "{found:?}");
+        assert_eq!(found.consistent, Some(true));
+    }
+}
+
+#[test]
+fn a_file_of_runs_has_a_report_with_or_without_its_directory() {
+    let (whole, dir) = (summary(&[&committed("well")]), copy("well"));
+    assert_eq!(summary(&[&committed("well/runs.csv")]), whole);
+
+    let file = dir.path().join("my runs.csv");
+    fs::rename(dir.path().join("runs.csv"), &file).unwrap();
+    let alone = summary(&[&file]);
+    let rates = |it: &Summary| Vec::from_iter(it.rows.iter().map(|row| row.ops_per_s));
+    assert_eq!(rates(&alone), rates(&whole));
+    assert!(remarks(&alone).contains("median trial"));
+    let rows = ResultDir::open(&committed("well"))
+        .unwrap()
+        .read_runs()
+        .unwrap()
+        .rows;
+    let is_trial = |id: &str| id.starts_with("telegraft-1-write-heavy-t");
+    let trials = rows
+        .iter()
+        .filter(|(_, it)| is_trial(&it.run_id) && it.op.as_str() == "all");
+    let mut p99 = Vec::from_iter(trials.map(|(_, it)| match it.response_p99_us {
+        LatencyUs::Known(us) => us,
+        other => panic!("{other:?}"),
+    }));
+    p99.sort_unstable();
+    assert_eq!(alone.rows[0].p99, LatencyUs::Known(p99[p99.len() / 2]));
+}
+
+#[test]
+fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
+    let (first, second) = (copy("well"), copy("well"));
+    edit(&second.path().join("runs.csv"), |text| {
+        let is_kept =
+            |line: &&str| line.starts_with("schema") || line.contains("telegraft-1-write-heavy-t");
+        text.lines()
+            .filter(is_kept)
+            .flat_map(|line| [line, "\n"])
+            .collect()
+    });
+    set(second.path(), "replicas", "7", |_| true);
+    set(second.path(), "config_hash", "seven", |_| true);
+    let both = [first.path(), second.path()];
+    let draft = report::draft(&both.map(Path::to_owned)).unwrap();
+    assert!(draft.summary().rows.iter().any(|row| row.replicas == 7));
+    assert!(
+        draft
+            .report()
+            .markdown
+            .contains("paired only within a directory")
+    );
+
+    set(second.path(), "warmup_s", "7.5", |_| true);
+    let text = remarks(&summary(&both));
+    assert!(text.contains("×7") && text.contains("warm-up"), "{text}");
+}
+
+/// What happens to a result directory.
+#[derive(Clone, Debug)]
+enum Harm {
+    /// A column gets a text in some rows.
+    Cells(&'static str, &'static str, std::ops::Range<usize>),
+    Remove(&'static str),
+    CutInHalf(&'static str),
+}
+
+fn harm() -> impl Strategy<Value = Harm> {
+    use prop::sample::select;
+    let files = [
+        "runs.csv",
+        "latency",
+        "verdict",
+        "intervals.csv",
+        "suite.toml",
+        "environment.json",
+    ];
+    let columns = select(vec!["ok_per_s", "replicas", "response_p99_us", "trial"]);
+    let cells = (
+        columns,
+        select(vec!["#REF!", "fast", "-1"]),
+        0..4_usize,
+        1..40_usize,
+    );
+    prop_oneof![
+        3 => cells.prop_map(|(column, text, from, rows)| Harm::Cells(column, text, from..from + rows)),
+        2 => select(files.to_vec()).prop_map(Harm::Remove),
+        1 => select(files[3..].to_vec()).prop_map(Harm::CutInHalf),
+    ]
+}
+
+fn apply(harm: &Harm, dir: &Path) {
+    match harm {
+        Harm::Cells(column, text, rows) => set(dir, column, text, |at| rows.contains(&at)),
+        Harm::Remove(name) if dir.join(name).is_dir() => {
+            fs::remove_dir_all(dir.join(name)).unwrap()
+        }
+        Harm::Remove(name) | Harm::CutInHalf(name) if !dir.join(name).exists() => {}
+        Harm::Remove(name) => fs::remove_file(dir.join(name)).unwrap(),
+        Harm::CutInHalf(name) => edit(&dir.join(name), |text| text[..text.len() / 2].to_owned()),
+    }
+}
+
+/// Returns the number that follows these words, or 0 without them.
+fn number_after(words: &str, text: &str) -> usize {
+    let rest = text.split_once(words).map_or("0", |it| it.1);
+    rest.split(' ').next().unwrap().parse().unwrap()
+}
+
+fn run_count(dir: &Path) -> usize {
+    let rows = ResultDir::open(dir).unwrap().read_runs().unwrap().rows;
+    std::collections::BTreeSet::from_iter(rows.into_iter().map(|it| it.1.run_id)).len()
+}
+
+proptest! {
+    // A failure prints its seed and the smallest input.
+    #![proptest_config(ProptestConfig { cases: 48, max_shrink_iters: 64, ..ProptestConfig::default() })]
+
+    #[test]
+    #[ignore = "slow: the gate runs it"]
+    fn each_run_is_used_or_counted_and_no_violation_is_lost(
+        inputs in vec((prop::sample::select(vec!["well", "open", "stress/five", "stress/violated"]), vec(harm(), 0..4), 0..10), 1..4),
+    ) {
+        let root = tempfile::tempdir().unwrap();
+        copy_tree(&committed("open"), &root.path().join("sound"));
+        let (mut given, mut is_violated, mut named) = (run_count(&committed("open")), false, Vec::new());
+        for (at, (name, harms, plant)) in inputs.iter().enumerate() {
+            let dir = root.path().join(format!("input-{at}"));
+            copy_tree(&committed(name), &dir);
+            let runs = run_count(&dir);
+            if *plant == 0 {
+                set(&dir, "audit", "a message is lost", |row| row == 1);
+            }
+            for harm in harms {
+                apply(harm, &dir);
+            }
+            let (has_rows, has_verdict) = (dir.join("runs.csv").exists(), dir.join("verdict").exists());
+            if *plant == 1 {
+                let parent = if has_rows { &dir } else { root.path() };
+                write_situations(&parent.join("situations-mine"), "violated", false);
+            }
+            is_violated |= *plant == 1 || *plant == 0 && has_rows || *name == "stress/violated" && (has_rows || has_verdict);
+            if has_rows {
+                given += runs;
+            } else {
+                named.push(format!("input-{at}"));
+            }
+        }
+        let draft = report::draft(&[root.path().to_owned()]).unwrap();
+        let text = remarks(draft.summary());
+        prop_assert_eq!(draft.summary().consistent == Some(false), is_violated, "{}", &draft.summary().verdict);
+        prop_assert!(named.iter().all(|it| text.contains(it)), "{}", text);
+        match draft.json() {
+            Ok(json) => {
+                let used = serde_json::from_str::<Value>(&json).unwrap()["runs"].as_array().unwrap().len();
+                let counted = number_after("readable row: ", &text) + number_after("as copies: ", &text);
+                prop_assert_eq!(used + counted, given, "{}", text);
+            }
+            // A file without any readable row ends the command.
+            Err(error) => prop_assert!(error.to_string().contains("runs.csv:2"), "{}", error),
+        }
+    }
+}
