@@ -5,9 +5,10 @@ use std::{fs, io};
 
 use telegraft_formats::results::{
     ClusterRow, EventRow, IntervalRow, ProbeRow, Problem, ResultsError, Row as _, RunRow, StageRow,
-    is_mac_companion,
+    for_each_row, is_mac_companion,
 };
 
+use crate::input::audit_row::AuditRow;
 use crate::io_failure;
 
 /// The file that `stress --situations` writes.
@@ -67,6 +68,11 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
         inside,
         problems(others, "there is no runs.csv in it: left out"),
     ))
+}
+
+/// Whether `path` is a file that lacks the columns of `runs.csv`.
+pub fn is_user_table(path: &Path) -> bool {
+    path.is_file() && for_each_row(path, |_, _: AuditRow| ()).is_err()
 }
 
 /// Returns the directory for the report of `path`: the result directory itself, or `NAME-report` beside a lone file.

@@ -16,6 +16,7 @@
 //! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
 //! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
 //! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
+//! | `user_table/` | the report of a table that Telegraft has not written |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 mod audit;
@@ -59,6 +60,7 @@ pub(crate) mod text;
 mod threats;
 mod topics;
 mod trials;
+mod user_table;
 mod values;
 mod varied;
 mod warnings;
@@ -77,11 +79,13 @@ pub use paper::{Paper, write_paper};
 pub use precision::precision_reached;
 use summary::Layout;
 pub use summary::{Answer, Question, Row, Summary};
+#[doc(hidden)]
+pub use user_table::TableReport;
 
 use crate::AnalysisError;
 use crate::input::data::Data;
 #[doc(hidden)]
-pub use crate::input::locate::default_out;
+pub use crate::input::locate::{default_out, is_user_table};
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -21,6 +21,7 @@ pub(super) use layout::Layout;
 pub use rows::Row;
 pub(super) use rows::{milliseconds, percent};
 use serde::Serialize;
+pub(super) use terminal::styled_blocks;
 
 use super::context::Context;
 use super::document::{Block, Figure, Section};

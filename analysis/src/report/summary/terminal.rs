@@ -9,6 +9,7 @@ use super::rows::{Row, percent};
 use super::{Layout, Question, Summary};
 use crate::report::audit::Audit;
 use crate::report::cells::{estimate, latency};
+use crate::report::document::Block;
 use crate::report::table::{Cell, Column, MARK, Table, UNKNOWN};
 use crate::report::text::{Text, WIDTH, shortened, wrap};
 
@@ -89,6 +90,20 @@ impl Summary {
         }
         text
     }
+}
+
+/// Returns the texts and tables among `blocks` in the styles of a summary, each followed by an empty line.
+pub(in crate::report) fn styled_blocks(blocks: &[Block]) -> String {
+    let wrapped =
+        |texts: &[Text]| Vec::from_iter(texts.iter().flat_map(|it| wrap(&it.terminal(), "  ")));
+    let parts = blocks.iter().filter_map(|block| match block {
+        Block::Answer(text) => Some(painted(HEAD, &wrap(&text.terminal(), ""))),
+        Block::Warnings(texts) => Some(painted(WARNING, &wrapped(texts))),
+        Block::List(texts) => Some(painted(Style::new(), &wrapped(texts))),
+        Block::Table(table) => Some(with_heads(table) + &note(&table.caption.terminal())),
+        _ => None,
+    });
+    parts.map(|part| part + "\n").collect()
 }
 
 fn label(question: Question) -> String {

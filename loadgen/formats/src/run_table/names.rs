@@ -88,7 +88,8 @@ impl Words {
         let mut spaced = String::new();
         for c in name.replace('/', " per ").replace("99.9", "999").chars() {
             let begins_word = c.is_uppercase()
-                && spaced.ends_with(|it: char| it.is_ascii_lowercase() || it.is_numeric());
+                && spaced.ends_with(|it: char| it.is_ascii_lowercase())
+                || c.is_alphabetic() && spaced.ends_with(char::is_numeric);
             spaced.extend(begins_word.then_some(' ').into_iter().chain([c]));
         }
         let words = spaced.split(|c: char| !c.is_alphanumeric() && c != '%');
@@ -145,7 +146,10 @@ impl Words {
             COUNTED,
             "per in avg mean average total achieved actual",
         ]);
-        match self.without(&[LATENCIES, "time in percentile"]).as_str() {
+        match self
+            .without(&[LATENCIES, "time in percentile pct"])
+            .as_str()
+        {
             _ if is_rate && rest.is_empty() => Some(Meaning::Rate),
             _ if is_in(REPLICAS, &counted) => Some(Meaning::Replicas),
             _ if is_in(CLIENTS, &counted) => Some(Meaning::Clients),

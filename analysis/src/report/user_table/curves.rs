@@ -1,0 +1,148 @@
+//! The figures of a user's table, and how they change with each setting.
+
+use telegraft_formats::run_table::{Column, Meaning, RunTable};
+
+use crate::lists::{distinct, grouped_by};
+use crate::number::{sig3, signed_percent};
+use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
+use crate::plots::{Colour, MOST_LINES};
+use crate::report::cells::{heading, numbered};
+use crate::report::document::Figure;
+use crate::report::lists::evenly;
+use crate::stats::{self, Estimate, Sample};
+
+/// The rows of each configuration that differs from the others in one setting only.
+type Curve<'a> = Vec<&'a Vec<usize>>;
+
+/// Returns the columns whose meaning `is_wanted`, in the order of a report.
+pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&Column> {
+    let mut found = Vec::from_iter(table.columns.iter().filter(|it| is_wanted(it.meaning)));
+    found.sort_by_key(|it| it.meaning);
+    found
+}
+
+/// Returns what a report calls a column, and its unit.
+pub(super) fn head(column: &Column) -> (String, &'static str) {
+    match column.meaning {
+        Meaning::Label => (column.name.clone(), ""),
+        Meaning::Rate => ("throughput".to_owned(), "ops/s"),
+        other => (other.to_string(), if other.is_figure() { "ms" } else { "" }),
+    }
+}
+
+fn trials(figure: &Column, rows: &[usize]) -> Vec<f64> {
+    rows.iter().filter_map(|at| figure.numbers[*at]).collect()
+}
+
+/// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no logarithm, and gets the plain mean.
+fn sample(figure: &Column, rows: &[usize]) -> Option<Sample> {
+    let trials = trials(figure, rows);
+    let typical = Sample::geometric_mean(&trials).filter(|_| figure.meaning != Meaning::Rate);
+    typical.or_else(|| Sample::rate(&Vec::from_iter(trials.iter().map(|it| (*it, 1.0)))))
+}
+
+/// Returns the figure of a configuration; none if no trial has it.
+pub(super) fn estimate(figure: &Column, rows: &[usize]) -> Option<Estimate> {
+    let zero = || stats::rate(&[(*trials(figure, rows).first()?, 1.0)]);
+    sample(figure, rows).map(|it| it.estimate()).or_else(zero)
+}
+
+/// Returns a sentence for each curve, and the plots of all.
+pub(super) fn effects(table: &RunTable) -> (Vec<String>, Vec<Figure>) {
+    let figures = columns(table, Meaning::is_figure);
+    let mut varied = columns(table, Meaning::is_setting);
+    varied.retain(|it| it.texts.iter().any(|text| *text != it.texts[0]));
+    varied.sort_by_key(|it| it.meaning == Meaning::Label);
+    let (mut sentences, mut plots) = (Vec::new(), Vec::new());
+    for (nth, axis) in varied.iter().enumerate() {
+        let others = |rows: &[usize]| {
+            let others = varied.iter().filter(|it| it.name != axis.name);
+            Vec::from_iter(others.map(|it| format!("{} {}", head(it).0, it.texts[rows[0]])))
+                .join(", ")
+        };
+        let mut ordered = Vec::from_iter(&table.configurations);
+        let value = |rows: &[usize]| axis.numbers[rows[0]].unwrap_or(f64::INFINITY);
+        ordered.sort_by(|one, other| value(one).total_cmp(&value(other)));
+        let places = distinct(ordered.iter().map(|rows| axis.texts[rows[0]].clone()));
+        let curves = grouped_by(ordered, |rows| others(rows));
+        // The first setting is drawn even if it never changes alone, so that each configuration is in a plot.
+        if nth > 0 && curves.len() == table.configurations.len() {
+            continue;
+        }
+        sentences.extend(
+            curves
+                .iter()
+                .filter_map(|it| change(axis, figures[0], it, &others(it[0]))),
+        );
+        for (part, curves) in evenly(&curves, MOST_LINES).enumerate() {
+            let (name, series) = (head(axis).0, curves.iter().map(|it| others(it[0])));
+            let file = match axis.meaning {
+                Meaning::Label => format!("by-label{}", nth + 1),
+                count => format!("by-{count}"),
+            };
+            let plot = sweep::draw(&Sweep {
+                heading: heading(numbered(&file, part), format!("Results by {name}")),
+                what: format!("The figures of the table by {name}"),
+                axis: name,
+                bars: axis.numbers.contains(&None),
+                series: series.zip((0..).map(Colour::Hue)).collect(),
+                quantities: figures
+                    .iter()
+                    .map(|it| panel(axis, it, curves, &places))
+                    .collect(),
+                places: places.clone(),
+            });
+            plots.push(Figure::from_plot(plot, "Each panel shows one column."));
+        }
+    }
+    (sentences, plots)
+}
+
+fn panel(axis: &Column, figure: &Column, curves: &[Curve<'_>], places: &[String]) -> Quantity {
+    let point = |rows: &&Vec<usize>| {
+        let found = estimate(figure, rows)?;
+        let (value, interval) = (found.value, found.interval.map(|it| (it.low, it.high)));
+        Some(Point {
+            place: places.iter().position(|it| *it == axis.texts[rows[0]])?,
+            value: PointValue::Known(DrawnEstimate { value, interval }),
+            trials: Some(trials(figure, rows))
+                .filter(|it| it.len() > 1)
+                .unwrap_or_default(),
+        })
+    };
+    let (name, unit) = head(figure);
+    let points = curves
+        .iter()
+        .map(|it| it.iter().filter_map(point).collect());
+    Quantity {
+        axis: format!("{name} ({unit})"),
+        name,
+        points: points.collect(),
+        ..Quantity::default()
+    }
+}
+
+/// Compares the two ends of a curve. `others` names its other settings.
+fn change(axis: &Column, figure: &Column, curve: &Curve<'_>, others: &str) -> Option<String> {
+    let [first, .., last] = curve[..] else {
+        return None;
+    };
+    let (from, to) = (sample(figure, first)?, sample(figure, last)?);
+    let ratio = to.divided_by(&from, false).estimate(1.0);
+    let certainty = match ratio.interval {
+        Some(it) if it.low > 1.0 || it.high < 1.0 => it.as_changes(),
+        Some(it) => format!("no clear difference: {}", it.as_changes()),
+        None => "untested".to_owned(),
+    };
+    let (setting, (name, unit)) = (head(axis).0, head(figure));
+    let [first, last] = [first, last].map(|rows| &axis.texts[rows[0]]);
+    let with = if others.is_empty() { "" } else { ", with " };
+    let (from, to, percent) = (
+        sig3(from.value()),
+        sig3(to.value()),
+        signed_percent(ratio.value),
+    );
+    Some(format!(
+        "From {setting} {first} to {last}{with}{others}, the {name} goes from {from} to {to} {unit}: {percent} % ({certainty})."
+    ))
+}
