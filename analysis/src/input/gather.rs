@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Problem, Row as _, RunRow};
-use telegraft_formats::suite::Suite;
+use telegraft_formats::suite::inline_workloads;
 
 use crate::AnalysisError;
 use crate::input::data::{Data, Source};
@@ -67,15 +67,12 @@ impl Data {
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
         let suite = read.loaded_suite();
-        let workloads = |suite: Suite| {
-            let of_parts = suite.also.into_iter().flat_map(|part| part.workloads);
-            suite.workloads.into_iter().chain(of_parts).collect()
-        };
+        let workloads = inline_workloads(&path.join("suite.toml").to_string_lossy());
         let source = Source {
             name,
             path: path.to_owned(),
             planned_trials: read.planned_trials(suite.as_ref()),
-            workloads: suite.map_or_else(Vec::new, workloads),
+            workloads: workloads.unwrap_or_default(),
             systems: read.systems(),
             suite: read.suite.take(),
             environment: read.environment.take(),

@@ -44,9 +44,9 @@ fn title(data: &Data) -> String {
 
 /// The method of `telegraft bench`.
 const FRESH: &str = "\
-Each run starts a fresh cluster of real processes, creates the users and rooms of its workload, and puts \
-load on it: first for the warm-up, then for the measured time. An audit then compares what the replicas \
-hold with what was acknowledged.";
+Each run starts a fresh cluster of real processes, prepares it for its workload, and puts \
+load on it: first for the warm-up, then for the measured time. An audit then compares what it reads \
+back with what was acknowledged.";
 
 /// The method of `telegraft load`.
 const EXTERNAL_CLUSTER: &str = "\
@@ -61,7 +61,7 @@ system, and they use the same processors as the replicas.";
 
 /// The method of `telegraft stress`.
 const STRESSED: &str = "\
-Each stress run starts a fresh cluster of real processes, whose links can be made faulty. The clients write and read at all \
+Each stress run starts a fresh cluster of real processes, whose links can be made faulty. The clients send writes and reads to all \
 replicas, one operation at a time, and record each request and its answer. Meanwhile, faults follow a schedule that the seed \
 decides, with quiet times between them. At the end, all faults are healed, every room is read again, and the record is checked.";
 

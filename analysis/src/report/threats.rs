@@ -200,8 +200,8 @@ fn checks(context: &Context<'_>) -> Threat {
     let mut found = Vec::new();
     if !clusters.is_empty() {
         found.push(
-            "An audit compares what it reads back after the load with what was acknowledged. Only a stress run checks \
-             the order of all operations, and does so under faults."
+            "An audit compares what it reads back after the load with what was acknowledged. It does not check \
+             the order of all operations, as a stress run does under faults."
                 .to_owned(),
         );
     }
@@ -217,7 +217,7 @@ fn checks(context: &Context<'_>) -> Threat {
     }
     if !context.data.stress.is_empty() {
         found.push(
-            "A stress run misses a wrong state that no read showed, and that no comparison of the replicas' hashes covered.".to_owned(),
+            "A stress run misses a wrong state that no read showed, unless the replicas have digests that reveal it.".to_owned(),
         );
     }
     ("Gaps in the checks", found)

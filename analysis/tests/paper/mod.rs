@@ -1,5 +1,7 @@
 //! The texts of the paper, and the wording of reports.
 
+mod subject;
+
 use std::fs;
 use std::path::Path;
 

@@ -231,6 +231,7 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
     };
     let notice = match cells::response(group, whole(group), 990) {
         LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the wait for an answer",
+        LatencyUs::None => return None,
         _ => "notice the slowest answers",
     };
     let mut lesson = format!("{place}, users would {notice}.");

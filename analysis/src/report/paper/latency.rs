@@ -26,7 +26,9 @@ const COLUMNS: [Column; 8] = [
 
 /// Returns the usual open loops without faults, or else the first usual configuration. The first is most like a chat.
 pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut usual = of_first_directory(context.usual_groups(), |it| it.directory());
+    let mut usual = context.usual_groups();
+    usual.retain(|it| !it.counted.is_empty());
+    let mut usual = of_first_directory(usual, |it| it.directory());
     let is_calm = |it: &&Group<'_>| it.is_open() && !it.runs.iter().any(|run| run.has_faults());
     if usual.iter().any(is_calm) {
         usual.retain(is_calm);

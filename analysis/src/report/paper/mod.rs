@@ -65,7 +65,11 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
     let parts = questions::parts(&context, &summary, &document, &all);
-    let values = if read.of_others().next().is_none() {
+    let others = Vec::from_iter(
+        read.of_others()
+            .map(|it| format!("The paper has {} only in comparisons.", it.subject.name())),
+    );
+    let values = if others.is_empty() {
         values::values(&context, &summary, &document)
     } else {
         let summary = Summary::new(&all);
@@ -109,7 +113,7 @@ pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),
-        left_out: [read.unread(), read.unused.clone()].concat(),
+        left_out: [read.unread(), read.unused.clone(), others].concat(),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }

@@ -168,6 +168,8 @@ pub(super) fn parts(
         })
     });
     times.extend(more.filter(|it| !it.is_empty()).map(str::to_owned));
+    let intervals =
+        table(&["latency-typical"]).filter(|_| floor::by_round_trip(context).is_empty());
     let lags = table(&["consistency"]).filter(|it| it.position("lag_max_entries").is_some());
     let is_slowed = |it: &Group<'_>| !it.has_elections() && site::is_simulated(it.runs[0]);
     let compared = present([systems::answer(all), failover::comparison(all)]);
@@ -238,7 +240,7 @@ pub(super) fn parts(
             figures: figure(&["floor", &percentiles]),
             tables: present([
                 own(latency::table(context)),
-                own(floor::short_table(context)).or_else(|| table(&["latency-typical"])),
+                own(floor::short_table(context)).or(intervals),
                 table(&["failover"]),
             ]),
             ..Part::default()

@@ -185,8 +185,11 @@ pub(super) fn table(context: &Context<'_>) -> Option<Table> {
 pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
     let mut usual = transports::with_ceilings(context);
     if usual.is_empty() {
-        usual = context.usual_groups();
-        usual.retain(|group| !group.is_open());
+        usual = context.usual_closed();
+        // The legend and the titles name one cluster and one number of clients.
+        let size = |it: &Group<'_>| (it.any().replicas, it.any().clients);
+        let first = size(usual.first()?);
+        usual.retain(|group| size(group) == first);
     }
     usual.sort_by_key(|group| transports::is_socket(group));
     let mut series = vec![

@@ -54,8 +54,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let transports = distinct(same.iter().map(|it| transport(it)));
         let loops = grouped_by(same.iter().copied(), |it| it.is_open());
         let about = match workload.map(|it| &it.message_bytes) {
-            Some(Sizes::Fixed(_)) | None => "",
-            Some(_) => "about ",
+            Some(Sizes::Fixed(_)) | None if !same[0].is_stress() => "",
+            _ => "about ",
         };
         table.row(vec![
             Cell::text(&same[0].any().workload),

@@ -8,6 +8,7 @@ use crate::input::system::has_system_file;
 use crate::report::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::cells;
 use crate::report::context::Context;
+use crate::report::lists::{distinct, listed};
 use crate::report::phrases::counted;
 use crate::report::table::{Cell, Column, MARK, Table};
 use crate::report::text::Text;
@@ -33,19 +34,21 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             _ => format!("{} passed the audit.", counted(whole, "other run")),
         }));
     }
-    if let Some((read, replicas)) = in_part.iter().min() {
+    if !in_part.is_empty() {
+        let shares = in_part.iter().map(|(read, all)| format!("{read} of {all}"));
         let of =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let why = if rows.any(|run| has_system_file(run.any())) {
-            " Without local reads, a program of your own is read at its leader only."
+            " Without local reads, the audit can read only the leader."
         } else {
             ""
         };
         found.push(Text::plain(format!(
             "{MARK} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
-             read, which were {read} of {replicas}.{why}",
-            counted(in_part.len(), "run")
+             read, which were {}.{why}",
+            counted(in_part.len(), "run"),
+listed(&distinct(shares), "or")
         )));
     }
     let of_clusters = runs().filter(|run| run.has_replicas_to_audit());

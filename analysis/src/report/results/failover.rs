@@ -190,8 +190,9 @@ pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
 /// Gives the usual cluster's mean outage, without the details of its load.
 pub(crate) fn in_short(context: &Context<'_>) -> Option<String> {
     let group = usual(context)?[0];
-    let (fault, bound, ms) = (faults(group), bound(group), rounded(outage_ms(group)?));
-    Some(format!("After {fault}, writes stop for {bound}{ms} ms."))
+    let (fault, ms) = (faults(group), rounded(outage_ms(group)?));
+    let bound = if unended(group) > 0 { "over" } else { "about" };
+    Some(format!("After {fault}, writes stop for {bound} {ms} ms."))
 }
 
 /// Compares the subject's usual cluster with the systems that had the same faults.

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::{ArrivalModel, RunLine};
 use crate::settings::{Kind, NO_CONDITION, PERCENT, Setting, Value};
-use crate::systems::Promise;
+use crate::systems::{Promise, System};
 use crate::workload::text::with_decimals;
 use crate::workload::{AS_NEEDED, with_commas};
 
@@ -96,8 +96,10 @@ impl Setting {
                 .map_or(self.usual(), |it| word(it.as_str())),
             _ => {
                 let (text, value) = (row.added.text(self), row.added.value(self));
-                let applies =
-                    text.is_some() || row.system.known().is_some_and(self.definition().reaches);
+                // A setting that reaches every built-in system reaches a user's program too.
+                let reaches = self.definition().reaches;
+                let is_general = System::ALL.into_iter().all(reaches);
+                let applies = text.is_some() || row.system.known().map_or(is_general, reaches);
                 let known = value.filter(|_| applies).map(|value| self.shown(value));
                 known.or_else(|| word(text?))
             }

@@ -240,6 +240,13 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     Ok(suite)
 }
 
+/// Reads only the workloads that a suite's file defines. Unlike [`load`], this needs no system file.
+#[doc(hidden)]
+pub fn inline_workloads(path: &str) -> Result<Vec<Workload>, SuiteError> {
+    let source = Source::find("suite", path, None, &[])?;
+    source.located(inline(&source, &Table::root(&source.parse()?)))
+}
+
 /// Reads a workload, or the only workload of a suite.
 fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     let source = Source::find("workload", name, None, &[&WORKLOADS, &SUITES])?;

@@ -43,7 +43,9 @@ pub use design::{Configuration, Part, configuration_name, in_turn};
 pub use explain::{explain, goals};
 pub use fields::Assignment;
 pub use hosts_file::{Host, HostList};
-pub use load::{Loaded, load, load_alone, load_described, load_with_note, load_workload};
+pub use load::{
+    Loaded, inline_workloads, load, load_alone, load_described, load_with_note, load_workload,
+};
 pub use outline::outline;
 pub use precision::{MOST_ROUNDS, precision_of};
 pub use short::Short;

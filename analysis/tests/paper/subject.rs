@@ -1,0 +1,176 @@
+//! The answers see only the results of their subject.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::json;
+use telegraft_analysis::compare;
+use telegraft_analysis::report::{self, Question, Summary, write_paper};
+use telegraft_analysis::stats::NOISE;
+use telegraft_formats::systems::{Promise, Promises};
+
+use super::load;
+use crate::data;
+use crate::fixtures::{Variant, sweep};
+
+/// Writes results of a user's program into `root/directory`. Each cluster has its replicas and its sends.
+fn program(root: &Path, directory: &str, name: &'static str, clusters: &[(usize, u64)]) -> PathBuf {
+    let variant = |&(replicas, sends): &(usize, u64)| -> Variant {
+        Box::new(move |row| {
+            load(replicas, 64, sends, 5.0)(row);
+            (row.system, row.mailbox) = (name.into(), "-".into());
+            row.config_hash = format!("hash{replicas}");
+            row.promises = Some(Promises::of(&[
+                Promise::Stores,
+                Promise::Numbers,
+                Promise::FreshReads,
+            ]));
+        })
+    };
+    let path = root.join(directory);
+    sweep(&path, 3, &Vec::from_iter(clusters.iter().map(variant)));
+    path
+}
+
+fn add_situation(path: &Path, system: &str, standing: &str) {
+    let situations = [json!({"name": "old-leader", "standing": standing})];
+    let file = json!({"schema_version": 1, "system": system, "interrupted": false, "situations": situations});
+    fs::write(path.join("situations.json"), file.to_string()).unwrap();
+}
+
+/// Returns the generated texts and plots by their names.
+fn paper(paths: &[PathBuf]) -> BTreeMap<String, String> {
+    let out = tempfile::tempdir().unwrap();
+    write_paper(paths, out.path()).unwrap();
+    let files = fs::read_dir(out.path().join("generated")).unwrap();
+    let read = |file: fs::DirEntry| {
+        let text =
+            String::from_utf8_lossy(&fs::read(file.path()).unwrap()).replace("\\allowbreak{}", "");
+        (file.file_name().into_string().unwrap(), text)
+    };
+    files.map(|file| read(file.unwrap())).collect()
+}
+
+fn summary(paths: &[PathBuf]) -> Summary {
+    report::draft(paths).unwrap().summary().clone()
+}
+
+#[track_caller]
+fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
+    let (alone, together) = (paper(alone), paper(together));
+    assert!(alone.keys().eq(together.keys()));
+    for (name, text) in &alone {
+        match name.as_str() {
+            "systems-answer.tex" => {}
+            "values.tex" => text
+                .lines()
+                .for_each(|line| assert!(together[name].contains(line), "{line}")),
+            _ => assert_eq!(*text, together[name], "{name}"),
+        }
+    }
+}
+
+#[test]
+fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
+    let dir = tempfile::tempdir().unwrap();
+    let mine = program(dir.path(), "own", "mine", &[(1, 930), (3, 465)]);
+    let yours = program(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
+    add_situation(&yours, "yours", "passed");
+    // Only Telegraft has a stress run, a fail-over, reads and a ceiling.
+    let (ours, stressed) = (data("well"), data("stress/five"));
+    let answers = |paths: &[PathBuf]| {
+        let mut it = summary(paths);
+        it.answers.retain(|it| it.question != Question::Systems);
+        (it.consistent, it.verdict, it.answers)
+    };
+    let alone = [mine.clone()];
+    for paths in [
+        [&mine, &ours, &stressed, &yours],
+        [&stressed, &ours, &mine, &yours],
+    ] {
+        let paths = paths.map(PathBuf::clone);
+        assert_same_paper(&alone, &paths);
+        assert_eq!(answers(&alone), answers(&paths));
+    }
+    let paths = [yours, mine];
+    assert!(summary(&paths).terminal("").contains("are about yours"));
+    assert!(paper(&paths)["systems-answer.tex"].contains("mine handles 1,370"));
+}
+
+#[test]
+fn a_peer_changes_nothing_in_the_paper_on_telegraft() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [
+        data("stress/five"),
+        program(dir.path(), "peer", "etcd", &[(3, 930)]),
+    ];
+    assert_same_paper(&paths[..1], &paths);
+}
+
+#[test]
+fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [
+        program(dir.path(), "own", "mine", &[(3, 930)]),
+        data("stress/violated"),
+    ];
+    assert_same_paper(&paths[..1], &paths);
+    let (alone, together) = (summary(&paths[..1]), summary(&paths));
+    let added = together.verdict.strip_prefix(&alone.verdict).unwrap();
+    assert!(added.contains("telegraft, failed"), "{added}");
+    assert_eq!(together.consistent, Some(false));
+}
+
+#[test]
+fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
+    let dir = tempfile::tempdir().unwrap();
+    let new = program(dir.path(), "v3", "mine", &[(3, 1_860)]);
+    let old = program(dir.path(), "v2", "mine", &[(3, 930)]);
+    let oldest = program(dir.path(), "v1", "mine", &[(1, 930), (3, 465)]);
+    for (path, standing) in [(&new, "passed"), (&old, "passed"), (&oldest, "violated")] {
+        add_situation(path, "mine", standing);
+    }
+    let paths = [new, old, oldest];
+    assert_same_paper(&paths[..1], &paths[..2]);
+    assert_eq!(summary(&paths[..1]).rows[0], summary(&paths).rows[0]);
+    let files = paper(&paths);
+    for (name, expected) in [
+        ("abstract.tex", "handle 5,500 operations"),
+        // Both sizes are those of the oldest version.
+        (
+            "abstract.tex",
+            "to three replicas lowers the throughput by 50",
+        ),
+        ("abstract.tex", "old-leader (mine, in v1)"),
+        ("consistency-table.tex", "tab:situations"),
+        ("conclusions.tex", "does not keep its promises"),
+    ] {
+        assert!(
+            files[name].contains(expected),
+            "{expected} in {}",
+            files[name]
+        );
+    }
+}
+
+#[test]
+fn an_edited_system_file_is_compared_and_quoted() {
+    let dir = tempfile::tempdir().unwrap();
+    let side = |flag: &str, sends| {
+        let path = program(dir.path(), flag, "mine", &[(3, sends)]);
+        let runs = fs::read_to_string(path.join("runs.csv")).unwrap();
+        fs::write(path.join("runs.csv"), runs.replace("hash3", flag)).unwrap();
+        let file = format!("name = 'mine'\ncommand = ['{flag}']\n");
+        fs::write(path.join("system-mine.toml"), file).unwrap();
+        [path]
+    };
+    let found = compare::sides(&side("slow", 930), &side("fast", 1_860), NOISE).unwrap();
+    let text = Vec::from_iter(found.terminal().split_whitespace()).join(" ");
+    for expected in [
+        "5,500",
+        "“command = ['slow']” (A), “command = ['fast']” (B)",
+    ] {
+        assert!(text.contains(expected), "{expected} in {text}");
+    }
+}
