@@ -29,6 +29,8 @@ pub(crate) struct RunArgs {
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) duration: Option<Duration>,
     /// Time under load before the measurement begins.
+    ///
+    /// Without it, pilot runs lengthen the default times for a slow or cold system.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) warmup: Option<Duration>,
     #[command(flatten)]

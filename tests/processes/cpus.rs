@@ -33,6 +33,7 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     for text in [
         "With 0.05 processors for each replica, three replicas handle",
         "processors of one machine, three handle",
+        "With fewer than 8 clients",
         "plots/cost-replicas",
     ] {
         assert!(report.contains(text), "{text}: {report}");

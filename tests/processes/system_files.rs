@@ -217,6 +217,36 @@ async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
 
 #[tokio::test]
 #[ignore = "slow: the gate runs it"]
+async fn a_pilot_run_lengthens_the_warm_up_and_a_resume_keeps_it() {
+    let Some(project) = Project::single(&[]) else {
+        return;
+    };
+    // The load waits nearly all the time, so it needs no slot.
+    let bench = BENCH.replace("--warmup 0s", "--client-rtt 400ms --duration 1s");
+    let ended = project.run(&bench).await;
+    ended
+        .exits_with(0)
+        .says(&["pilot run 1 of 1", "longer times"]);
+    let results = project.results();
+    let row = results.row("mine-1-write-heavy-t1", "all");
+    assert!(row.warmup_s >= 2.0 && row.duration_s == 1.0, "{row:?}");
+    assert_eq!(results.runs().len(), 1);
+
+    let runs = results.text("runs.csv");
+    let header = runs.split_inclusive('\n').next().expect("it has rows");
+    file(project.path(), "results/runs.csv", header);
+    let resumed = project
+        .run("bench --resume results --system-file mine.toml")
+        .await;
+    assert!(!resumed.exits_with(0).stderr.contains("pilot"));
+    assert_eq!(
+        project.results().row(&row.run_id, "all").config_hash,
+        row.config_hash
+    );
+}
+
+#[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn results_have_the_file_and_never_start_it() {
     let Some(project) = Project::single(&[]) else {
         return;

@@ -1,6 +1,6 @@
 //! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the lifecycle of one run, `machines.rs` the machines that it
 //! runs on, and `generator.rs` its way to the generator's host. `goals.rs` judges the results, and `recordings.rs` guards the replayed files.
-//! This file has the result directory, and the nonce in all names.
+//! `pilot/` finds the times of the runs. This file has the result directory, and the nonce in all names.
 
 pub mod bench;
 mod descriptors;
@@ -10,6 +10,7 @@ pub mod generator;
 pub mod goals;
 pub mod load;
 mod machines;
+mod pilot;
 mod progress;
 mod recordings;
 pub mod run;

@@ -57,8 +57,8 @@ impl Launcher for Local {
         self.cluster.replicas()
     }
 
-    fn limit_cpus(&self, cpus: f64) -> io::Result<CpuLimiter> {
-        self.cluster.limit_cpus(cpus, Duration::from_millis(350))
+    fn limit_cpus(&self, cpus: f64, measured: Duration) -> io::Result<CpuLimiter> {
+        self.cluster.limit_cpus(cpus, measured)
     }
 
     fn kill(&mut self, id: NodeId) -> Launching<'_> {

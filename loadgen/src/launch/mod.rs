@@ -8,6 +8,7 @@ mod spec;
 
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use machine::MachineUse;
 pub(crate) use spec::Spec;
@@ -55,7 +56,7 @@ pub(crate) trait Launcher: Send + Sync {
     }
 
     /// Gives each replica at most so many processors, until the result is dropped. Only this machine can.
-    fn limit_cpus(&self, _cpus: f64) -> io::Result<CpuLimiter> {
+    fn limit_cpus(&self, _cpus: f64, _measured: Duration) -> io::Result<CpuLimiter> {
         Err(io::ErrorKind::Unsupported.into())
     }
 

@@ -22,7 +22,8 @@ use telegraft_generator::engine::world::Checks;
 use telegraft_generator::plan::{Replay, Scenario, ScenarioError};
 
 use super::{baseline, leader};
-use crate::jobs::run::{Done, Run, RunContext, Steps, summary};
+use crate::jobs::pilot::{self, Settling};
+use crate::jobs::run::{Done, Run, RunContext, RunError, Steps, summary};
 use crate::jobs::{JobError, Lengths, Progress, Workplace};
 use crate::launch::{Launcher, Spec};
 
@@ -46,6 +47,8 @@ pub(crate) struct Bench {
     pub(crate) installed: Vec<Installed>,
     /// Whether each run finds out if its system syncs a write before it acknowledges it.
     pub(crate) checks_syncs: bool,
+    /// See [`Steps::preheat`].
+    pub(crate) preheat: Option<Duration>,
 }
 
 /// A run that is still to be made.
@@ -91,6 +94,19 @@ impl Planned {
 }
 
 impl Bench {
+    /// Returns a bench for runs that record nothing and check no syncs.
+    pub(crate) fn new(place: &Workplace, suite_name: &str, drain: Duration) -> Self {
+        Bench {
+            place: place.clone(),
+            suite_name: suite_name.to_owned(),
+            drain,
+            record: None,
+            installed: Vec::new(),
+            checks_syncs: false,
+            preheat: None,
+        }
+    }
+
     /// Describes a planned run as the results need it.
     pub(super) fn describe(&self, planned: &Planned, scenario: &Scenario) -> Run {
         let promises = planned.system.promises();
@@ -171,6 +187,7 @@ impl Bench {
             start_at: None,
             sync_check: checks_syncs.then_some(&self.place.data_dir),
             record: self.record.as_deref(),
+            preheat: self.preheat,
             audited: true,
         };
         let audited = run
@@ -219,6 +236,38 @@ impl Bench {
             progress.done_briefly(&summary);
         }
         Ok(Some(done))
+    }
+
+    /// Makes the pilot of a run. See [`pilot::outcome`].
+    pub(crate) async fn pilot(&self, planned: &Planned, may_be_cold: bool) -> Option<Settling> {
+        let (place, data_dir) = (&self.place, self.place.data_dir.join("pilot"));
+        let piloting = async {
+            let run = self.describe(planned, &planned.scenario()?);
+            let started = place
+                .stop
+                .unless_stopped(self.start(planned, &data_dir))
+                .await;
+            let cluster = started.ok_or(RunError::Interrupted)??;
+            let context = RunContext {
+                endpoints: &Vec::from_iter(cluster.urls().into_iter().map(Endpoint::from)),
+                scraped: false,
+                results: &place.results,
+                stop: &place.stop,
+            };
+            let found = run
+                .pilot(
+                    planned.workload.clone(),
+                    &context,
+                    Some(&*cluster),
+                    may_be_cold,
+                )
+                .await;
+            cluster.kill_all().await?;
+            found
+        };
+        let found = piloting.await;
+        let _ = fs::remove_dir_all(&data_dir);
+        pilot::outcome(found, &place.stop)
     }
 
     /// Starts the run's cluster.

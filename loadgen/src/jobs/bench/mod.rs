@@ -6,6 +6,7 @@ mod judge;
 mod leader;
 mod leftovers;
 mod lengths;
+mod pilots;
 mod plan;
 mod programs;
 mod resume;
@@ -41,6 +42,7 @@ pub(super) use work::SuiteRuns;
 use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::goals::GoalOutcome;
+use crate::jobs::pilot::Given;
 use crate::jobs::stress::StressRun;
 use crate::jobs::{
     JobError, Machines, ResumeError, Workplace, create_data_dir, new_nonce, recordings, result_dir,
@@ -241,27 +243,38 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
     })
 }
 
+/// Returns what pilot runs must not change.
+fn given(job: &Job, loaded: &Loaded) -> Given {
+    // A pilot run from this machine says nothing about the load from a generator's host.
+    let mut hosts = job.hosts.iter().flat_map(|list| &list.hosts);
+    let is_built_in = built_in_suites().iter().any(|it| it.name == job.suite);
+    Given {
+        warmup: loaded.has_warmup || job.resume.is_some() || hosts.any(|it| it.is_generator),
+        duration: loaded.has_duration,
+        trials: !is_built_in || job.overrides.trials.is_some() || job.precision.is_some(),
+    }
+}
+
 /// Describes the runs of the suite and how long they take, without making them.
 ///
 /// # Errors
 /// When the suite, a workload or an override is wrong.
 pub fn explain(job: &Job) -> Result<String, JobError> {
-    let overrides = &job.overrides;
-    let Loaded {
-        mut suite,
-        has_duration,
-        precision,
-        ..
-    } = load_suite(job)?;
+    let loaded = load_suite(job)?;
+    let given = given(job, &loaded);
+    let (mut suite, precision) = (loaded.suite, loaded.precision);
     let mut further = String::new();
     if let Some(goal) = job.precision.or(precision) {
         let rounds = Rounds::plan(&mut suite, goal)?;
         (suite, further) = (rounds.shortest(&suite), rounds.describe() + "\n");
     }
     let (mut runs, recordings) = plan::plan_and_describe(&suite)?;
-    lengths::fit(&mut suite, &mut runs, overrides, has_duration)
+    lengths::fit(&mut suite, &mut runs, &job.overrides, given.duration)
         .inspect_err(|_| crate::jobs::show_span(&recordings))?;
     stress::plan(&suite, job)?;
+    if !pilots::choose(&runs, given).is_empty() {
+        further += "Pilot runs come first, and may lengthen these times.\n";
+    }
     Ok(suite::outline(&suite)? + &further + &recordings)
 }
 
@@ -291,15 +304,12 @@ fn prepare(job: &Job, suite: &Suite, planned: &BTreeSet<String>) -> Result<Prepa
 
 async fn run_all(
     job: Job,
-    Loaded {
-        mut suite,
-        has_duration,
-        precision,
-        ..
-    }: Loaded,
+    loaded: Loaded,
     nonce: String,
     stop: Stop,
 ) -> Result<SuiteTotals, JobError> {
+    let given = given(&job, &loaded);
+    let (mut suite, precision) = (loaded.suite, loaded.precision);
     if job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure) && job.resume.is_none() {
         suite.use_tls_by_default();
     }
@@ -324,7 +334,7 @@ async fn run_all(
     let baseline = baseline::find(&job, &runs).await?;
     check_places(&job, &runs)?;
     check_tls(&job, &runs)?;
-    lengths::fit(&mut suite, &mut runs, &job.overrides, has_duration)?;
+    lengths::fit(&mut suite, &mut runs, &job.overrides, given.duration)?;
     for run in &runs {
         // The replicas have the same limit of open files, and the leader has the connections of all
         // clients.
@@ -358,7 +368,7 @@ async fn run_all(
     if resumed > 0 {
         resume::keep_connections(&results, &mut runs)?;
     }
-    let all_runs = runs.clone();
+    let mut all_runs = runs.clone();
     runs.retain(|run| !finished.contains(&run.id));
     stress.retain(|work| !finished.contains(&work.run_id));
     let (machines, Found { installed, missing }) = match known {
@@ -368,34 +378,7 @@ async fn run_all(
     runs.retain(|run| !missing.contains(&run.system));
     let length = runs.iter().map(|run| run.lengths.duration).sum();
     let probed = machines.environment(&data_dir, &job.build, length).await?;
-    let ids = ids(&runs, &stress);
-    if job.resume.is_some() {
-        resume::record_environment(&results, &probed, &ids, &finished)?;
-        resume::record_hosts(&results, &machines, &ids, &finished)?;
-    } else {
-        system_files::copy(&suite.systems, &results)?;
-        replayed.write(&results)?;
-        results.write_suite(&match rounds {
-            Some(rounds) => rounds.suite_text(&suite, &nonce),
-            None => suite::resolved_text(&suite, &nonce),
-        })?;
-        results.write_probed(&probed)?;
-        machines.record(&results)?;
-    }
     let is_in_memory = machines.is_in_memory(&probed.environment);
-    results.begin()?;
-    let sweeps = suite.sweeps();
-    if !job.quiet && !sweeps.is_empty() {
-        say!("Sweeping {}.", sweeps.join(" and "));
-    }
-    let work = SuiteRuns {
-        ids,
-        resumed,
-        installed: installed.into_iter().chain(baseline).collect(),
-        record: job.record,
-        stress,
-        outlook: None,
-    };
     let place = Workplace {
         machines,
         results,
@@ -404,6 +387,46 @@ async fn run_all(
         is_in_memory,
         stop,
         quiet: job.quiet,
+    };
+    let installed = Vec::from_iter(installed.into_iter().chain(baseline));
+    let chosen = pilots::choose(&runs, given);
+    if pilots::fit(&mut suite, &chosen, given, &place, &installed).await? {
+        all_runs = plan(&suite)?;
+        runs.clone_from(&all_runs);
+        runs.retain(|run| !missing.contains(&run.system));
+        if !job.quiet {
+            let shortest = rounds.map_or(suite.clone(), |it| it.shortest(&suite));
+            let outline = suite::outline(&shortest)?;
+            say!("The pilot runs ask for longer times. This is the new plan of {outline}");
+        }
+    }
+    let (results, machines, nonce) = (&place.results, &place.machines, &place.nonce);
+    let ids = ids(&runs, &stress);
+    if job.resume.is_some() {
+        resume::record_environment(results, &probed, &ids, &finished)?;
+        resume::record_hosts(results, machines, &ids, &finished)?;
+    } else {
+        system_files::copy(&suite.systems, results)?;
+        replayed.write(results)?;
+        results.write_suite(&match rounds {
+            Some(rounds) => rounds.suite_text(&suite, nonce),
+            None => suite::resolved_text(&suite, nonce),
+        })?;
+        results.write_probed(&probed)?;
+        machines.record(results)?;
+    }
+    results.begin()?;
+    let sweeps = suite.sweeps();
+    if !job.quiet && !sweeps.is_empty() {
+        say!("Sweeping {}.", sweeps.join(" and "));
+    }
+    let work = SuiteRuns {
+        ids,
+        resumed,
+        installed,
+        record: job.record,
+        stress,
+        outlook: None,
     };
     let outcome = if let Some(rounds) = rounds {
         if !job.quiet {

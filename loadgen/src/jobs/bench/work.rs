@@ -137,13 +137,11 @@ impl SuiteRuns {
         let mut installed = self.installed.iter();
         let has_others = installed.any(|it| it.system != System::Telegraft);
         let bench = Bench {
-            place: place.clone(),
-            suite_name: suite.name.clone(),
-            drain: DRAIN,
             // Beside other systems, the results must say which of them sync their writes.
             checks_syncs: has_others || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
             installed: self.installed,
+            ..Bench::new(place, &suite.name, DRAIN)
         };
         for run in runs {
             progress.begin(&format!("{reached}{}", run.id), expected(run));

@@ -26,6 +26,7 @@ use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::bench::fresh::Bench;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
+use crate::jobs::pilot::Given;
 use crate::jobs::{
     JobError, Machines, Progress, SearchError, Workplace, create_data_dir, generator, new_nonce,
     result_dir, system_files,
@@ -235,7 +236,14 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
         stop,
         quiet,
     };
-    let work = SearchRuns { options, replicas };
+    let mut given = Given::by(&job.overrides);
+    // The generator's host cannot change `suite.toml`.
+    given.warmup |= place.has_generator();
+    let work = SearchRuns {
+        options,
+        replicas,
+        given,
+    };
     let outcome = match cluster {
         Some(cluster) => {
             let nonce = place.nonce.clone();
@@ -263,6 +271,7 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct SearchRuns {
     options: Options,
+    given: Given,
     /// The number of replicas; 0 for the null system.
     replicas: usize,
 }
@@ -274,14 +283,7 @@ impl SearchRuns {
         suite: Suite,
         place: &Workplace,
     ) -> Result<SearchResult, JobError> {
-        let bench = Bench {
-            place: place.clone(),
-            suite_name: suite.name.clone(),
-            drain: DRAIN,
-            record: None,
-            installed: Vec::new(),
-            checks_syncs: false,
-        };
+        let bench = Bench::new(place, &suite.name, DRAIN);
         self.search(suite, On::Fresh(Box::new(bench)), place).await
     }
 
@@ -311,6 +313,12 @@ impl SearchRuns {
             notes: Vec::new(),
             causes: Vec::new(),
         };
+        if self.given.needs_pilot(system) {
+            prober.fit_times(self.given, place.quiet).await?;
+            place
+                .results
+                .write_suite(&suite::resolved_text(&prober.suite, &place.nonce))?;
+        }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
         let searched = search(self.options, probe).await;
         prober.progress.finish();

@@ -1,5 +1,7 @@
 //! Makes the probes of a search.
 
+use std::time::Duration;
+
 use telegraft_formats::results::SCHEMA_VERSION;
 use telegraft_formats::results::cause::{Cause, causes, overload, why_invalid};
 use telegraft_formats::results::slo::Miss;
@@ -16,8 +18,9 @@ use super::job::DRAIN;
 use super::{FoundMax, Limit, ProbeRow};
 use crate::jobs::bench::fresh::{Bench, Planned};
 use crate::jobs::load::{context_on, measure, run_on};
-use crate::jobs::run::{Done, Flaw, Run, Steps, all};
-use crate::jobs::{JobError, Lengths, Progress};
+use crate::jobs::pilot::{self, Given, at_least};
+use crate::jobs::run::{Done, Flaw, Run, Steps, all, as_closed_loop};
+use crate::jobs::{JobError, Lengths, Progress, new_nonce};
 
 /// A rate is not sustained if a smaller share of its successes came in the measured time.
 const LEAST_IN_TIME: f64 = 0.95;
@@ -103,21 +106,51 @@ impl Prober {
         }
     }
 
-    /// Makes the `nth` probe, from 1: one run at `rate`.
-    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, End> {
-        if self.stop.is_stopped() {
-            return Err(End::Interrupted);
-        }
-        let mut workload = self.workload.clone();
-        if let Arrival::Open { stages, .. } = &mut workload.arrival {
-            for stage in stages {
-                stage.rate = rate;
+    /// Makes a pilot run, and gives the probes the times that the system needs.
+    pub(super) async fn fit_times(&mut self, given: Given, quiet: bool) -> Result<(), JobError> {
+        self.progress.done("pilot run, to find the warm-up");
+        let mut planned = self.plan(self.workload.clone(), 1);
+        let found = match &mut self.on {
+            On::Fresh(bench) if self.system.file().is_some() => {
+                planned.workload = as_closed_loop(&planned.workload);
+                let found = bench.pilot(&planned, true).await;
+                bench.preheat = found
+                    .filter(|it| it.was_cold())
+                    .map(|it| at_least(Duration::ZERO, it.warmup()));
+                if let Some(time) = bench.preheat {
+                    self.notes.push(format!("The program starts cold, so a closed loop of {time:?} came before each probe."));
+                }
+                found
             }
+            On::Fresh(bench) => bench.pilot(&planned, false).await,
+            On::Target { cluster, .. } => {
+                let run = run_on(
+                    cluster,
+                    &self.suite,
+                    planned.id,
+                    new_nonce()?,
+                    &planned.workload,
+                );
+                let context = context_on(cluster, &self.results, &self.stop);
+                pilot::outcome(
+                    run.pilot(planned.workload, &context, None, false).await,
+                    &self.stop,
+                )
+            }
+        };
+        if let Some(mut found) = found {
+            // The closed loop covers the rise.
+            found.rise = Duration::ZERO;
+            given.lengthen_single(&mut self.suite, found, quiet);
         }
-        let number = u32::try_from(nth).expect("probes are few");
+        Ok(())
+    }
+
+    /// Plans the probe with this `number`, from 1.
+    fn plan(&self, workload: Workload, number: u32) -> Planned {
         let configuration = configuration_name(self.system, self.replicas, &workload.name, None);
-        let planned = Planned {
-            id: format!("{configuration}-p{nth:02}"),
+        Planned {
+            id: format!("{configuration}-p{number:02}"),
             configuration,
             lengths: Lengths {
                 warmup: self.suite.warmup,
@@ -136,7 +169,22 @@ impl Prober {
             trial: number,
             // Each probe has its own seed, so that the result does not depend on one plan.
             seed: self.suite.seed.wrapping_add(u64::from(number) - 1),
-        };
+        }
+    }
+
+    /// Makes the `nth` probe, from 1: one run at `rate`.
+    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, End> {
+        if self.stop.is_stopped() {
+            return Err(End::Interrupted);
+        }
+        let mut workload = self.workload.clone();
+        if let Arrival::Open { stages, .. } = &mut workload.arrival {
+            for stage in stages {
+                stage.rate = rate;
+            }
+        }
+        let number = u32::try_from(nth).expect("probes are few");
+        let planned = self.plan(workload, number);
         self.progress
             .begin(&format!("{} at {rate}/s", planned.id), planned.lengths);
         let done = match &self.on {

@@ -23,6 +23,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
 use crate::jobs::goals::{self, Configuration, GoalOutcome};
+use crate::jobs::pilot::{self, Given};
 use crate::jobs::recordings::check_record;
 use crate::jobs::run::{Judgement, Run, RunError, Steps};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
@@ -169,7 +170,7 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
     check_record(job.record.as_deref(), [&workload])?;
     let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
     let mut scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
-    let lengths = lengths(&scenario, &job.overrides, &suite)?;
+    let mut lengths = lengths(&scenario, &job.overrides, &suite)?;
     (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
     let id = format!("load-{}-t1", workload.name);
     let own = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
@@ -199,6 +200,20 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
     // A flush may take seconds, and `--start-at` does not wait.
     let job_length = start_at.is_none().then_some(lengths.duration);
     let probed = environment(results.path(), &job.build, job_length).await?;
+    let context = context_on(&cluster, &results, &stop);
+    let given = Given::by(&job.overrides);
+    // Shards must agree on their times without a message, and a recording has its own.
+    let is_fixed = job.share != Share::WHOLE || start_at.is_some() || scenario.trace().is_some();
+    if given.needs_pilot(job.system) && !is_fixed {
+        let run = run_on(&cluster, &suite, id.clone(), new_nonce()?, &workload);
+        let found = run
+            .pilot(scenario.workload().clone(), &context, None, false)
+            .await;
+        if let Some(found) = pilot::outcome(found, &stop) {
+            given.lengthen_single(&mut suite, found, job.quiet);
+            (lengths.warmup, lengths.duration) = (suite.warmup, suite.duration);
+        }
+    }
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
     results.write_probed(&probed)?;
 
@@ -209,9 +224,9 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
     };
     let mut progress = Progress::new(job.quiet, 0, Some(&[lengths]));
     progress.begin(&run.id, lengths);
-    let context = context_on(&cluster, &results, &stop);
     let steps = Steps {
         sync_check: None,
+        preheat: None,
         start_at,
         record: job.record.as_deref(),
         audited: job.audited,

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use telegraft_cluster::local::CpuLimiter;
 use telegraft_formats::results::{ClusterRow, DelayBy, MeasuredColumn, ResultsError};
 use telegraft_formats::workload::Kind;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
@@ -38,6 +39,8 @@ pub(crate) struct Steps<'a> {
     pub(crate) sync_check: Option<&'a Path>,
     /// The file that the operations are recorded in.
     pub(crate) record: Option<&'a Path>,
+    /// How long a closed loop warms the program up, before the warm-up of the run itself.
+    pub(crate) preheat: Option<Duration>,
     /// Whether to audit the replicas after the load.
     pub(crate) audited: bool,
 }
@@ -71,6 +74,11 @@ impl Run {
                 }
                 None => None,
             };
+            if let Some(length) = steps.preheat {
+                clients = self
+                    .preheat(scenario.workload(), context, clients, length)
+                    .await?;
+            }
             let listeners = match scenario.workload().listening {
                 Some(listening) => {
                     let (world, driver) = (clients[0].world(), driver::of(self.system));
@@ -88,10 +96,7 @@ impl Run {
             return Ok(None);
         };
         let (clients, flushes_per_write, listeners) = prepared?;
-        let limiter = launcher.as_deref().zip(self.added.cpus());
-        let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus));
-        let failed = |error| format!("cannot limit the processors of the replicas: {error}");
-        let limiter = limiter.transpose().map_err(failed)?;
+        let limiter = self.limit_cpus(launcher.as_deref())?;
         let start = match steps.start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
@@ -183,6 +188,17 @@ impl Run {
             },
         };
         Ok(Some(Audited { measured, facts }))
+    }
+
+    /// Holds the replicas to their share of a processor, if the run has one.
+    pub(crate) fn limit_cpus(
+        &self,
+        launcher: Option<&dyn Launcher>,
+    ) -> Result<Option<CpuLimiter>, String> {
+        let limiter = launcher.zip(self.added.cpus());
+        let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus, self.duration));
+        let failed = |error| format!("cannot limit the processors of the replicas: {error}");
+        limiter.transpose().map_err(failed)
     }
 
     /// Fails if the replicas talked past the proxies that were to delay them.

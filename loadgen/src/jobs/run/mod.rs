@@ -6,6 +6,7 @@
 //! |---|---|
 //! | `lifecycle.rs` | the steps in their order |
 //! | `connections.rs` | the first connections, and how many an open loop may add |
+//! | `unrecorded.rs` | loads that leave no results |
 //! | `elections.rs` | the elections after the load |
 //! | `verdict.rs` | whether the run counts |
 //! | `outage.rs` | the time without writes after a fault |
@@ -19,6 +20,7 @@ mod lifecycle;
 mod outage;
 mod rows;
 mod summary;
+mod unrecorded;
 mod verdict;
 
 use std::borrow::Cow;
@@ -62,6 +64,7 @@ pub use telegraft_generator::plan::{Scenario, ScenarioError};
 use telegraft_generator::{audit, driver};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
+pub(crate) use unrecorded::as_closed_loop;
 pub use verdict::{Flaw, Judgement, judge};
 pub(crate) use verdict::{all, misses, too_many_errors};
 

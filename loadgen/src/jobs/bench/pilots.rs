@@ -1,0 +1,169 @@
+//! Makes the pilot runs of a suite, and fits its times to them.
+
+use std::fs;
+
+use telegraft_cluster::say;
+use telegraft_formats::suite::{Conditions, Suite, SuiteError};
+use telegraft_formats::systems::Promise;
+use telegraft_generator::driver::Installed;
+use telegraft_generator::engine::DRAIN;
+
+use super::fresh::{Bench, Planned};
+use crate::jobs::pilot::{Given, Settling};
+use crate::jobs::run::{RunError, as_closed_loop};
+use crate::jobs::{JobError, Workplace};
+
+/// Returns the runs that get a pilot. Of clusters that differ only in size, the largest is taken as the slowest.
+pub(super) fn choose(runs: &[Planned], given: Given) -> Vec<&Planned> {
+    // A longer warm-up would leave more of a recording unmeasured.
+    if runs.iter().any(|run| run.replay.is_some()) {
+        return Vec::new();
+    }
+    let first = || runs.iter().filter(|run| run.trial == 1);
+    let has_larger = |run: &Planned| {
+        first().any(|it| {
+            it.replicas > run.replicas
+                && (it.system, it.conditions, it.durability)
+                    == (run.system, run.conditions, run.durability)
+                && (&it.workload, &it.added) == (&run.workload, &run.added)
+        })
+    };
+    // A deliberate overload has no steady state.
+    let can_settle =
+        |run: &Planned| run.system.promises().has(Promise::Stores) && !run.workload.overload;
+    first()
+        .filter(|run| given.needs_pilot(run.system) && can_settle(run) && !has_larger(run))
+        .collect()
+}
+
+/// Makes the pilot runs, and lengthens the suite's times. Returns whether they have changed.
+pub(super) async fn fit(
+    suite: &mut Suite,
+    chosen: &[&Planned],
+    given: Given,
+    place: &Workplace,
+    installed: &[Installed],
+) -> Result<bool, JobError> {
+    let (mut bench, mut found) = (Bench::new(place, &suite.name, DRAIN), Vec::new());
+    bench.installed = installed.to_vec();
+    // The programs that had their full speed at once. Their further pilots only look for slow answers.
+    let mut warm = Vec::new();
+    for (nth, run) in (1..).zip(chosen) {
+        if !place.quiet {
+            say!(
+                "pilot run {nth} of {}, to find the warm-up: {}",
+                chosen.len(),
+                run.configuration
+            );
+        }
+        let may_be_cold = run.system.file().is_some() && !warm.contains(&run.system);
+        if let Some(settling) = bench.pilot(run, may_be_cold).await {
+            warm.extend((is_flat_out(run) && !settling.was_cold()).then_some(run.system));
+            found.push((run.configuration.as_str(), settling));
+        }
+        if place.stop.is_stopped() {
+            // Nothing can be resumed yet. Leave the directory empty, so that the same command works again.
+            let _ = fs::remove_dir(&place.data_dir);
+            let _ = fs::remove_dir(place.results.path().join("latency"));
+            return Err(JobError::in_run(&run.id)(RunError::Interrupted));
+        }
+    }
+    Ok(lengthen(suite, &found, given)?)
+}
+
+/// Whether only the program limits the run's rate, so that a cold start would show.
+fn is_flat_out(run: &Planned) -> bool {
+    run.workload == as_closed_loop(&run.workload)
+        && run.conditions == Conditions::default()
+        && run.added.cpus().is_none()
+}
+
+fn lengthen(
+    suite: &mut Suite,
+    found: &[(&str, Settling)],
+    given: Given,
+) -> Result<bool, SuiteError> {
+    let configurations = suite.configurations()?;
+    for (name, settling) in found {
+        let own = configurations.iter().find(|it| it.name == *name);
+        let own = own
+            .map(|it| (it.warmup, it.duration))
+            .expect("a length changes no name");
+        let is_short = suite
+            .short
+            .is_some_and(|it| (it.warmup, it.duration) == own);
+        let is_long = (suite.warmup, suite.duration) == own;
+        if is_short && given.lengthen(suite, true, *settling)
+            || is_long && given.lengthen(suite, false, *settling)
+        {
+            // Begin again, because longer short trials suit more workloads. The times only grow, and have few steps.
+            return lengthen(suite, found, given).and(Ok(true));
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+    use std::time::Duration;
+
+    use telegraft_formats::suite::{Overrides, load};
+
+    use super::*;
+    use crate::jobs::bench::plan;
+
+    /// Returns the trials, warm-up and duration in ms of each workload, if one configuration answers after 1.28 s.
+    fn with_slow_writers(given: Given) -> Vec<String> {
+        let mut suite = load("default", &Overrides::default()).unwrap();
+        let slow = Settling {
+            rise: Duration::ZERO,
+            response: Duration::from_millis(1280),
+        };
+        assert!(lengthen(&mut suite, &[("telegraft-5-write-heavy", slow)], given).unwrap());
+        let all = suite.configurations().unwrap().into_iter();
+        let all = all.map(|it| {
+            format!(
+                "{}: {} of {:?} + {:?}",
+                it.workload.name, it.trials, it.warmup, it.duration
+            )
+        });
+        Vec::from_iter(BTreeSet::from_iter(all))
+    }
+
+    #[test]
+    fn compared_configurations_share_fewer_and_longer_trials() {
+        assert_eq!(
+            with_slow_writers(Given::default()),
+            [
+                "chat: 3 of 300ms + 2.5s",
+                "read-heavy: 3 of 2s + 7s",
+                "write-heavy: 3 of 2s + 7s"
+            ]
+        );
+    }
+
+    #[test]
+    fn what_the_user_gave_stays() {
+        let given = Given {
+            warmup: false,
+            duration: true,
+            trials: true,
+        };
+        assert_eq!(with_slow_writers(given)[2], "write-heavy: 18 of 2s + 350ms");
+    }
+
+    #[test]
+    fn only_the_largest_clusters_get_pilots_and_none_with_a_given_warm_up() {
+        let runs = plan(&load("default", &Overrides::default()).unwrap()).unwrap();
+        let sizes = |given| Vec::from_iter(choose(&runs, given).iter().map(|it| it.replicas));
+        assert_eq!(sizes(Given::default()), [5; 4]);
+        assert!(
+            sizes(Given {
+                warmup: true,
+                ..Given::default()
+            })
+            .is_empty()
+        );
+    }
+}

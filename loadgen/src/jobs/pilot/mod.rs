@@ -1,0 +1,85 @@
+//! Pilot runs, which find the warm-up and the measured time that a system needs. They leave no results.
+//!
+//! `ramp.rs` decides when a pilot run has shown enough, and `times.rs` puts what it has found into the suite.
+
+mod ramp;
+mod times;
+
+use telegraft_cluster::say;
+use telegraft_formats::workload::{Arrival, Workload};
+use telegraft_generator::audit;
+use telegraft_generator::engine::Stop;
+use telegraft_generator::engine::collect::Tick;
+use telegraft_generator::plan::Scenario;
+use tokio::time::Instant;
+
+use super::Lengths;
+use super::run::{Run, RunContext, RunError};
+use crate::launch::Launcher;
+use ramp::{LONGEST_PILOT, Ramp};
+pub(crate) use ramp::{Settling, at_least};
+pub(crate) use times::Given;
+
+/// Returns what a pilot run has found. Its failure ends no job: the real runs may succeed, and report their own errors in full.
+pub(crate) fn outcome(found: Result<Option<Settling>, RunError>, stop: &Stop) -> Option<Settling> {
+    if let Err(error) = &found
+        && !stop.is_stopped()
+    {
+        say!("warning: a pilot run failed, so the times may be too short: {error}");
+    }
+    found.ok().flatten()
+}
+
+impl Run {
+    /// Loads the cluster until its speed is known. Returns `None` if it does not answer.
+    pub(crate) async fn pilot(
+        &self,
+        mut workload: Workload,
+        context: &RunContext<'_>,
+        launcher: Option<&dyn Launcher>,
+        may_be_cold: bool,
+    ) -> Result<Option<Settling>, RunError> {
+        if let Arrival::Open { stages, .. } = &mut workload.arrival {
+            // A warm-up has the first rate.
+            stages.truncate(1);
+            stages[0].to = None;
+        }
+        workload.listening = None;
+        let mut ramp = Ramp::new(workload.is_closed(), may_be_cold);
+        let scenario = Scenario::new(workload, self.seed, None)?;
+        let clients = self.set_up(&scenario, context, Instant::now());
+        let clients = context.stop.unless_stopped(clients).await;
+        let clients = clients.ok_or(RunError::Interrupted)??;
+        let _limiter = self.limit_cpus(launcher)?;
+        let planned = Lengths {
+            warmup: self.warmup,
+            duration: self.duration,
+        };
+        let look = |tick: Tick| {
+            ramp.add(tick.counts.answered(), tick.slowest_kind);
+            ramp.is_over(planned)
+        };
+        let measured = self
+            .load_unrecorded(&scenario, context, clients, LONGEST_PILOT, look)
+            .await?;
+        if let wrong @ audit::Verdict::Violated(_) =
+            self.without_audit(&measured, audit::Verdict::Skipped)
+        {
+            say!(
+                "warning: the pilot run of {} got wrong answers: {}",
+                self.id,
+                wrong.text()
+            );
+        }
+        if context.stop.is_stopped() {
+            return Err(RunError::Interrupted);
+        }
+        if !ramp.is_over(planned) {
+            say!(
+                "warning: the pilot run of {} was not steady after {LONGEST_PILOT:?}. Give a longer --warmup.",
+                self.id
+            );
+        }
+        Ok(ramp.settling())
+    }
+}

@@ -1,0 +1,71 @@
+//! Lengthens the times that the user has not given, to what pilot runs have found.
+//!
+//! The times go into the suite before it is written. So compared configurations share them, and `--resume` and
+//! `telegraft bench suite.toml` use them again.
+
+use serde::{Deserialize, Serialize};
+use telegraft_cluster::say;
+use telegraft_formats::suite::{Overrides, Suite};
+use telegraft_formats::systems::System;
+
+use super::ramp::{Settling, at_least};
+
+/// Longer trials become fewer, but not fewer than this. The interval of two trials is too wide to say anything.
+const FEWEST_TRIALS: u32 = 3;
+
+/// What the user has given, in an option or a file. A built-in suite only suggests its values.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Given {
+    pub(crate) warmup: bool,
+    pub(crate) duration: bool,
+    pub(crate) trials: bool,
+}
+
+impl Given {
+    pub(crate) fn by(options: &Overrides) -> Self {
+        Given {
+            warmup: options.warmup.is_some(),
+            duration: options.duration.is_some(),
+            trials: options.trials.is_some(),
+        }
+    }
+
+    /// Whether the system gets pilot runs. A user's program may be cold, which a given duration does not help.
+    pub(crate) fn needs_pilot(self, system: System) -> bool {
+        !self.warmup && (!self.duration || system.file().is_some())
+    }
+
+    /// Lengthens the times of a suite with one configuration, and tells the user.
+    pub(crate) fn lengthen_single(self, suite: &mut Suite, found: Settling, quiet: bool) {
+        if self.lengthen(suite, false, found) && !quiet {
+            let (warmup, duration) = (suite.warmup, suite.duration);
+            say!(
+                "The system needs longer times: a warm-up of {warmup:?}, then {duration:?} of measuring."
+            );
+        }
+    }
+
+    /// Lengthens the suite's short trials or its other ones, and takes so many that the suite lasts about as long as before.
+    /// Returns whether it has changed anything.
+    pub(crate) fn lengthen(self, suite: &mut Suite, is_short: bool, found: Settling) -> bool {
+        let (warmup, duration, trials) = match &mut suite.short {
+            Some(it) if is_short => (&mut it.warmup, &mut it.duration, vec![&mut it.trials]),
+            _ => {
+                let of_parts = suite.also.iter_mut().map(|part| &mut part.trials);
+                let trials = of_parts.chain([&mut suite.trials]).collect();
+                (&mut suite.warmup, &mut suite.duration, trials)
+            }
+        };
+        let before = *warmup + *duration;
+        *warmup = at_least(*warmup, found.warmup());
+        if !self.duration {
+            *duration = at_least(*duration, found.duration());
+        }
+        let share = before.div_duration_f64(*warmup + *duration);
+        for trials in trials.into_iter().filter(|_| !self.trials) {
+            let fitting = (f64::from(*trials) * share).ceil() as u32;
+            *trials = fitting.max(FEWEST_TRIALS).min(*trials);
+        }
+        share < 1.0
+    }
+}
