@@ -4,10 +4,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
-use telegraft_analysis::report::{default_out, write_paper};
+use telegraft_analysis::report::{TableReport, default_out, is_user_table, write_paper};
 use telegraft_analysis::write_up::{Outcome, write_up};
 use telegraft_cluster::say;
+use telegraft_formats::run_table::Choices;
 
+use crate::args::Format;
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
 use crate::output;
@@ -58,12 +60,19 @@ results. Their path is relative to the text.";
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Result directories, or directories that contain some.
+    /// Result directories, or directories that contain some, or a CSV file.
     ///
+    /// The file is a `runs.csv` under any name, or a table of your own with one row for each run.
     /// With `--export hdr-percentiles` also HdrHistogram logs, including those of other tools.
     #[arg(value_name = "DIR", required = true)]
     directories: Vec<PathBuf>,
-    /// Where to write the report [default: the first DIR].
+    /// Columns of your own table, such as rate=tps,replicas=nodes,unit=ms.
+    ///
+    /// The meanings are replicas, clients, label, trial, rate, latency, mean, p50, p90, p95, p99, p99.9 and ignore. Columns with
+    /// usual names are found without this option. unit=s, ms, us or ns is for latencies that have no unit.
+    #[arg(long, value_name = "MEANING=NAME,…", help_heading = "Your own table")]
+    columns: Option<Choices>,
+    /// Where to write the report [default: the first DIR, or NAME-report for NAME.csv].
     ///
     /// With `--export json`, this is the file [default: stdout]. With `--export hdr-percentiles`, it is
     /// the directory [default: `hdr-percentiles` in the first DIR, or stdout for a log with one
@@ -113,6 +122,20 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     // clap requires a directory.
     let beside = default_out(&args.directories[0]);
     let out = args.out.as_ref().unwrap_or(&beside);
+    let is_out = |it: &PathBuf| it.is_file() && it.canonicalize().ok() == out.canonicalize().ok();
+    if args.directories.iter().any(is_out) {
+        return Err(Failure::usage("--out names an input: choose another path"));
+    }
+    let takes_logs = matches!(args.export, Some(Export::HdrPercentiles));
+    if let Some(table) = args
+        .directories
+        .iter()
+        .find(|it| !takes_logs && is_user_table(it))
+    {
+        return user_table(&args, table, out);
+    } else if args.columns.is_some() && args.directories[0].exists() {
+        return Err(Failure::usage("--columns is only for a table of your own"));
+    }
     if let Some(out) = &args.paper {
         return paper(&args, out);
     }
@@ -141,6 +164,30 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if !args.quiet && (args.out.is_some() || args.directories.len() > 1) {
         say!("Report: {}", out.join("report.md").display());
     }
+    Ok(Exit::Done)
+}
+
+/// Reports on a table that Telegraft has not written.
+fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
+    let is_other_job = args.paper.is_some() || args.write_up.is_some() || args.export.is_some();
+    if is_other_job || args.directories.len() > 1 {
+        return Err(Failure::usage(format!(
+            "{} is not a result of Telegraft: give it alone, and without --paper, --write-up and --export",
+            table.display()
+        )));
+    }
+    let report = TableReport::read(table, &args.columns.clone().unwrap_or_default())?;
+    report.write(out)?;
+    let page = out.join("report.html");
+    output::print(&match args.report.format {
+        _ if args.quiet => String::new(),
+        Format::Json => report.json(),
+        Format::Text => format!(
+            "{}Page: {}\n",
+            output::for_stdout(report.terminal()),
+            page.display()
+        ),
+    })?;
     Ok(Exit::Done)
 }
 

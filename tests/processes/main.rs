@@ -63,3 +63,4 @@ mod system_files;
 mod targets;
 mod tls;
 mod unwritable_stderr;
+mod user_tables;

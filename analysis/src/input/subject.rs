@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use telegraft_formats::results::OrOther;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
+use telegraft_formats::workload::counted;
 
 use crate::input::data::Data;
 use crate::input::run::Run;
@@ -55,7 +56,17 @@ impl Data {
         self.subject = self.classified(name);
         if self.subject.is_program() && !notes.is_empty() {
             self.unused.extend(notes);
-            self.of_program = Some(Box::new(self.of_system(&self.subject)));
+            let mut own = self.of_system(&self.subject);
+            let is_own = |run: &&Run| run.any().system.as_str() == self.subject.name();
+            if let repeated @ 1.. = self.runs.iter().filter(is_own).count() - own.runs.len() {
+                let note = format!(
+                    "Left out of the answers as repetitions: {}.",
+                    counted(repeated, "run")
+                );
+                own.unused.push(note.clone());
+                self.unused.push(note);
+            }
+            self.of_program = Some(Box::new(own));
         }
     }
 

@@ -5,6 +5,9 @@ use super::lists::{distinct, listed};
 use super::phrases::counted;
 use crate::groups::group::Group;
 
+/// How the note on configurations without a row begins.
+pub(super) const WITHOUT_ROW: &str = "The summary's table leaves out";
+
 /// The most configurations that the note names.
 const MOST_NAMED: usize = 3;
 
@@ -24,7 +27,7 @@ pub(super) fn notes(context: &Context<'_>, shown: &[&Group<'_>]) -> Vec<String> 
         };
         let reasons = distinct(hidden.iter().flat_map(|it| differences(it, shown)));
         notes.push(format!(
-            "This table leaves out {}{names}, because of differences in {}. The tables of throughput and response time have all.",
+            "{WITHOUT_ROW} {}{names}, because of differences in {}. The report's other tables have them all.",
             counted(hidden.len(), "configuration"),
             listed(&reasons, "and")
         ));
