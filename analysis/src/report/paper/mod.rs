@@ -59,7 +59,9 @@ pub struct Paper {
 pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
     let read = Data::read(paths)?;
     read.readable()?;
-    let data = read.of_system(&read.subject);
+    let mut data = read.of_system(&read.subject);
+    // These notes are for the author, so the command prints them.
+    data.unused.clear();
     // Only the comparison of systems and the macros see all results.
     let (context, all) = (Context::new(&data), Context::new(&read));
     let summary = Summary::new(&context);

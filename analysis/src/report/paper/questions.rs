@@ -170,6 +170,8 @@ pub(super) fn parts(
     times.extend(more.filter(|it| !it.is_empty()).map(str::to_owned));
     let intervals =
         table(&["latency-typical"]).filter(|_| floor::by_round_trip(context).is_empty());
+    // A list has the findings, so that the table fits the page.
+    let without_findings = |it: Table| it.without_columns(|column, _| column.key == "finding");
     let lags = table(&["consistency"]).filter(|it| it.position("lag_max_entries").is_some());
     let is_slowed = |it: &Group<'_>| !it.has_elections() && site::is_simulated(it.runs[0]);
     let compared = present([systems::answer(all), failover::comparison(all)]);
@@ -190,9 +192,12 @@ pub(super) fn parts(
             .concat(),
             lack: (!conclusions::has_faults(context) && summary.consistent != Some(false))
                 .then_some(NO_STRESS),
+            details: results::situations::findings(context),
             figures: figure(&["stress-"]),
             tables: present([
-                table(&["situations"]).map(without_only_name),
+                table(&["situations"])
+                    .map(without_findings)
+                    .map(without_only_name),
                 table(&["stress-staleness", "stress-runs"])
                     .map(without_only_name)
                     .or(lags),

@@ -11,7 +11,7 @@ use crate::plots::cumulative::{self, Series};
 use crate::report::cells::{self, heading};
 use crate::report::context::{Context, of_first_directory};
 use crate::report::document::Figure;
-use crate::report::lists::{listed, span};
+use crate::report::lists::{distinct, listed, span};
 use crate::report::phrases::{self, replicas};
 use crate::report::table::{Cell, Column, Table};
 use crate::report::text::Text;
@@ -160,11 +160,12 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
         // Labels name the settings in which a group differs from the last one, which serves as the reference.
         let with_last = [group.any(), groups[groups.len() - 1].any()];
         let all = groups.iter().copied();
-        let parts = differences(group, all, |it| it.varies(with_last), Setting::phrase);
+        let mut parts = differences(group, all, |it| it.varies(with_last), Setting::phrase);
+        parts.extend((!context.is_subject(group)).then(|| group.any().system.to_string()));
         if parts.is_empty() {
             range(group)
         } else {
-            format!("{} ({})", range(group), parts.join(", "))
+            format!("{} ({})", range(group), distinct(parts).join(", "))
         }
     };
     let elections = |group: &&'c Group<'a>| Elections {

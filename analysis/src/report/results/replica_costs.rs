@@ -78,7 +78,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 fn name(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
     let mut parts = vec![row.workload.clone()];
-    parts.extend((!is_default(row)).then(|| row.system.to_string()));
+    let is_obvious = is_default(row) && context.is_subject(group);
+    parts.extend((!is_obvious).then(|| row.system.to_string()));
     let mut named = context.named_in_label(group);
     named.retain(|it| *it == Setting::Cpus || context.swept().any(|swept| swept.setting == *it));
     parts.extend(named.iter().map(|it| it.label(row)));

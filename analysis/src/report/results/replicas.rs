@@ -7,6 +7,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::Op;
+use crate::input::system::has_system_file;
 use crate::number::Number;
 use crate::report::cells;
 use crate::report::context::{Context, USUAL_REPLICAS, kind_of_trials};
@@ -221,6 +222,10 @@ fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<String> {
 fn busy(sizes: &[&Group<'_>]) -> Option<String> {
     let text = match sizes[0].any().cpus() {
         Some(_) => "The machine was busy, so the replicas may not have got their shares.",
+        // A user's program may not survive the stops of a share.
+        None if has_system_file(sizes[0].any()) => {
+            "The replicas shared the machine's busy processors."
+        }
         None => {
             "The replicas shared the machine's busy processors; --cpus 0.1 gives each its own share."
         }

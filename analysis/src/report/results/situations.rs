@@ -28,8 +28,6 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new("situations", Text::parse(CAPTION), &COLUMNS);
     for it in all {
         let standing = Cell::text(it.standing.to_string());
-        let finding = it.violations.first().or(it.reason.as_ref());
-        let finding = finding.and_then(|text| text.lines().next());
         table.row(vec![
             Cell::text(&context.data.sources[it.source].name),
             Cell::text(&it.system),
@@ -40,15 +38,26 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 standing
             },
             Cell::text(&it.text),
-            finding.map_or(Cell::Unknown, |it| {
-                Cell::text(shortened(it, LONGEST_FINDING))
-            }),
+            finding(it).map_or(Cell::Unknown, Cell::Text),
         ]);
     }
     if all.iter().all(|it| it.source == all[0].source) {
         table.remove_column(0);
     }
     table.without_empty_columns()
+}
+
+/// Returns the first violation, or else why the script did not end.
+fn finding(it: &Situation) -> Option<String> {
+    let text = it.violations.first().or(it.reason.as_ref())?;
+    Some(shortened(text.lines().next()?, LONGEST_FINDING))
+}
+
+/// Returns the findings of the table as a list.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let named = |it: &Situation| Some(format!("{} ({}): {}", it.name, it.standing, finding(it)?));
+    let all = context.data.situations.iter();
+    all.filter_map(named).map(Text::plain).collect()
 }
 
 /// Returns whether the cluster kept its promises in all situations, and the same as a sentence. `None` without situations.

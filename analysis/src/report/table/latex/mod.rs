@@ -32,7 +32,7 @@ const FLOATS: usize = 10;
 const MARGIN_NOTE: &str = "±: 95 % interval.";
 
 /// The explanation of the mark if the notes have none.
-const MARK_NOTE: &str = "⚠ marks what does not count as it stands; the report says why.";
+const MARK_NOTE: &str = "⚠ marks a failure or what does not count; the report says why.";
 
 impl Table {
     /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
