@@ -8,7 +8,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::local;
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
-use telegraft_formats::results::BuildInfo;
+use telegraft_formats::results::{BuildInfo, Percentile};
 use telegraft_formats::settings::Setting;
 pub(crate) use telegraft_formats::settings::{count, rate};
 use telegraft_formats::suite::{Overrides, load_system};
@@ -20,6 +20,16 @@ use telegraft_generator::driver;
 use crate::exit::Failure;
 use crate::help::heading;
 use crate::options::{self, ArrivalOptions, ClientNetworkOptions, RequestOptions, VolumeOptions};
+
+/// The option for the percentiles of a report.
+#[derive(Debug, clap::Args)]
+pub(crate) struct PercentileArgs {
+    /// Percentiles to show, such as 50,95,99.9.
+    ///
+    /// They replace those of the summary and of the tables of latency, in all formats. The list adds no runs.
+    #[arg(long, value_name = "P,…", value_delimiter = ',', help_heading = heading::OUTPUT)]
+    pub(crate) percentiles: Vec<Percentile>,
+}
 
 /// Options that change a workload, and that make sense at any rate.
 #[derive(Debug, clap::Args)]
@@ -74,6 +84,8 @@ pub(crate) struct LoadArgs {
     /// A row has the due time, the kind, the replica, the outcome and the latencies. docs/files.md describes the file.
     #[arg(long, help_heading = heading::OUTPUT)]
     samples: bool,
+    #[command(flatten)]
+    shown: PercentileArgs,
     /// Write the operations of a single run to a file, for --replay.
     #[arg(long, value_name = "FILE.csv")]
     pub(crate) record: Option<PathBuf>,
@@ -122,6 +134,7 @@ impl LoadArgs {
         };
         self.arrival.set_in(&mut overrides);
         overrides.sweep.writes_samples = self.samples;
+        overrides.sweep.percentiles = self.shown.percentiles;
         overrides
     }
 }

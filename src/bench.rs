@@ -130,7 +130,7 @@ pub(crate) struct Args {
         help_heading = heading::RUNS,
         conflicts_with_all = [
             "suite", "SuiteArgs", "duration", "warmup", "seed", "samples", "record", "replay", "columns",
-            "date_order", "busiest", "speed", "network", "explain", "out",
+            "percentiles", "date_order", "busiest", "speed", "network", "explain", "out",
         ]
     )]
     resume: Option<PathBuf>,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Draft};
 use telegraft_cluster::say;
-use telegraft_formats::results::ResultsError;
+use telegraft_formats::results::{Percentile, ResultsError};
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
@@ -55,7 +55,7 @@ pub(crate) fn finish(
 ) -> Result<Exit, Failure> {
     let directories = [directory.to_owned()];
     let details = report_command(&directories, &["--details"]);
-    let published = publish(&directories, directory, &details, text);
+    let published = publish(&directories, &[], directory, &details, text);
     // Notes and the path are not part of the report, so they go to stderr like the progress.
     for note in notes {
         say!("{note}");
@@ -72,11 +72,12 @@ pub(crate) fn finish(
 /// more, and the report's page.
 pub(crate) fn publish(
     directories: &[PathBuf],
+    percentiles: &[Percentile],
     out: &Path,
     details: &str,
     text: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
 ) -> Result<(), Failure> {
-    let draft = report::draft(directories)?;
+    let draft = report::draft_with(directories, percentiles)?;
     let written = write(&draft, directories, out);
     let mut end = format!("More: {details}");
     if written.is_ok() {

@@ -4,12 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use telegraft_analysis::export::{self, FileNames};
-use telegraft_analysis::report::{TableReport, default_out, is_user_table, write_paper};
-use telegraft_analysis::write_up::{Outcome, write_up};
+use telegraft_analysis::report::{
+    TableReport, default_out, draft_with, is_user_table, write_paper_with,
+};
+use telegraft_analysis::write_up::{Outcome, write_up_with};
 use telegraft_cluster::say;
 use telegraft_formats::run_table::Choices;
 
-use crate::args::Format;
+use crate::args::{Format, PercentileArgs};
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
 use crate::output;
@@ -81,6 +83,8 @@ pub(crate) struct Args {
     out: Option<PathBuf>,
     #[command(flatten)]
     report: ReportArgs,
+    #[command(flatten)]
+    shown: PercentileArgs,
     /// Write the numbers for other tools.
     #[arg(long, value_name = "FORMAT", help_heading = INSTEAD)]
     #[arg(conflicts_with_all = ["write_up", "ReportArgs"])]
@@ -150,17 +154,26 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         Some(Export::HdrPercentiles) => return export_percentiles(&args, out),
         None => {}
     }
+    let percentiles = &args.shown.percentiles;
     let details = match args.directories.as_slice() {
-        [_] if args.out.is_none() => publish::report_command(&args.directories, &["--details"]),
+        [_] if args.out.is_none() && percentiles.is_empty() => {
+            publish::report_command(&args.directories, &["--details"])
+        }
         _ => "the same command with --details".to_owned(),
     };
-    publish::publish(&args.directories, out, &details, |draft, end| {
-        if args.quiet {
-            Ok(String::new())
-        } else {
-            args.report.text(draft, end)
-        }
-    })?;
+    publish::publish(
+        &args.directories,
+        percentiles,
+        out,
+        &details,
+        |draft, end| {
+            if args.quiet {
+                Ok(String::new())
+            } else {
+                args.report.text(draft, end)
+            }
+        },
+    )?;
     if !args.quiet && (args.out.is_some() || args.directories.len() > 1) {
         say!("Report: {}", out.join("report.md").display());
     }
@@ -170,9 +183,9 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 /// Reports on a table that Telegraft has not written.
 fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
     let is_other_job = args.paper.is_some() || args.write_up.is_some() || args.export.is_some();
-    if is_other_job || args.directories.len() > 1 {
+    if is_other_job || !args.shown.percentiles.is_empty() || args.directories.len() > 1 {
         return Err(Failure::usage(format!(
-            "{} is not a result of Telegraft: give it alone, and without --paper, --write-up and --export",
+            "{} is not a result of Telegraft: give it alone, and without --percentiles, --paper, --write-up and --export",
             table.display()
         )));
     }
@@ -193,7 +206,7 @@ fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
 
 /// Runs `--paper`.
 fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
-    let paper = write_paper(&args.directories, out)?;
+    let paper = write_paper_with(&args.directories, &args.shown.percentiles, out)?;
     if !args.quiet || args.directories.len() > 1 {
         say!("{}", paper.origin);
     }
@@ -227,7 +240,13 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
 
 /// Runs `--write-up`.
 fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failure> {
-    let outcome = write_up(&args.directories, out, file, args.check)?;
+    let outcome = write_up_with(
+        &args.directories,
+        &args.shown.percentiles,
+        out,
+        file,
+        args.check,
+    )?;
     let state = match (outcome, args.check) {
         (Outcome::Changed, true) => {
             return Err(Failure::failed(format!(
@@ -246,7 +265,7 @@ fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failur
 
 /// Runs `--export json`.
 fn export_json(args: &Args) -> Result<Exit, Failure> {
-    let text = export::json(&args.directories)?;
+    let text = draft_with(&args.directories, &args.shown.percentiles)?.json()?;
     match &args.out {
         Some(file) => write_file(file, &text)?,
         None => output::print(&text)?,

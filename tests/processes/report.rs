@@ -243,3 +243,26 @@ fn a_report_that_telegraft_did_not_write_is_never_replaced() {
     let text = fs::read_to_string(&own).expect("it exists");
     assert_eq!(text, "# Telegraft and others\n");
 }
+
+#[test]
+fn the_summary_has_the_chosen_percentiles_and_colours_only_where_they_are_wanted() {
+    let dir = TempDir::new().expect("a directory");
+    let well = copy("well", dir.path());
+    for (variables, has_colours) in [
+        (&[][..], false),
+        (&["CLICOLOR_FORCE"], true),
+        (&["CLICOLOR_FORCE", "NO_COLOR"], false),
+    ] {
+        let mut command = Command::new(BINARY);
+        command
+            .args(["report", "--percentiles", "50,95"])
+            .arg(&well);
+        command
+            .env_clear()
+            .envs(variables.iter().map(|name| (name, "1")));
+        let output = command.output().expect("the program runs");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains("p50 ms  p95 ms"), "{text}");
+        assert_eq!(text.contains('\u{1b}'), has_colours, "{text}");
+    }
+}

@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use telegraft_formats::results::{Latencies, LatencyUs, RunLine, RunRow};
+use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::metric::{Figure, Metric};
@@ -133,9 +133,9 @@ impl<'a> Group<'a> {
             let mut figure = metric.pool(&trials.iter().collect::<Vec<_>>());
             // Without histograms, plots and tables must show the same trial.
             if let Figure::Known(estimate) = &mut figure
-                && metric != Metric::OkPerS
+                && let Metric::Response(percentile) = metric
                 && let Some(rows) = self.latencies(op, "").filter(|it| it.recorded.is_some())
-                && let LatencyUs::Known(us) = rows.at(if metric == Metric::P50 { 500 } else { 990 })
+                && let LatencyUs::Known(us) = rows.at(percentile)
             {
                 estimate.value = us as f64;
                 if let Some(ends) = &mut estimate.interval {
@@ -236,13 +236,16 @@ impl Pooled {
         }
     }
 
-    /// Returns the percentile `per_mille` / 10. Without histograms, only those in [`PER_MILLE`] are
+    /// Returns a percentile. Without histograms, only those in [`PER_MILLE`] are
     /// known.
-    pub(crate) fn at(&self, per_mille: u64) -> LatencyUs {
+    pub(crate) fn at(&self, percentile: impl Into<Percentile>) -> LatencyUs {
+        let percentile = percentile.into();
         let Some(recorded) = &self.recorded else {
-            return self.latencies.at(per_mille, self.missed);
+            return self.latencies.percentile(percentile, self.missed);
         };
-        let at = PER_MILLE.iter().position(|q| *q == per_mille);
+        let at = PER_MILLE
+            .iter()
+            .position(|q| Percentile::per_mille(*q) == percentile);
         at.map_or(LatencyUs::None, |at| recorded.percentiles[at])
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use telegraft_formats::results::{LatencyUs, RunRow};
+use telegraft_formats::results::{LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
@@ -14,10 +14,8 @@ use crate::stats::{Better, Estimate, Responses, Sample};
 pub(crate) enum Metric {
     /// Successful operations per second.
     OkPerS,
-    /// The median response time, in microseconds.
-    P50,
-    /// The 99th percentile of response times, in microseconds.
-    P99,
+    /// A percentile of the response times, in microseconds.
+    Response(Percentile),
 }
 
 /// Latencies below twice this value, in microseconds, have a bucket for each microsecond.
@@ -55,9 +53,12 @@ impl TrialValue {
         }
     }
 
-    /// Takes a histogram, with its percentile `per_mille` / 10.
-    pub(crate) fn of_histogram(responses: Arc<Responses>, per_mille: u64) -> TrialValue {
-        let own = TrialValue::of(responses.at(per_mille)).map(Box::new);
+    /// Takes a histogram, with one of its percentiles.
+    pub(crate) fn of_histogram(
+        responses: Arc<Responses>,
+        percentile: impl Into<Percentile>,
+    ) -> TrialValue {
+        let own = TrialValue::of(responses.at(percentile)).map(Box::new);
         TrialValue::Histogram(responses, own)
     }
 
@@ -92,7 +93,10 @@ impl Figure {
 }
 
 impl Metric {
-    /// All metrics, in the order of tables.
+    pub(crate) const P50: Metric = Metric::Response(Percentile::per_mille(500));
+    pub(crate) const P99: Metric = Metric::Response(Percentile::per_mille(990));
+
+    /// The metrics that are compared, in the order of tables.
     pub(crate) const EACH: [Metric; 3] = [Metric::OkPerS, Metric::P50, Metric::P99];
 
     /// Returns the value in a run; `None` if the run has no such operations. Only closed loops have
@@ -103,8 +107,7 @@ impl Metric {
                 Some(TrialValue::Rate(run.ok_per_s_of(op)?, run.any().duration_s))
             }
             Metric::OkPerS => None,
-            Metric::P50 => percentile(run, op, 500, |row| row.response_p50_us),
-            Metric::P99 => percentile(run, op, 990, |row| row.response_p99_us),
+            Metric::Response(at) => percentile(run, op, at),
         }
     }
 
@@ -115,9 +118,12 @@ impl Metric {
             TrialValue::Histogram(responses, _) => Some(&**responses),
             _ => None,
         });
-        let per_mille = if self == Metric::P50 { 500 } else { 990 };
+        let pooled = match self {
+            Metric::OkPerS => None,
+            Metric::Response(at) => TrialValue::of(Responses::together(histograms).at(at)),
+        };
         let of_trials = sample(trials);
-        match TrialValue::of(Responses::together(histograms).at(per_mille)) {
+        match pooled {
             Some(TrialValue::Known(0.0)) => Figure::Zero,
             Some(TrialValue::Known(value)) => Figure::Known(Estimate {
                 value,
@@ -134,7 +140,7 @@ impl Metric {
     pub(crate) fn better(self) -> Better {
         match self {
             Metric::OkPerS => Better::Higher,
-            Metric::P50 | Metric::P99 => Better::Lower,
+            Metric::Response(_) => Better::Lower,
         }
     }
 
@@ -144,7 +150,7 @@ impl Metric {
     pub(crate) fn step(self, value: f64) -> f64 {
         match self {
             Metric::OkPerS => 0.0,
-            Metric::P50 | Metric::P99 => (value / FINE_US).log2().floor().max(0.0).exp2(),
+            Metric::Response(_) => (value / FINE_US).log2().floor().max(0.0).exp2(),
         }
     }
 }
@@ -163,16 +169,25 @@ pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
 }
 
 /// Returns the histogram of an operation, or else the percentile in its row.
-fn percentile(
-    run: &Run,
-    op: &Op,
-    per_mille: u64,
-    of_row: impl Fn(&RunRow) -> LatencyUs,
-) -> Option<TrialValue> {
+fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
     let Some(responses) = run.responses(op, "") else {
-        return TrialValue::of(of_row(run.row(op)?));
+        let row = run.row(op)?;
+        let recorded = [
+            (500, row.response_p50_us),
+            (900, row.response_p90_us),
+            (950, row.response_p95_us),
+            (990, row.response_p99_us),
+            (999, row.response_p999_us),
+            (1000, row.response_max_us),
+        ];
+        return TrialValue::of(
+            recorded
+                .iter()
+                .find(|it| Percentile::per_mille(it.0) == at)?
+                .1,
+        );
     };
-    Some(TrialValue::of_histogram(Arc::new(responses), per_mille))
+    Some(TrialValue::of_histogram(Arc::new(responses), at))
 }
 
 #[cfg(test)]

@@ -2,8 +2,9 @@
 use std::path::PathBuf;
 
 use telegraft_formats::results::{
-    Environment, LogStorage, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
+    Environment, LogStorage, Percentile, ProbeRow, Problem, ResultsError, SyncStalls, Testbed,
 };
+use telegraft_formats::suite::percentiles_of;
 use telegraft_formats::workload::{Workload, counted};
 
 use crate::AnalysisError;
@@ -22,6 +23,8 @@ pub(crate) struct Data {
     pub(crate) sources: Vec<Source>,
     /// The runs, in the order of the directories and their files.
     pub(crate) runs: Vec<Run>,
+    /// The percentiles that the user has chosen, if any.
+    pub(crate) percentiles: std::collections::BTreeSet<Percentile>,
     /// The runs of `telegraft stress`, with their verdicts.
     pub(crate) stress: Vec<Stress>,
     /// The results of `stress --situations`.
@@ -71,6 +74,29 @@ pub(crate) struct Source {
 }
 
 impl Data {
+    /// Takes the `chosen` percentiles. Without any, takes those of the first suite that names some.
+    pub(crate) fn with_percentiles(mut self, chosen: &[Percentile]) -> Data {
+        let suites = self.sources.iter().filter_map(|it| it.suite.as_deref());
+        let of_suite = suites
+            .filter(|_| chosen.is_empty())
+            .find_map(percentiles_of);
+        self.percentiles
+            .extend(of_suite.as_deref().unwrap_or(chosen));
+        self.of_program = self
+            .of_program
+            .map(|it| Box::new(it.with_percentiles(chosen)));
+        self
+    }
+
+    /// Returns the chosen percentiles, or else the `usual` ones, which count thousandths.
+    pub(crate) fn percentiles_or(&self, usual: &[u64]) -> Vec<Percentile> {
+        let usual = usual.iter().filter(|_| self.percentiles.is_empty());
+        usual
+            .map(|it| Percentile::per_mille(*it))
+            .chain(self.percentiles.clone())
+            .collect()
+    }
+
     /// Describes the directories in which `bench` has stopped before its last trial.
     pub(crate) fn unfinished(&self) -> Vec<String> {
         let unfinished = |(at, source): (usize, &Source)| {

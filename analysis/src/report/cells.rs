@@ -1,6 +1,6 @@
 //! Cells, phrases and numbers that several parts of a report share.
 
-use telegraft_formats::results::{LatencyUs, RunVerdict, Word as _};
+use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, Word as _};
 
 use super::table::{Cell, MARK};
 use super::text::Text;
@@ -89,25 +89,25 @@ pub(super) fn latency(latency: LatencyUs) -> Cell {
 }
 
 /// A percentile of all trials together, with a mark if some trials are missing.
-pub(super) fn pooled(pooled: Option<&Pooled>, per_mille: u64) -> Cell {
+pub(super) fn pooled(pooled: Option<&Pooled>, at: impl Into<Percentile>) -> Cell {
     let Some(pooled) = pooled else {
         return Cell::Unknown;
     };
-    match (latency(pooled.at(per_mille)), pooled.left_out) {
+    match (latency(pooled.at(at)), pooled.left_out) {
         (cell, 0) | (cell @ Cell::Unknown, _) => cell,
         (cell, _) => cell.marked(),
     }
 }
 
 /// Returns a percentile of the response times of all trials together.
-pub(super) fn response(group: &Group<'_>, op: &Op, per_mille: u64) -> LatencyUs {
+pub(super) fn response(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> LatencyUs {
     let pooled = group.latencies(op, "");
-    pooled.map_or(LatencyUs::None, |it| it.at(per_mille))
+    pooled.map_or(LatencyUs::None, |it| it.at(at))
 }
 
 /// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond the timeout.
-pub(super) fn response_ms(group: &Group<'_>, op: &Op, per_mille: u64) -> Option<f64> {
-    match response(group, op, per_mille) {
+pub(super) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Option<f64> {
+    match response(group, op, at) {
         LatencyUs::Known(us) => Some(ms(us)),
         LatencyUs::BeyondTimeout | LatencyUs::None => None,
     }
@@ -160,7 +160,7 @@ fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [C
 pub(super) fn both_figures(found: Difference) -> ([Number; 2], &'static str) {
     let (divisor, unit) = match found.metric {
         Metric::OkPerS => (1.0, ""),
-        Metric::P50 | Metric::P99 => (1e3, " ms"),
+        Metric::Response(_) => (1e3, " ms"),
     };
     (found.figures.map(|it| Number::sig3(it / divisor)), unit)
 }

@@ -49,7 +49,12 @@ fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
         return false;
     }
     let calm = Group::of(calm);
-    Metric::EACH.into_iter().all(|metric| {
+    let chosen = context
+        .data
+        .percentiles
+        .iter()
+        .map(|at| Metric::Response(*at));
+    chosen.chain(Metric::EACH).all(|metric| {
         let [all, calm] = [group, &calm].map(|it| it.figure(whole(group), metric));
         let shown = |value| Number::sig3(value).rounded();
         match (all.known(), calm.known().and_then(|it| it.interval)) {

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use telegraft_formats::results::{LatencyUs, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::results::{RunLine, RunRow, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
 use crate::groups::group::{Group, PER_MILLE, groups};
@@ -11,7 +11,7 @@ use crate::input::data::Data;
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::report::document::Document;
-use crate::report::summary::{Summary, milliseconds};
+use crate::report::summary::{Milliseconds, Summary};
 use crate::report::table::{Table, TableJson};
 use crate::report::text::Text;
 
@@ -77,9 +77,6 @@ struct FigureJson<'a> {
     alt: &'a str,
     caption: String,
 }
-
-#[derive(Debug, Serialize)]
-struct Milliseconds(#[serde(serialize_with = "milliseconds")] LatencyUs);
 
 /// A JSON object that keeps its order.
 #[derive(Debug)]

@@ -74,13 +74,15 @@ use document::Document;
 #[doc(hidden)]
 pub use html::COLOURS;
 #[doc(hidden)]
-pub use paper::{Paper, write_paper};
+pub use paper::{Paper, write_paper, write_paper_with};
 #[doc(hidden)]
 pub use precision::precision_reached;
 use summary::Layout;
 pub use summary::{Answer, Question, Row, Summary};
 #[doc(hidden)]
 pub use user_table::TableReport;
+
+use telegraft_formats::results::Percentile;
 
 use crate::AnalysisError;
 use crate::input::data::Data;
@@ -140,7 +142,13 @@ pub struct Draft {
 /// # Errors
 /// If a directory cannot be read.
 pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
-    let data = Data::read(paths)?;
+    draft_with(paths, &[])
+}
+
+/// Like [`draft`], with these percentiles in the summary and the tables of latency. Without any, the suite's or the usual ones apply.
+#[doc(hidden)]
+pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
+    let data = Data::read(paths)?.with_percentiles(percentiles);
     let context = Context::new(&data);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);

@@ -118,7 +118,12 @@ fn of_summary(summary: &Summary) -> String {
             ("PNinetyNine", latency(row.p99)),
         ];
         let macros = macros.map(|(quantity, cell)| (format!("{name}{quantity}"), cell));
-        define(&mut text, &configuration(row), macros.into());
+        let shown = row.percentiles.iter().map(|(at, us)| {
+            let quantity = letters(&at.name().replace('.', " point "));
+            (format!("{name}{quantity}"), latency(*us))
+        });
+        let macros = macros.into_iter().chain(shown).collect();
+        define(&mut text, &configuration(row), macros);
     }
     text
 }
@@ -265,6 +270,7 @@ mod tests {
             of_ceiling: None,
             p50: LatencyUs::None,
             p99: LatencyUs::None,
+            percentiles: Vec::new(),
             seen_p50: LatencyUs::None,
             trials: 5,
             audit: Audit::Ok,

@@ -1,6 +1,6 @@
 //! The response times of trials.
 
-use telegraft_formats::results::{Latencies, LatencyUs};
+use telegraft_formats::results::{Latencies, LatencyUs, Percentile};
 
 /// The operations of one trial, or of several together.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -21,8 +21,8 @@ impl Responses {
         all
     }
 
-    /// Returns the percentile `per_mille` / 10.
-    pub(crate) fn at(&self, per_mille: u64) -> LatencyUs {
-        self.latencies.at(per_mille, self.missed)
+    /// Returns a percentile.
+    pub(crate) fn at(&self, percentile: impl Into<Percentile>) -> LatencyUs {
+        self.latencies.percentile(percentile.into(), self.missed)
     }
 }

@@ -8,6 +8,8 @@ use std::path::{Component, Path, PathBuf};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tempfile::NamedTempFile;
 
+use telegraft_formats::results::Percentile;
+
 use super::content::content;
 use super::error::{LineError, Problem};
 use super::markers::Request;
@@ -82,12 +84,23 @@ pub fn write_up(
     file: &Path,
     check: bool,
 ) -> Result<Outcome, WriteUpError> {
+    write_up_with(paths, &[], out, file, check)
+}
+
+/// Like [`write_up`], with these percentiles in the tables.
+pub fn write_up_with(
+    paths: &[PathBuf],
+    percentiles: &[Percentile],
+    out: &Path,
+    file: &Path,
+    check: bool,
+) -> Result<Outcome, WriteUpError> {
     let bytes = fs::read(file).map_err(failed("read", file))?;
     let source = String::from_utf8(bytes).map_err(|error| WriteUpError::Markers {
         path: file.to_owned(),
         errors: vec![not_utf8(&error)],
     })?;
-    let own = Results::read(paths, out, file)?;
+    let own = Results::read(paths, percentiles, out, file)?;
     let mut others: BTreeMap<PathBuf, Results> = BTreeMap::new();
     let text = refresh(&source, |request| {
         let Some(from) = request.from else {
@@ -96,11 +109,12 @@ pub fn write_up(
         let directory = file.parent().unwrap_or(Path::new("")).join(from);
         if !others.contains_key(&directory) {
             let paths = std::slice::from_ref(&directory);
-            let read =
-                Results::read(paths, &directory, file).map_err(|error| Problem::Results {
+            let read = Results::read(paths, percentiles, &directory, file).map_err(|error| {
+                Problem::Results {
                     path: directory.clone(),
                     reason: error.to_string(),
-                })?;
+                }
+            })?;
             others.insert(directory.clone(), read);
         }
         others[&directory].content(request)
@@ -129,8 +143,13 @@ struct Results {
 }
 
 impl Results {
-    fn read(paths: &[PathBuf], out: &Path, file: &Path) -> Result<Self, WriteUpError> {
-        let data = Data::read(paths)?;
+    fn read(
+        paths: &[PathBuf],
+        percentiles: &[Percentile],
+        out: &Path,
+        file: &Path,
+    ) -> Result<Self, WriteUpError> {
+        let data = Data::read(paths)?.with_percentiles(percentiles);
         data.readable()?;
         Ok(Results {
             document: report::document(&data),

@@ -28,4 +28,6 @@ mod markers;
 mod refresh;
 
 pub use error::{LineError, Problem};
+#[doc(hidden)]
+pub use file::write_up_with;
 pub use file::{Outcome, WriteUpError, write_up};

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_analysis::report::{self, Draft};
+use telegraft_formats::results::Percentile;
 
 use crate::fixtures::{Variant, sweep};
 use crate::{committed, copy};
@@ -147,4 +148,57 @@ fn an_election_without_a_fault_of_its_own_is_a_warning_above_the_table() {
         ];
         assert_order(&printed(&draft(copy.path())), &parts);
     }
+}
+
+#[test]
+fn chosen_percentiles_reach_every_format() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [dir.path().join("results")];
+    // Each of the three times has a third of the operations.
+    crate::fixtures::trials(&paths[0], &[1_000, 2_000, 100_000], 0);
+    let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|it| it.parse().unwrap());
+    let draft = report::draft_with(&paths, &chosen).unwrap();
+    let parts = [
+        "p9.9 ms p66.66 ms p66.67 ms",
+        "1.00 2.00 100",
+        "66.67 % within 100 ms",
+    ];
+    assert_order(&printed(&draft), &parts);
+    assert_order(
+        &draft.json().unwrap(),
+        &[
+            "\"summary\"",
+            "\"p99_ms\": 100",
+            "\"p9_9_ms\": 1.0",
+            "\"answers\"",
+        ],
+    );
+    draft.write(&paths[0]).unwrap();
+    for (file, part) in [
+        ("report.html", "p66.67"),
+        ("tables/summary.tex", "p66.67"),
+        ("tables/latency.csv", "p9_9_ms,p6666_ms,p6667_ms,max_ms"),
+        ("tables/latency-typical.md", "p66.67"),
+        ("tables/values.tex", "PNinePointNine}{\\num{1.00}}"),
+    ] {
+        assert_order(&fs::read_to_string(paths[0].join(file)).unwrap(), &[part]);
+    }
+    for wrong in [
+        "", "0", "0.95", "100.1", "999", "9.99999", "-5", "nan", "1e1",
+    ] {
+        assert!(wrong.parse::<Percentile>().is_err(), "{wrong}");
+    }
+}
+
+#[test]
+fn the_percentiles_of_a_suite_apply_unless_others_are_chosen() {
+    use telegraft_formats::suite::{Overrides, load, resolved_text};
+    let copy = copy("well");
+    let file = copy.path().join("suite.toml");
+    fs::write(&file, "workloads = ['chat']\npercentiles = [95, 99.99]\n").unwrap();
+    let suite = load(file.to_str().unwrap(), &Overrides::default()).unwrap();
+    fs::write(&file, resolved_text(&suite, "nonce")).unwrap();
+    assert_order(&printed(&draft(copy.path())), &["ceiling p95 ms p99.99 ms"]);
+    let other = report::draft_with(&[copy.path().to_owned()], &[Percentile::per_mille(750)]);
+    assert_order(&printed(&other.unwrap()), &["ceiling p75 ms audit"]);
 }

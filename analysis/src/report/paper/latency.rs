@@ -13,15 +13,12 @@ use crate::report::table::{Cell, Column, Table};
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
 
-const COLUMNS: [Column; 8] = [
+const COLUMNS: [Column; 5] = [
     Column::text("workload", "workload"),
     Column::text("op", "operation"),
     Column::text("replicas", "replicas"),
     Column::text("rtt", "added round trip"),
     Column::number("ops_per_s", "rate", "ops/s"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p90_ms", "p90", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
 ];
 
 /// Returns the usual open loops without faults, or else the first usual configuration. The first is most like a chat.
@@ -49,7 +46,10 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
     groups.retain(|group| !delayed.iter().any(|it| std::ptr::eq(*it, *group)));
     groups.extend(&delayed);
-    let mut table = context.table("latency", CAPTION, &groups, &COLUMNS);
+    let shown = context.data.percentiles_or(&[500, 900, 990]);
+    let mut columns = COLUMNS.to_vec();
+    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    let mut table = context.table("latency", CAPTION, &groups, &columns);
     table.caveats.extend(generator_delay(&groups));
     for group in groups {
         for op in group.operations() {
@@ -61,7 +61,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 Cell::text(Setting::Rtt.amount(group.any())),
                 Cell::number(group.ok_per_s(op)),
             ];
-            row.extend([500, 900, 990].map(|it| cells::pooled(pooled.as_deref(), it)));
+            row.extend(shown.iter().map(|at| cells::pooled(pooled.as_deref(), *at)));
             table.row(row);
         }
     }

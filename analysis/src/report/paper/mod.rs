@@ -12,6 +12,8 @@ use std::fs::{self, File};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
+use telegraft_formats::results::Percentile;
+
 use super::cells::numbered;
 use super::compose::compose;
 use conclusions::Conclusion;
@@ -57,7 +59,16 @@ pub struct Paper {
 /// # Errors
 /// If the results cannot be read, a file cannot be written, or a file below `generated/` is not from this function.
 pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
-    let read = Data::read(paths)?;
+    write_paper_with(paths, &[], out)
+}
+
+/// Like [`write_paper`], with these percentiles in the table of response times.
+pub fn write_paper_with(
+    paths: &[PathBuf],
+    percentiles: &[Percentile],
+    out: &Path,
+) -> Result<Paper, AnalysisError> {
+    let read = Data::read(paths)?.with_percentiles(percentiles);
     read.readable()?;
     let mut data = read.of_system(&read.subject);
     // These notes are for the author, so the command prints them.

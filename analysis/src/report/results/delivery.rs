@@ -1,5 +1,7 @@
 //! The time from a send until the online members of its room have the message.
 
+use std::collections::BTreeSet;
+
 use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
@@ -16,12 +18,9 @@ From the moment when a send was due until a member of its room has the message, 
 message counts once for each online member, over all trials together. *Never*: deliveries that had not happened at the \
 end of the run; they count as slower than all others. *Send*: the response time of the sends themselves.";
 
-const COLUMNS: [Column; 10] = [
+const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::number("seen_p50_ms", "p50", "ms"),
-    Column::number("seen_p99_ms", "p99", "ms"),
-    Column::number("seen_max_ms", "max", "ms"),
     Column::number("send_p50_ms", "send p50", "ms"),
     Column::number("deliveries", "deliveries", ""),
     Column::number("never", "never", ""),
@@ -93,23 +92,29 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = measured(context);
-    let mut table = context.table("delivery", CAPTION, &groups, &COLUMNS);
+    // The answer quotes the usual percentiles, so they stay beside the chosen ones.
+    let shown = &context.data.percentiles | &BTreeSet::from([500_u64, 990, 1000].map(Into::into));
+    let times = shown.iter().map(|at| Column {
+        head: Column::percentile("", *at).head,
+        ..Column::percentile("seen ", *at)
+    });
+    let mut columns = COLUMNS.to_vec();
+    columns.splice(2..2, times);
+    let mut table = context.table("delivery", CAPTION, &groups, &columns);
     let op = seen();
     for group in groups {
         let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
         let rows = || group.counted.iter().copied().filter_map(|run| run.row(&op));
-        table.row(vec![
-            Cell::text(&group.any().workload),
-            cells::system(group),
-            cells::pooled(times.as_deref(), 500),
-            cells::pooled(times.as_deref(), 990),
-            cells::pooled(times.as_deref(), 1000),
+        let mut row = vec![Cell::text(&group.any().workload), cells::system(group)];
+        row.extend(shown.iter().map(|at| cells::pooled(times.as_deref(), *at)));
+        row.extend([
             cells::pooled(sends.as_deref(), 500),
             Cell::count(sum(rows().map(|row| row.ok))),
             Cell::count(sum(rows().map(|row| row.unfinished))),
             cells::mean(&group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
             cells::trials(group),
         ]);
+        table.row(row);
     }
     table
 }

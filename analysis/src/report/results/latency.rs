@@ -1,21 +1,20 @@
 //! Response and service times.
 
-use std::rc::Rc;
-
 use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
-use crate::groups::group::{Group, Pooled, baseline_of};
+use crate::groups::group::{Group, baseline_of};
 use crate::groups::metric::{Figure, Metric};
 use crate::input::op::ALL;
 use crate::input::run::Run;
 use crate::number::{Number, sig3};
 use crate::report::cells::{self, estimate, ms};
 use crate::report::context::{Context, of_first_directory};
+use crate::report::lists::listed;
 use crate::report::phrases::{self, PER_SECOND, whole};
 use crate::report::results::delivery;
-use crate::report::table::{Cell, Column, MARK, Table};
+use crate::report::table::{Cell, Column, MARK, Table, interned};
 use crate::report::text::Text;
 use crate::stats::{self, Estimate, Interval};
 
@@ -42,19 +41,10 @@ const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generat
 
 const WAITED: &str = " These times include waits for the generator's connections.";
 
-/// The percentiles in the tables, in thousandths.
-const SHOWN: [u64; 5] = [500, 900, 990, 999, 1000];
-
-const COLUMNS: [Column; 9] = [
+const NAMES: [Column; 3] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p90_ms", "p90", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
-    Column::number("p999_ms", "p99.9", "ms"),
-    Column::number("max_ms", "max", "ms"),
-    Column::number("count", "count", ""),
 ];
 
 /// Pooled percentiles of response time.
@@ -81,13 +71,19 @@ fn pooled(
     groups: &[&Group<'_>],
     suffix: &str,
 ) -> Table {
-    let mut table = context.table(name, caption, groups, &COLUMNS);
+    let mut shown = context.data.percentiles_or(&[500, 900, 990, 999]);
+    shown.push(1000.into());
+    shown.dedup();
+    let mut columns = NAMES.to_vec();
+    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    columns.push(Column::number("count", "count", ""));
+    let mut table = context.table(name, caption, groups, &columns);
     let mut lacking = false;
     for group in groups {
         for op in group.operations() {
             let mut cells = cells::names(group, op);
             let found = group.latencies(op, suffix);
-            cells.extend(SHOWN.map(|q| cells::pooled(found.as_deref(), q)));
+            cells.extend(shown.iter().map(|at| cells::pooled(found.as_deref(), *at)));
             let some = !group.counted.is_empty();
             lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
             cells.push(match &found {
@@ -103,24 +99,21 @@ fn pooled(
     table
 }
 
-/// The p50 and the p99 with their intervals.
+/// Percentiles with their intervals.
 pub(crate) fn intervals(context: &Context<'_>) -> Table {
-    let columns = [
-        Column::text("workload", "workload"),
-        Column::text("op", "op"),
-        Column::text("system", "system"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::interval("p50_95_ms", "95 % interval", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
-        Column::interval("p99_95_ms", "95 % interval", "ms"),
-        Column::text("trials", "trials"),
-    ];
+    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    for at in &shown {
+        let key = interned(format!("{}_95_ms", at.key()));
+        columns.push(Column::percentile("", *at));
+        columns.push(Column::interval(key, "95 % interval", "ms"));
+    }
+    columns.push(Column::text("trials", "trials"));
     let groups = context.all();
     let mut table = context.table("latency-typical", INTERVALS_CAPTION, &groups, &columns);
     for group in &context.groups {
         for op in group.operations() {
             let mut cells = cells::names(group, op);
-            for metric in [Metric::P50, Metric::P99] {
+            for metric in shown.iter().copied().map(Metric::Response) {
                 cells.extend(match &*group.figure(op, metric) {
                     Figure::BeyondTimeout => [Cell::BeyondTimeout, Cell::Unknown],
                     figure => estimate(in_ms(figure)),
@@ -149,17 +142,12 @@ pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
 
 /// Offered and achieved rates of open loops, with response and service times.
 pub(crate) fn open(context: &Context<'_>) -> Table {
-    let columns = [
-        Column::text("workload", "workload"),
-        Column::text("op", "op"),
-        Column::text("system", "system"),
-        Column::number("offered_per_s", "offered", "ops/s"),
-        Column::number("achieved_per_s", "achieved", "ops/s"),
-        Column::number("response_p50_ms", "response p50", "ms"),
-        Column::number("service_p50_ms", "service p50", "ms"),
-        Column::number("response_p99_ms", "response p99", "ms"),
-        Column::number("service_p99_ms", "service p99", "ms"),
-    ];
+    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    columns.push(Column::number("offered_per_s", "offered", "ops/s"));
+    columns.push(Column::number("achieved_per_s", "achieved", "ops/s"));
+    for at in &shown {
+        columns.extend(["response ", "service "].map(|of| Column::percentile(of, *at)));
+    }
     let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
     let mut table = context.table("open-loop", OPEN_CAPTION, &open, &columns);
     let mut lacking = false;
@@ -174,16 +162,13 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
             for found in [&response, &service].into_iter().flatten() {
                 lacking |= found.left_out > 0;
             }
-            let at =
-                |found: &Option<Rc<Pooled>>, per_mille| cells::pooled(found.as_deref(), per_mille);
-            let figures = vec![
+            let mut figures = vec![
                 offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
                 Cell::number(group.ok_per_s(op)),
-                at(&response, 500),
-                at(&service, 500),
-                at(&response, 990),
-                at(&service, 990),
             ];
+            for at in &shown {
+                figures.extend([&response, &service].map(|it| cells::pooled(it.as_deref(), *at)));
+            }
             table.row([cells::names(group, op), figures].concat());
         }
     }
@@ -251,7 +236,7 @@ fn said(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
     said
 }
 
-/// Names the load of a group, and its p50 and p99 as the tables have them.
+/// Names the load of a group, and its percentiles as the tables have them.
 fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = whole(group);
     let load = if group.is_open() {
@@ -268,7 +253,17 @@ fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<Strin
         format!("With {}", Setting::Clients.phrase(group.any()))
     };
     let (pooled, what) = (group.latencies(op, "")?, phrases::several(op));
+    let known = context
+        .data
+        .percentiles
+        .iter()
+        .filter(|at| pooled.at(**at) != LatencyUs::None);
+    let chosen = Vec::from_iter(known.map(|at| match pooled.at(*at) {
+        LatencyUs::Known(us) => format!("{at} % within {} ms", sig3(ms(us))),
+        _ => format!("fewer than {at} % before the timeout"),
+    }));
     let times = match (pooled.at(500), pooled.at(990)) {
+        _ if !chosen.is_empty() => listed(&chosen, "and"),
         (LatencyUs::Known(half), LatencyUs::Known(most)) => format!(
             "half of the {what} within {} ms and 99 % within {} ms",
             sig3(ms(half)),

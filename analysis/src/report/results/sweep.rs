@@ -23,8 +23,9 @@ pub(crate) fn answer(context: &Context<'_>, varied: &Varied) -> Option<String> {
 fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Option<String> {
     let mut counted = curve.iter().copied().filter(|it| !it.counted.is_empty());
     let base = counted.next()?;
+    let tail = context.data.percentiles_or(&[990]).pop()?;
     let metric = if base.is_open() {
-        Metric::P99
+        Metric::Response(tail)
     } else {
         Metric::OkPerS
     };
@@ -35,7 +36,8 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
     let (who, mut load) = (replicas(context, base), vec![base.any().workload.clone()]);
     let (effect, again) = if base.is_open() {
         let effect = format!(
-            "the p99 response time of {who} is {}",
+            "the {} response time of {who} is {}",
+            tail.name(),
             phrases::latency(of_middle)
         );
         (effect, phrases::latency(of_last))

@@ -19,7 +19,7 @@ mod verdict;
 pub use answers::{Answer, Question};
 pub(super) use layout::Layout;
 pub use rows::Row;
-pub(super) use rows::{milliseconds, percent};
+pub(super) use rows::{Milliseconds, percent};
 use serde::Serialize;
 pub(super) use terminal::styled_blocks;
 

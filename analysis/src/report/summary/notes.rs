@@ -6,6 +6,7 @@ use telegraft_formats::settings::Setting;
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::input::system::has_system_file;
+use crate::lists::grouped_by;
 use crate::report::context::Context;
 use crate::report::lists::{distinct, listed};
 use crate::report::results::latency::generator_delay;
@@ -97,7 +98,16 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
 /// For example `Synced before the answer: telegraft yes, mine no.` Returns `None` without a system file.
 fn syncs(groups: &[&Group<'_>]) -> Option<String> {
     let stores = groups.iter().filter(|group| !group.is_baseline());
-    let each = distinct(stores.map(|group| format!("{} {}", group.any().system, synced(group))));
+    let systems = grouped_by(stores, |group| &group.any().system);
+    let each = Vec::from_iter(systems.iter().map(|own| {
+        let found = distinct(own.iter().map(|group| synced(group)));
+        let rows = if found.len() > 1 {
+            " (by configuration)"
+        } else {
+            ""
+        };
+        format!("{} {}{rows}", own[0].any().system, found.join(" or "))
+    }));
     let has_file = groups.iter().any(|group| has_system_file(group.any()));
     has_file.then(|| format!("{SYNCED}: {}.", each.join(", ")))
 }

@@ -1,7 +1,7 @@
 //! The table of a summary.
 
 use serde::{Serialize, Serializer};
-use telegraft_formats::results::{LatencyUs, SettingValue};
+use telegraft_formats::results::{LatencyUs, Percentile, SettingValue};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 
@@ -41,6 +41,9 @@ pub struct Row {
     /// The 99th percentile.
     #[serde(rename = "p99_ms", serialize_with = "milliseconds")]
     pub p99: LatencyUs,
+    /// The percentiles that the table shows.
+    #[serde(flatten, serialize_with = "further_percentiles")]
+    pub(crate) percentiles: Vec<(Percentile, LatencyUs)>,
     /// The median time from a send until a member has the message, if it was measured.
     #[serde(
         rename = "seen_p50_ms",
@@ -78,14 +81,26 @@ fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Erro
     serializer.serialize_str(setting.names().key)
 }
 
+/// Writes the percentiles that have no field of their own.
+fn further_percentiles<S: Serializer>(
+    all: &[(Percentile, LatencyUs)],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let fields = all
+        .iter()
+        .map(|(at, us)| (Column::percentile("", *at).key, Milliseconds(*us)));
+    serializer.collect_map(fields.filter(|it| !["p50_ms", "p99_ms"].contains(&it.0)))
+}
+
+/// A latency as JSON has it.
+#[derive(Debug, Serialize)]
+pub(crate) struct Milliseconds(#[serde(serialize_with = "milliseconds")] pub(crate) LatencyUs);
+
 fn is_unknown(latency: &LatencyUs) -> bool {
     *latency == LatencyUs::None
 }
 
-pub(crate) fn milliseconds<S: Serializer>(
-    latency: &LatencyUs,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
+fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
     match latency {
         LatencyUs::Known(us) => serializer.serialize_f64(ms(*us)),
         LatencyUs::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
@@ -139,6 +154,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             phrase: setting.phrase(group.any()),
             is_named: context.named(group).contains(setting),
         };
+        let shown = context.data.percentiles_or(&[500, 990]).into_iter();
         Row {
             workload: group.any().workload.clone(),
             system: group.any().system.to_string(),
@@ -148,6 +164,9 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
             p50: cells::response(group, op, 500),
             p99: cells::response(group, op, 990),
+            percentiles: shown
+                .map(|at| (at, cells::response(group, op, at)))
+                .collect(),
             seen_p50: cells::response(group, &seen(), 500),
             trials: group.counted.len(),
             audit: Audit::of(group),
@@ -173,10 +192,10 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::number("ops_per_s", "operations/s", ""),
         Column::interval("ops_per_s_95", "95 % interval", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),
-        Column::number("p50_ms", "p50", "ms"),
-        Column::number("p99_ms", "p99", "ms"),
-        Column::text("audit", "audit"),
     ]);
+    let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);
+    columns.extend(shown.map(|it| Column::percentile("", it.0)));
+    columns.push(Column::text("audit", "audit"));
     let mut table = Table::new("summary", Text::default(), &columns);
     let others = rows
         .iter()
@@ -203,10 +222,9 @@ pub(super) fn table(rows: &[Row]) -> Table {
             interval,
             row.of_ceiling
                 .map_or(Cell::Unknown, |share| Cell::Number(percent(share))),
-            cells::latency(row.p50),
-            cells::latency(row.p99),
-            row.audit.cell(),
         ]);
+        cells.extend(row.percentiles.iter().map(|it| cells::latency(it.1)));
+        cells.push(row.audit.cell());
         let at = table.rows.len();
         table.usual_rows.extend(row.is_usual.then_some(at));
         table.set_rates.extend(row.open_loop.then_some(at));

@@ -10,7 +10,7 @@ use super::{Layout, Question, Summary};
 use crate::report::audit::Audit;
 use crate::report::cells::{estimate, latency};
 use crate::report::document::Block;
-use crate::report::table::{Cell, Column, MARK, Table, UNKNOWN};
+use crate::report::table::{Cell, Column, MARK, Table, UNKNOWN, interned};
 use crate::report::text::{Text, WIDTH, shortened, wrap};
 
 /// The maximum width of a name from the user.
@@ -230,11 +230,20 @@ fn results(rows: &[Row]) -> Vec<TextColumn> {
             share.map_or(UNKNOWN.to_owned(), |share| format!("{} %", percent(share)))
         }));
     }
-    columns.extend([
-        TextColumn::figures("p50 ms", rows, |row| latency(row.p50).shown()),
-        TextColumn::figures("p99 ms", rows, |row| latency(row.p99).shown()),
-        TextColumn::names("audit", rows, |row| row.audit.cell().shown()),
-    ]);
+    for (nth, (at, _)) in rows
+        .iter()
+        .take(1)
+        .flat_map(|it| &it.percentiles)
+        .enumerate()
+    {
+        let cell = |row: &Row| {
+            latency(row.percentiles.get(nth).map_or(LatencyUs::None, |it| it.1)).shown()
+        };
+        columns.push(TextColumn::figures(interned(at.name() + " ms"), rows, cell));
+    }
+    columns.push(TextColumn::names("audit", rows, |row| {
+        row.audit.cell().shown()
+    }));
     columns
 }
 

@@ -27,6 +27,8 @@ pub(crate) use files::files;
 pub(crate) use json::TableJson;
 pub(crate) use titles::TITLES;
 
+use telegraft_formats::results::Percentile;
+
 use super::text::Text;
 use crate::number::Number;
 
@@ -150,6 +152,12 @@ impl Column {
         unit: &'static str,
     ) -> Self {
         Column::new(key, head, unit, ColumnKind::Interval)
+    }
+
+    /// Returns the column of a percentile in milliseconds. `of` is empty, or a word with a space that begins the key and the head.
+    pub(crate) fn percentile(of: &str, at: Percentile) -> Self {
+        let key = format!("{}{}_ms", of.replace(' ', "_"), at.key());
+        Column::number(interned(key), interned(of.to_owned() + &at.name()), "ms")
     }
 
     /// Omits the column in terminals.

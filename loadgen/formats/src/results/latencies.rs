@@ -108,7 +108,13 @@ impl Latencies {
     /// Returns the percentile `per_mille` / 10 over these latencies and `missed` operations that
     /// did not succeed, as [`LatencyUs::at`] does; 1000 is the longest latency.
     pub fn at(&self, per_mille: u64, missed: u64) -> LatencyUs {
-        LatencyUs::in_buckets(self.buckets(), self.count, self.max_us, per_mille, missed)
+        self.percentile(per_mille.into(), missed)
+    }
+
+    /// Like [`Latencies::at`], also for finer percentiles.
+    #[doc(hidden)]
+    pub fn percentile(&self, percentile: super::Percentile, missed: u64) -> LatencyUs {
+        LatencyUs::in_buckets(self.buckets(), self.count, self.max_us, percentile, missed)
     }
 
     /// Returns, for each bucket in ascending order, the share of operations with a latency up to

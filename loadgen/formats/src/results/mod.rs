@@ -33,6 +33,7 @@ mod latencies;
 mod later;
 mod lock;
 mod memory;
+mod percentile;
 mod read;
 mod resume;
 mod rows;
@@ -61,6 +62,7 @@ pub use keywords::{
 };
 pub use latencies::{Buckets, Latencies};
 pub use later::LaterEnvironment;
+pub use percentile::{NoPercentile, Percentile};
 #[doc(hidden)]
 pub use read::for_each_row;
 pub use resume::Recorded;

@@ -20,7 +20,7 @@ use crate::workload::names::check_plain;
 use crate::workload::{Tls, Workload, counted};
 
 /// The keys of a suite's file that are neither tables nor in the table of settings.
-const KEYS: [&str; 13] = [
+const KEYS: [&str; 14] = [
     "name",
     "description",
     "nonce",
@@ -33,6 +33,7 @@ const KEYS: [&str; 13] = [
     "precision",
     "seed",
     "samples",
+    "percentiles",
     "network",
 ];
 /// The tables of a suite's file.
@@ -429,6 +430,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
     let (mut sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
+    sweep.percentiles = super::percentiles::read(table)?;
     sweep.writes_samples = table.read("samples", |item| item.flag())? == Some(true);
     Ok(Suite {
         name: name.to_owned(),

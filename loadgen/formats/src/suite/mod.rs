@@ -22,6 +22,7 @@ mod outline;
 mod overrides;
 mod own_program;
 mod parts;
+mod percentiles;
 mod places;
 mod precision;
 mod read;
@@ -47,6 +48,7 @@ pub use load::{
     Loaded, inline_workloads, load, load_alone, load_described, load_with_note, load_workload,
 };
 pub use outline::outline;
+pub use percentiles::percentiles_of;
 pub use precision::{MOST_ROUNDS, precision_of};
 pub use short::Short;
 pub use stages::needed_for_stages;

@@ -7,6 +7,7 @@ use super::document::{Invalid, Item, Table};
 use super::fields::Assignment;
 use super::listed::distinct;
 use super::{Overrides, places};
+use crate::results::Percentile;
 use crate::settings::sites::WORLD;
 use crate::settings::{Added, CPUS, Kind, PERCENT, Setting, Topic, Value};
 use crate::systems::System;
@@ -21,6 +22,9 @@ pub struct Sweep {
     /// Whether each run writes its samples. This never sweeps. It is here because [`Overrides`] and a suite cannot gain a field.
     #[doc(hidden)]
     pub writes_samples: bool,
+    /// The percentiles that the report shows instead of the usual ones. They never sweep either.
+    #[doc(hidden)]
+    pub percentiles: Vec<Percentile>,
 }
 
 /// One point of a sweep: it has one value of each swept setting.
@@ -63,7 +67,10 @@ impl Sweep {
     pub(super) fn about(&self, topic: Topic) -> Sweep {
         let mut lists = self.lists.clone();
         lists.retain(|setting, _| setting.definition().topic == topic);
-        Sweep { lists, ..*self }
+        Sweep {
+            lists,
+            ..self.clone()
+        }
     }
 
     /// Returns the number of combinations; it saturates.
@@ -119,6 +126,9 @@ impl Sweep {
         let is_named = |it| overrides.field(it).is_some() || it == Setting::Rtt && has_network;
         self.lists.retain(|setting, _| !is_named(*setting));
         self.lists.extend(overrides.sweep.lists.clone());
+        if !overrides.sweep.percentiles.is_empty() {
+            self.percentiles.clone_from(&overrides.sweep.percentiles);
+        }
         self.writes_samples |= overrides.sweep.writes_samples;
     }
 

@@ -27,6 +27,9 @@ pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
     out.key("warmup", time(suite.warmup));
     out.key("duration", time(suite.duration));
     out.key("trials", suite.trials);
+    if !suite.sweep.percentiles.is_empty() {
+        out.key("percentiles", list(suite.sweep.percentiles.iter()));
+    }
     if suite.sweep.writes_samples {
         out.key("samples", true);
     }

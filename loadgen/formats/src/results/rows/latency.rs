@@ -6,6 +6,8 @@ use hdrhistogram::Histogram;
 use serde::de::Visitor;
 use serde::{Deserialize, Serialize};
 
+use crate::results::Percentile;
+
 /// A latency percentile.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LatencyUs {
@@ -31,7 +33,13 @@ impl LatencyUs {
             let highest_us = completed.highest_equivalent(step.value_iterated_to());
             (highest_us, step.count_since_last_iteration())
         });
-        LatencyUs::in_buckets(buckets, completed.len(), completed.max(), per_mille, missed)
+        LatencyUs::in_buckets(
+            buckets,
+            completed.len(),
+            completed.max(),
+            per_mille.into(),
+            missed,
+        )
     }
 
     /// Like [`LatencyUs::at`], for `count` latencies of up to `max_us`. `buckets` has the highest value and the count of
@@ -40,25 +48,26 @@ impl LatencyUs {
         buckets: impl Iterator<Item = (u64, u64)>,
         count: u64,
         max_us: u64,
-        per_mille: u64,
+        percentile: Percentile,
         missed: u64,
     ) -> LatencyUs {
-        let (per_mille, missed) = (u128::from(per_mille), u128::from(missed));
+        const WHOLE: u128 = 1_000_000;
+        let (share, missed) = (u128::from(percentile.per_million), u128::from(missed));
         let due = u128::from(count) + missed;
         if due == 0 {
             return LatencyUs::None;
         }
-        if per_mille >= 1000 {
+        if share >= WHOLE {
             return match missed {
                 0 => LatencyUs::Known(max_us),
                 _ => LatencyUs::BeyondTimeout,
             };
         }
         // missed / due < 1 − q, without rounding.
-        if missed * 1000 >= due * (1000 - per_mille) {
+        if missed * WHOLE >= due * (WHOLE - share) {
             return LatencyUs::BeyondTimeout;
         }
-        let rank = (due * per_mille).div_ceil(1000);
+        let rank = (due * share).div_ceil(WHOLE);
         let mut counted = 0;
         for (value, count) in buckets {
             counted += u128::from(count);
