@@ -1,6 +1,7 @@
 //! The fixed sequence of `stress` finds each kind of classic mistake in a small Raft, and names its cause.
 
 mod situations;
+mod suites;
 
 use std::fs;
 use std::process::Command;

@@ -19,7 +19,7 @@ Handler = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Awaitable[None]
 
 MISTAKES = set(sys.argv[1].split(","))
 ME, LISTEN, PEER_LISTEN, OTHER_PEERS, DATA_DIR = sys.argv[2:]
-PEERS = dict(peer.split("=") for peer in OTHER_PEERS.split(","))
+PEERS = dict(peer.split("=") for peer in OTHER_PEERS.split(",") if peer)
 MAJORITY = (len(PEERS) + 1) // 2 + 1
 LAGS = "lags-and-crashes" in MISTAKES and ME == "3"
 HEARTBEAT_S = 0.05
@@ -115,6 +115,9 @@ class Replica:
         elif kind == "request-vote":
             compared = slice(1 if "votes-by-length" in MISTAKES else 0, None)
             own = [self.log[-1]["term"], len(self.log)]
+            if "votes-without-snapshot" in MISTAKES and len(self.log) % 10 == 1:
+                # A program with a snapshot every ten entries would have an empty log now.
+                own = [0, 0]
             if self.vote in ("", peer) and message["last"][compared] >= own[compared]:
                 self.vote = peer
                 self.store(len(self.log), [])

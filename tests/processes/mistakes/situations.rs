@@ -52,6 +52,17 @@ async fn a_missing_check_of_the_previous_term_is_found() {
 
 #[tokio::test]
 #[ignore = "slow: the gate runs it"]
+async fn a_voter_that_forgets_its_snapshot_is_found() {
+    finds(
+        "votes-without-snapshot",
+        "snapshot-restart",
+        "takes the log for empty",
+    )
+    .await;
+}
+
+#[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn figure_8_is_found_without_a_no_op() {
     // The last mistake only keeps the sends open until their leader is elected again.
     finds(

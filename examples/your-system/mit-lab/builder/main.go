@@ -135,7 +135,7 @@ Build again after each change. Next:
 
   telegraft stress --system-file %[3]s --situations all
   telegraft stress --system-file %[3]s --replicas 3 --duration 1m
-  telegraft bench write-heavy --system-file %[3]s --replicas 3 --clients 8
+  telegraft bench exam --system-file %[3]s
 `, lab.raft, snapshots, shellWord(systemFile))
 	return nil
 }

@@ -24,12 +24,14 @@ const SHORT_TRIAL: Duration = Duration::from_secs(2);
 /// The shortest run of a suite with faults. It leaves time for a slow election.
 const SHORTEST_WITH_FAULTS: Duration = Duration::from_secs(4);
 
-/// Eases a built-in suite, before the user's options apply. Returns a note if a setting of its runs has changed.
+/// Eases a built-in suite, before the user's options apply. Returns notes on what has changed.
 pub(super) fn ease(suite: &mut Suite) -> Option<String> {
     // A program may need seconds to start, so many short trials would be mostly starts.
     if let Some(short) = &mut suite.short {
         (short.trials, short.duration) = (suite.trials, SHORT_TRIAL);
     }
+    let why = "a small share of a processor can make your leader miss its heartbeats (try --cpus)";
+    let without_shares = suite.leave_out_parts(|it| it == Setting::Cpus, why);
     let mut changes = BTreeSet::new();
     let mut has_elections = false;
     let own = (&mut suite.sweep, &mut suite.conditions);
@@ -76,7 +78,11 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
         suite.duration = suite.duration.max(SHORTEST_WITH_FAULTS);
     }
     let changes = Vec::from_iter(changes).join("; ");
-    (!changes.is_empty()).then(|| format!("by default, your program gets {changes}"))
+    let changes = (!changes.is_empty()).then(|| format!("by default, your program gets {changes}"));
+    changes
+        .into_iter()
+        .chain(without_shares)
+        .reduce(|first, next| format!("{first}\n{next}"))
 }
 
 fn ease_lists(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {

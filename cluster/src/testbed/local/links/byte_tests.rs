@@ -337,6 +337,23 @@ async fn a_held_connection_is_overtaken_and_outlasts_its_sender_and_a_cut() {
 }
 
 #[tokio::test]
+async fn a_held_request_can_be_answered_across_a_cut() {
+    let pair = proxies_for(1).await;
+    let (mut dialer, mut replica) = connected(&pair).await;
+    let hold = pair.links.hold(1, 2).expect("the proxies pass bytes");
+    hold.send_replace(Hold::Wanted);
+    dialer.write_all(b"?").await.expect("it is open");
+    let mut steps = hold.subscribe();
+    let holding = within_limit("the hold", steps.wait_for(|step| *step == Hold::Holding));
+    drop(holding.await.expect("the link exists"));
+    pair.set(1, 2, LinkFault::cut(LinkCut::Reset));
+    hold.send_replace(Hold::Answered);
+    let request = within_limit("the request", replica.read_u8()).await;
+    assert_eq!(request.expect("it is open"), b'?');
+    passes(&mut replica, &mut dialer, b"answer").await;
+}
+
+#[tokio::test]
 async fn a_throttle_counts_for_a_single_piece_that_it_holds_up() {
     let pair = proxies_for(1).await;
     let (mut dialer, mut replica) = connected(&pair).await;

@@ -39,6 +39,7 @@ fn three_routes_suffice_for_the_exam() {
     }
     assert!(runs.iter().all(|it| it.name.starts_with("mine-")));
     assert!(note.contains("reads rooms instead of inboxes"), "{note}");
+    assert!(note.contains("(try --cpus): shares"), "{note}");
     assert!(note.contains("socket, no-sync, disk"), "{note}");
 }
 

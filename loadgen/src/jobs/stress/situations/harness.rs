@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{Hold, LocalCluster, LocalError};
+use telegraft_cluster::local::{LocalCluster, LocalError};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
 use telegraft_generator::driver::START_LIMIT;
@@ -146,7 +146,7 @@ impl Harness {
         harness
     }
 
-    fn note(&mut self, text: String) {
+    pub(super) fn note(&mut self, text: String) {
         let at_ms = self.began.elapsed().as_millis();
         self.steps.push(Step { at_ms, text });
     }
@@ -432,12 +432,9 @@ impl Harness {
 
     /// Ends all faults, waits until the replicas have caught up, and reads everything.
     pub(super) async fn repair_and_read(&mut self) -> Played {
-        self.link_only(&self.all())?;
+        self.mend_all()?;
         for id in self.all() {
             self.resume(id).await?;
-            for to in self.without(&[id]) {
-                self.hold_of(id, to).send_replace(Hold::Released);
-            }
         }
         self.start(&Vec::from_iter(self.down.clone())).await?;
         // The final reads would wait long for a leader that does not serve.

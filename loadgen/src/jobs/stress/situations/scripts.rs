@@ -83,7 +83,11 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "lagging-follower",
         text: Situation::LaggingFollower.text(),
         replicas: 3,
-        exposes: &[m::WRONG_CATCH_UP, m::VOTES_FOR_ANY_LOG],
+        exposes: &[
+            m::WRONG_CATCH_UP,
+            m::VOTES_FOR_ANY_LOG,
+            m::MATCH_AFTER_SNAPSHOT,
+        ],
         play: |h| Box::pin(h.play(Situation::LaggingFollower)),
     },
     Script {
@@ -185,6 +189,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
             m::SNAPSHOT_NOT_STORED,
             m::WRONG_CATCH_UP,
             m::VOTES_WITHOUT_SNAPSHOT,
+            m::MATCH_AFTER_SNAPSHOT,
         ],
         play: |h| Box::pin(snapshot_restart(h)),
     },
@@ -192,7 +197,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
         name: "snapshot-ahead",
         text: "a follower's snapshot is ahead of the new leader's",
         replicas: 3,
-        exposes: &[m::INSIDE_SNAPSHOT, m::OLD_SNAPSHOT],
+        exposes: &[m::INSIDE_SNAPSHOT, m::OLD_SNAPSHOT, m::MATCH_AFTER_SNAPSHOT],
         play: |h| Box::pin(snapshot_ahead(h)),
     },
     Script {
@@ -204,7 +209,7 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
             m::ALWAYS_TRUNCATES,
             m::MATCH_AFTER_SNAPSHOT,
         ],
-        play: |h| Box::pin(late_request(h, Late::CoveredEntries)),
+        play: |h| Box::pin(snapshot_late_entries(h)),
     },
     Script {
         name: "snapshot-late",
@@ -517,8 +522,17 @@ async fn late_request(h: &mut Harness, late: Late) -> Played {
         // The follower's state machine may still have what its log has lost. The other replica has only that log.
         h.promote(outdated, follower).await?;
     }
-    if late == Late::CoveredEntries {
-        entries_across_snapshot(h).await?;
+    Ok(())
+}
+
+/// A program that waits for each reply loses the races of the second part every time, and still passes by the first.
+async fn snapshot_late_entries(h: &mut Harness) -> Played {
+    late_request(h, Late::CoveredEntries).await?;
+    for _ in 0..3 {
+        match entries_across_snapshot(h).await {
+            Err(Miss::Chance(why)) => h.note(format!("give this part up, because {why}")),
+            played => return played,
+        }
     }
     Ok(())
 }
@@ -526,7 +540,7 @@ async fn late_request(h: &mut Harness, late: Late) -> Played {
 /// §7. A request has the last entry of a snapshot and one more, and the snapshot overtakes it. The leader may commit that further
 /// entry only if the follower has stored it.
 async fn entries_across_snapshot(h: &mut Harness) -> Played {
-    h.link_only(&h.all())?;
+    h.mend_all()?;
     let [old, follower, third] = h.begin().await?;
     h.send_to_snapshot(old, 1).await?;
     h.caught_up(old, &[follower, third]).await?;
@@ -548,16 +562,13 @@ async fn entries_across_snapshot(h: &mut Harness) -> Played {
     h.within(soon, |now| now.applied(old) >= end).await?;
     h.cut(third, old)?;
     h.linger(h.pace.delay / 4).await?;
+    require(h.seen.last(follower) <= end, "another request got through")?;
     h.mend(old, follower)?;
     h.within(soon, |now| now.applied(follower) >= end).await?;
     h.mute(old, follower)?;
-    // A program that waits for each reply never gets this far, and no request of its can be overtaken so.
-    require(
-        h.seen.term(follower) == term || h.nth_try > 2,
-        "the follower timed out",
-    )?;
+    require(h.seen.term(follower) == term, "the follower timed out")?;
     // The late request is answered first, and then the snapshot. The reply that commits too much shows who is wrong.
-    let is_alone = |now: &Seen| now.applied(old) > now.last(follower);
+    let is_alone = |now: &Seen| now.applied(old) > now.last(follower).max(end);
     h.hold(old, follower, Hold::Answered);
     let is_follower_wrong = h.within(h.pace.round_trips(1), is_alone).await?;
     h.mend(follower, old)?;
@@ -588,7 +599,7 @@ async fn snapshot_restart(h: &mut Harness) -> Played {
 
 /// §5.4.1 and §7. As in `outdated_candidate`, but no entry follows the voter's snapshot.
 async fn voter_with_only_a_snapshot(h: &mut Harness) -> Played {
-    h.link_only(&h.all())?;
+    h.mend_all()?;
     let [leader, voter, outdated] = h.begin().await?;
     h.link_only(&[leader, voter])?;
     h.send_to_snapshot(leader, 0).await?;

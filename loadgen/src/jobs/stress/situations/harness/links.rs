@@ -47,6 +47,17 @@ impl Harness {
         Ok(())
     }
 
+    /// Mends all links, and delivers the held messages.
+    pub(in super::super) fn mend_all(&mut self) -> Played {
+        self.link_only(&self.all())?;
+        for from in self.all() {
+            for to in self.without(&[from]) {
+                self.hold_of(from, to).send_replace(Hold::Released);
+            }
+        }
+        Ok(())
+    }
+
     /// Links `center` with each of the others, and cuts all other links.
     pub(in super::super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
         let is_ray = |from, to| from == center && others.contains(&to);
@@ -99,7 +110,7 @@ impl Harness {
         Ok(())
     }
 
-    pub(super) fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
+    fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
         self.cluster.hold(from, to).expect("the proxies pass bytes")
     }
 
