@@ -209,8 +209,9 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
     let rest = |row: &RunLine| {
         let load = (row.workload.clone(), row.arrival.clone());
         let connections = (setting != Setting::Clients).then_some(row.connections);
-        // Measured durations differ in their last digits, so they are compared as printed.
-        let times = (row.warmup_s, plain(row.duration_s));
+        // Measured durations differ in their last digits, so they are compared as printed. With a count, they are a result.
+        let is_timed = !Setting::Operations.is_unusual(row);
+        let times = (row.warmup_s, is_timed.then(|| plain(row.duration_s)));
         (load, connections, times)
     };
     Setting::ALL.into_iter().all(same) && rest(a) == rest(b)

@@ -202,6 +202,9 @@ impl Configuration {
     fn length(&self) -> Option<String> {
         let row = self.row.as_ref()?;
         let (duration, warmup) = (plain(row.duration_s), plain(row.warmup_s));
+        if let Some(count) = Setting::Operations.of(row) {
+            return Some(format!("{count} operations after a warm-up of {warmup} s"));
+        }
         Some(format!("{duration} s after a warm-up of {warmup} s"))
     }
 

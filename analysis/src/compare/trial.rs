@@ -1,6 +1,7 @@
 //! The measurements of one trial.
 
 use strum::VariantArray;
+use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::SEEN;
 
 use crate::groups::metric::Metric;
@@ -120,7 +121,8 @@ impl Statistic {
 /// Returns the measurements of a run.
 pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
-    if operations.len() > 1 {
+    // In a sweep of reads, even a single kind is compared with all kinds of the other side.
+    if operations.len() > 1 || Setting::Reads.is_unusual(run.any()) {
         operations.push(ALL);
     }
     let all = run.rows.iter().map(|row| &row.op);

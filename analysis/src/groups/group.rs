@@ -320,11 +320,11 @@ pub(crate) fn baseline_of<'g, 'a>(
     group: &Group<'_>,
     groups: &'g [Group<'a>],
 ) -> Option<&'g Group<'a>> {
-    use Setting::{ClientRtt, Cpus, Tls, Transport};
+    use Setting::{ClientRtt, Cpus, HttpClient, Tls, Transport};
     let load = |row: &RunLine| {
         let own = Setting::further().filter(|it| it.is_load());
         // A system with a protocol of its own is compared with the baseline over HTTP.
-        let on_the_way = [ClientRtt, Transport, Tls, Cpus].into_iter();
+        let on_the_way = [ClientRtt, Transport, Tls, Cpus, HttpClient].into_iter();
         let named = own.chain(on_the_way.filter(|it| it.is_unusual(row)));
         let values: Vec<_> = named.map(|it| (it, it.of(row))).collect();
         (row.workload.clone(), row.arrival.clone(), values)

@@ -96,7 +96,8 @@ impl<'a> Context<'a> {
     /// Returns the settings that a label must name. A label appears beside the workload's name, which already implies the load.
     pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
         let mut named = self.named(group);
-        named.retain(|setting| !setting.is_load() || self.load_varies(group, *setting));
+        let is_implied = |it: Setting| it.is_load() && it != Setting::Reads;
+        named.retain(|it| !is_implied(*it) || self.load_varies(group, *it));
         named
     }
 

@@ -156,6 +156,10 @@ pub(crate) fn sentence(text: &str) -> String {
 /// Describes a workload by its most frequent operations: `90 % sends`.
 pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let operations = group.operations();
+    if Setting::Reads.is_unusual(group.any()) {
+        // The sentence names the share among its settings.
+        return group.any().workload.clone();
+    }
     if let [only] = operations.as_slice() {
         return format!("only {}", several(only));
     }
@@ -175,7 +179,8 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
 
 /// Returns the share of an operation: by the weights of a closed loop, or else as measured.
 pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
-    let workload = context.workload(group).filter(|_| !group.is_open());
+    let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.any());
+    let workload = context.workload(group).filter(|_| has_own_weights);
     if let OrOther::Known(Operation::Kind(kind)) = op
         && let Some(share) = workload.and_then(|it| share_by_weight(it, *kind))
     {

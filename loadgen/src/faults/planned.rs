@@ -47,7 +47,7 @@ async fn reached(moment: Instant, stop: &Stop) -> bool {
 }
 
 /// Carries the faults out at their times in the window, and measures the processor time until the
-/// window ends or the load is stopped.
+/// window ends or the load is stopped. Hosts measure by themselves only if the window `is_fixed`, because they wait for its end.
 ///
 /// # Errors
 /// When a fault cannot be carried out.
@@ -55,12 +55,14 @@ pub(crate) async fn inject(
     driver: &'static dyn Driver,
     cluster: &mut dyn Launcher,
     run_id: &str,
-    window: Window,
+    (window, is_fixed): (Window, bool),
     faults: &[Fault],
     slowness: u32,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
-    let on_hosts = cluster.measure_hosts(window.from, window.to);
+    let on_hosts = is_fixed
+        .then(|| cluster.measure_hosts(window.from, window.to))
+        .flatten();
     let mut running = reached(window.from, stop).await;
     let cpu_before = if on_hosts.is_none() {
         cluster.cpu_s()

@@ -147,7 +147,11 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
     let understood = understood.unwrap_or_default();
     let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
-    Ok(suite::explain(workload, lengths.warmup, lengths.duration) + &understood)
+    let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
+    if let Some(count) = suite.sweep.added().operations() {
+        text += &format!("\nThe time is a limit: the run ends after {count} operations.\n");
+    }
+    Ok(text + &understood)
 }
 
 /// Prints how a recording was understood before it is refused as too long. Its span helps to choose a

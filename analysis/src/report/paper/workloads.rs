@@ -66,6 +66,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Cell::text(transports.join(", ")),
             same.iter()
                 .find_map(|it| mix(context, it))
+                .map(|mix| {
+                    if Setting::Reads.varies(same.iter().map(|it| it.any())) {
+                        "several shares of reads".to_owned()
+                    } else {
+                        mix
+                    }
+                })
                 .map_or(Cell::Unknown, Cell::Text),
             count(workload.map(|it| it.population.users)),
             count(workload.map(|it| it.population.rooms)),

@@ -2,6 +2,7 @@
 
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::results::slo::{Measured, Miss, judge};
+use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Workload;
 
 use crate::groups::group::{Group, pooled};
@@ -49,6 +50,10 @@ fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
     for (operation, slo) in &workload.slo {
         let op = Op::from(operation.as_str());
         let rows = || runs.iter().filter_map(|run| run.row(&op));
+        if rows().next().is_none() && Setting::Reads.is_unusual(runs[0].any()) {
+            // The share of reads has removed this operation, and its goals.
+            continue;
+        }
         let (ok, missed) = (sum(rows().map(|row| row.ok)), sum(rows().map(missed)));
         let latencies = pooled(runs, &op, "");
         if latencies.as_ref().map_or(0, |it| it.latencies.count()) != ok {

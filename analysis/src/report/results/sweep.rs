@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::input::op::ALL;
 use crate::report::context::Context;
 use crate::report::english;
 use crate::report::phrases::{self, ended_comparison, mix, replicas, verb_ending, whole};
@@ -29,7 +30,10 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
     } else {
         Metric::OkPerS
     };
-    let of = |group: &Group<'_>| difference(group, base, whole(base), metric);
+    // At the ends of a sweep of reads, a configuration has only one kind of operation.
+    let varies_mix = setting == Setting::Reads;
+    let op = if varies_mix { ALL } else { whole(base) };
+    let of = |group: &Group<'_>| difference(group, base, op, metric);
     let compared: Vec<_> = counted.filter_map(|it| Some((it, of(it)?))).collect();
     let (last, of_last) = *compared.last()?;
     let (middle, of_middle) = compared[(compared.len() - 1) / 2];
@@ -42,7 +46,9 @@ fn sentence(context: &Context<'_>, setting: Setting, curve: &[&Group<'_>]) -> Op
         );
         (effect, phrases::latency(of_last))
     } else {
-        load = vec![mix(context, base)];
+        if !varies_mix {
+            load = vec![mix(context, base)];
+        }
         let effect = format!(
             "{who} handle{} {}",
             verb_ending(base),

@@ -1,10 +1,12 @@
 //! The notes that explain the table of a summary.
 
-use telegraft_formats::results::{LatencyUs, LogStorage};
+use telegraft_formats::results::{LatencyUs, LogStorage, SettingValue};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::counted;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
+use crate::input::op::ALL;
 use crate::input::system::has_system_file;
 use crate::lists::grouped_by;
 use crate::report::context::Context;
@@ -51,6 +53,7 @@ pub(super) fn notes(context: &Context<'_>, rows: &[Row]) -> Vec<String> {
     notes.extend(defaults(context, &groups, &columns));
     notes.extend(syncs(&groups));
     notes.extend(exceptions(context, &groups, &columns));
+    notes.extend(first_limit(&groups));
     notes.extend(generator_delay(&groups));
     notes.extend(disturbed::note(context));
     notes.extend(left_out::notes(context, &groups));
@@ -65,6 +68,25 @@ fn intervals(groups: &[&Group<'_>]) -> Option<String> {
     } else {
         format!("From {extent}; intervals need {MIN_TRIALS} trials.")
     })
+}
+
+/// Says which limit ended the runs that have a count of operations.
+fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
+    let (mut by_count, mut by_time) = (0, 0);
+    for run in groups.iter().flat_map(|group| &group.counted) {
+        match Setting::Operations.of(run.any()).zip(run.row(ALL)) {
+            Some((SettingValue::Number(count), all)) if all.due() < count => by_time += 1,
+            Some(_) => by_count += 1,
+            None => {}
+        }
+    }
+    if by_time > 0 {
+        let runs = counted(by_time, "run");
+        return Some(format!(
+            "The time ended {runs} before the count was reached."
+        ));
+    }
+    (by_count > 0).then(|| "The count ended each run.".to_owned())
 }
 
 /// For example `64 clients, 128-byte messages, synced by a majority.`

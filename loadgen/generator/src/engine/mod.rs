@@ -18,7 +18,10 @@ mod inbox;
 pub mod ledger;
 pub mod listeners;
 mod queue;
+mod quota;
 pub mod recorder;
+#[doc(hidden)]
+pub mod samples;
 mod set_up;
 pub mod steady;
 mod thread;
@@ -26,6 +29,7 @@ pub mod world;
 pub mod writes;
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -38,6 +42,8 @@ use tokio::time::Instant;
 
 use self::flow::Flow;
 use self::growth::Growth;
+use self::quota::Quota;
+use self::samples::{SampleFile, Sampler};
 use self::thread::ThreadLoad;
 use self::writes::Writes;
 use crate::driver::{OPERATION_DEADLINE, Pool};
@@ -134,6 +140,8 @@ pub struct Threads {
     /// The number of clients that have their connections. The others are spare.
     connected: usize,
     threads: Vec<Thread>,
+    quota: Option<Arc<Quota>>,
+    sampler: Option<Sampler>,
 }
 
 #[derive(Debug)]
@@ -190,7 +198,29 @@ impl Threads {
             numbers,
             connected,
             threads,
+            quota: None,
+            sampler: None,
         })
+    }
+
+    /// Lets a closed loop without a warm-up do only `count` operations. The last outcome triggers the load's [`Stop`].
+    #[doc(hidden)]
+    pub fn limit_to(&mut self, count: u64) {
+        self.quota = Some(Arc::new(Quota::new(count)));
+    }
+
+    /// Writes each measured operation to `path`. Due times count from `from`, and the first endpoint is the replica `first_replica`.
+    #[doc(hidden)]
+    pub fn sample_into(
+        &mut self,
+        path: &Path,
+        from: Instant,
+        first_replica: usize,
+    ) -> Result<SampleFile, LoadError> {
+        let (file, sampler) =
+            SampleFile::begin(path, from, first_replica).map_err(LoadError::Thread)?;
+        self.sampler = Some(sampler);
+        Ok(file)
     }
 
     /// The number of threads.
@@ -248,6 +278,8 @@ impl Load {
                 stop: self.stop.clone(),
                 seconds: self.seconds.clone(),
                 recording: recording.next(),
+                quota: self.threads.quota.clone(),
+                sampler: self.threads.sampler.clone(),
             });
             outcomes.push(thread.outcome);
         }

@@ -23,6 +23,7 @@ use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use super::flow::Flow;
+use super::samples::{Sample, Sampler};
 use super::writes::Writes;
 use crate::driver::{Tries, Trouble};
 use crate::engine::client::Ending;
@@ -255,6 +256,7 @@ pub(super) struct Carried {
     kind: Kind,
     times: Times,
     tries: Tries,
+    endpoint: Option<usize>,
 }
 
 /// The measurements of one thread in one second.
@@ -322,6 +324,10 @@ pub struct Recorder {
     started: usize,
     /// Seconds that are over and not passed on yet.
     over: VecDeque<Second>,
+    /// Gets each operation that counts, if the run writes samples.
+    pub(super) sampler: Option<Sampler>,
+    /// The endpoint of the operation that is being recorded, for its sample.
+    pub(super) endpoint: Option<usize>,
     /// When writes waited and succeeded.
     pub writes: Writes,
     /// How punctual the generator was.
@@ -340,6 +346,8 @@ impl Recorder {
             queued: 0,
             started: 0,
             over: VecDeque::new(),
+            sampler: None,
+            endpoint: None,
             writes: Writes::default(),
             timing: Timing::default(),
         }
@@ -422,7 +430,12 @@ impl Recorder {
             self.count(kind, times, outcome, tries);
         } else if times.due < self.window.from {
             let tries = tries.clone();
-            *carried = Some(Carried { kind, times, tries });
+            *carried = Some(Carried {
+                kind,
+                times,
+                tries,
+                endpoint: self.endpoint,
+            });
         } else {
             match carried.take_if(|early| early.kind == kind) {
                 Some(early) if took(early.times) > took(times) * STALL_FACTOR => {
@@ -435,6 +448,7 @@ impl Recorder {
 
     /// Counts an operation from the warm-up.
     pub(super) fn count_carried(&mut self, carried: &Carried) {
+        self.endpoint = carried.endpoint;
         self.count(carried.kind, carried.times, Ending::Ok, &carried.tries);
     }
 
@@ -468,8 +482,20 @@ impl Recorder {
         }
     }
 
+    fn sample(&mut self, kind: Kind, times: Times, outcome: Option<Ending>) {
+        if let Some(sampler) = &mut self.sampler {
+            sampler.push(Sample {
+                kind,
+                endpoint: self.endpoint,
+                outcome,
+                times,
+            });
+        }
+    }
+
     /// Counts an operation with its times, in the current second.
     fn count(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
+        self.sample(kind, times, Some(outcome));
         let Times { due, taken, done } = times;
         let is_open = self.is_open();
         let counts = &mut self.counts[kind.index()];
@@ -528,6 +554,8 @@ impl Recorder {
             let counts = &mut self.counts[kind.index()];
             counts.add_attempts(tries);
             counts.unfinished += 1;
+            let (taken, done) = (due, now);
+            self.sample(kind, Times { due, taken, done }, None);
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
@@ -20,6 +20,8 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::flow::Flow;
 use super::growth::{Growth, MOST_OPENING, Pace};
 use super::queue::{Next, Queue};
+use super::quota::Quota;
+use super::samples::Sampler;
 use super::{LoadError, LoadPlan, Loaded, Stop, locked};
 use crate::driver::{Pool, Tries};
 use crate::engine::client::{Client, Ending};
@@ -47,6 +49,8 @@ pub(super) struct ThreadLoad {
     pub(super) stop: Stop,
     pub(super) seconds: mpsc::Sender<Second>,
     pub(super) recording: Option<RecordingPart>,
+    pub(super) quota: Option<Arc<Quota>>,
+    pub(super) sampler: Option<Sampler>,
 }
 
 /// The state that the tasks of a thread share. Tasks hold each lock for a moment only, and no other
@@ -55,6 +59,7 @@ struct Shared {
     start: Instant,
     window: Window,
     stop: Stop,
+    quota: Option<Arc<Quota>>,
     recorder: Mutex<Recorder>,
     recording: Mutex<Option<RecordingPart>>,
     /// The due operations of an open loop.
@@ -90,6 +95,15 @@ impl Shared {
     fn waiting(&self, now: Instant) -> u64 {
         let queue = self.queue.as_ref();
         queue.map_or(0, |queue| locked(queue).waiting(self.nanos(now)))
+    }
+
+    /// Returns the recorder, ready for the last operation of `client`.
+    fn recorder_for(&self, client: &Client) -> MutexGuard<'_, Recorder> {
+        let mut recorder = locked(&self.recorder);
+        if recorder.sampler.is_some() {
+            recorder.endpoint = client.last_endpoint();
+        }
+        recorder
     }
 
     /// Records an operation, if the load is recorded.
@@ -150,6 +164,7 @@ impl ThreadLoad {
             start: self.start,
             window: self.window,
             stop: self.stop.clone(),
+            quota: self.quota,
             recorder: Mutex::new(Recorder::new(
                 self.window,
                 self.stop.clone(),
@@ -165,6 +180,7 @@ impl ThreadLoad {
             pace: Mutex::new(Pace::new(self.start)),
             give_up: Stop::default(),
         });
+        locked(&shared.recorder).sampler = self.sampler;
         let mut background = JoinSet::new();
         background.spawn(send_seconds(Arc::clone(&shared), self.seconds.clone()));
         background.spawn(measure_delay(Arc::clone(&shared), timer()?));
@@ -235,6 +251,7 @@ impl Shared {
         if let Some(queue) = self.queue {
             let mut queue = queue.into_inner().unwrap_or_else(PoisonError::into_inner);
             queue.end_at(end_ns, |_| {});
+            recorder.endpoint = None;
             for step in queue.left() {
                 let due = self.start + Duration::from_nanos(step.due_ns);
                 recorder.unfinished(step.kind, due, now, &Tries::default());
@@ -286,7 +303,9 @@ async fn client_main(
     if let Some((step, due)) = open {
         client.give_up();
         let now = Instant::now();
-        locked(&shared.recorder).unfinished(step.kind, due, now, &client.tries);
+        shared
+            .recorder_for(&client)
+            .unfinished(step.kind, due, now, &client.tries);
     }
     client
 }
@@ -312,6 +331,12 @@ async fn closed_loop(
         if taken >= shared.window.to || shared.stop.is_stopped() {
             return;
         }
+        let quota = shared.quota.as_deref();
+        if quota.is_some_and(|it| !it.take()) {
+            // The thread must not end before the window, whose last operation may be on another thread.
+            let _ = timeout_at(shared.window.to, shared.stop.stopped()).await;
+            return;
+        }
         let step = plan.next(shared.nanos(taken));
         shared.record_step(&step);
         *open = Some((step, taken));
@@ -323,7 +348,16 @@ async fn closed_loop(
             taken,
             done: free,
         };
-        locked(&shared.recorder).record_closed(carried, step.kind, times, outcome, &client.tries);
+        shared.recorder_for(client).record_closed(
+            carried,
+            step.kind,
+            times,
+            outcome,
+            &client.tries,
+        );
+        if quota.is_some_and(|it| it.ends_with(times, outcome)) {
+            shared.stop.stop();
+        }
         *open = None;
     }
 }
@@ -373,7 +407,9 @@ async fn open_loop(
             taken,
             done: free,
         };
-        locked(&shared.recorder).record(step.kind, times, outcome, &client.tries);
+        shared
+            .recorder_for(client)
+            .record(step.kind, times, outcome, &client.tries);
         if outcome == Ending::Ok {
             locked(&shared.pace).succeeded(step.kind, taken, free);
         }

@@ -47,6 +47,7 @@ pub(crate) struct Bench {
     pub(crate) installed: Vec<Installed>,
     /// Whether each run finds out if its system syncs a write before it acknowledges it.
     pub(crate) checks_syncs: bool,
+    pub(crate) writes_samples: bool,
     /// See [`Steps::preheat`].
     pub(crate) preheat: Option<Duration>,
 }
@@ -103,6 +104,7 @@ impl Bench {
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
+            writes_samples: false,
             preheat: None,
         }
     }
@@ -189,6 +191,7 @@ impl Bench {
             record: self.record.as_deref(),
             preheat: self.preheat,
             audited: true,
+            writes_samples: self.writes_samples,
         };
         let audited = run
             .measure(&scenario, &context, Some(&mut *cluster), steps, progress)

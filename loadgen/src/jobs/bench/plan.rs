@@ -201,6 +201,7 @@ replicas = [5]
             record: None,
             installed: Vec::new(),
             checks_syncs: false,
+            writes_samples: false,
             preheat: None,
         };
         let hashed = runs.into_iter().map(|planned| {

@@ -140,6 +140,7 @@ impl SuiteRuns {
             // Beside other systems, the results must say which of them sync their writes.
             checks_syncs: has_others || suite.systems.iter().any(|it| it.file().is_some()),
             record: self.record,
+            writes_samples: suite.sweep.writes_samples,
             installed: self.installed,
             ..Bench::new(place, &suite.name, DRAIN)
         };

@@ -384,6 +384,7 @@ mod tests {
             timing: Timing::default(),
             flow: Flow::new(window.from, window, None),
             window,
+            quota: None,
             began: SystemTime::now(),
             generator_cpu_s: 0.0,
             machine: None,

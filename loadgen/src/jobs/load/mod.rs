@@ -230,6 +230,7 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
         start_at,
         record: job.record.as_deref(),
         audited: job.audited,
+        writes_samples: suite.sweep.writes_samples,
     };
     let done = measure(&run, &scenario, &context, &mut progress, steps).await;
     progress.finish();

@@ -36,6 +36,8 @@ pub struct Connected {
     pub(super) threads: Threads,
     pub(super) growth: Option<Arc<Growth>>,
     pub(super) world: Arc<World>,
+    /// The most operations of an open loop after its warm-up, on all machines.
+    pub(super) most_due: Option<u64>,
 }
 
 impl Connected {
@@ -59,9 +61,15 @@ impl Run {
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
         let workload = scenario.workload();
+        // A running cluster shows only now whether it has TLS.
+        let suits = self.added.check_http_client(workload, self.tls);
+        suits.map_err(|why| why.to_string())?;
         let way = self.client_round_trip(workload.targets);
         for client in &mut clients {
             client.set_round_trip(way);
+            if self.added.uses_reqwest() {
+                client.use_reqwest();
+            }
             client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
         }
         let (listeners, shares_sockets) = (workload.listeners(), self.shares_sockets(workload));
@@ -96,6 +104,7 @@ impl Run {
             threads,
             growth,
             world,
+            most_due: None,
         })
     }
 

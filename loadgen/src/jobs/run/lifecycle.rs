@@ -9,16 +9,16 @@ use telegraft_formats::results::{ClusterRow, DelayBy, MeasuredColumn, ResultsErr
 use telegraft_formats::workload::Kind;
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_generator::driver::Endpoint;
-use telegraft_generator::engine::LoadError;
 use telegraft_generator::engine::listeners::Listeners;
 use telegraft_generator::engine::recorder::Window;
+use telegraft_generator::engine::{LoadError, Stop};
 use telegraft_generator::plan::Scenario;
 use telegraft_generator::{audit, driver};
 use tokio::time::Instant;
 
 use super::summary::{caveat, delay_warning};
 use super::verdict::{is_overloaded, steadiness};
-use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError};
+use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError, all};
 use crate::check::flushes;
 use crate::faults::FaultError;
 use crate::faults::planned::{Injected, inject};
@@ -43,6 +43,8 @@ pub(crate) struct Steps<'a> {
     pub(crate) preheat: Option<Duration>,
     /// Whether to audit the replicas after the load.
     pub(crate) audited: bool,
+    /// Whether each measured operation is written to `samples/`.
+    pub(crate) writes_samples: bool,
 }
 
 /// A run whose results are not written yet.
@@ -64,7 +66,10 @@ impl Run {
     ) -> Result<Option<Audited>, RunError> {
         let pauses = Pauses::watch().map_err(LoadError::Thread)?;
         progress.stage("setting up users, rooms and sessions");
+        let quota = self.quota(scenario.workload());
+        let mut start_at = steps.start_at;
         let preparing = async {
+            let fitted = self.fitted_to_count(scenario).await?;
             let deadline = steps.start_at.unwrap_or_else(Instant::now);
             let mut clients = self.set_up(scenario, context, deadline).await?;
             let flushes = match steps.sync_check {
@@ -87,35 +92,62 @@ impl Run {
                 }
                 None => None,
             };
-            let clients = self
-                .connect(scenario, context, clients, steps.start_at)
-                .await?;
-            Ok::<_, RunError>((clients, flushes, listeners))
+            if fitted.warmup < self.warmup {
+                progress.stage("warming up");
+                let warming = self.warm_up_apart(scenario, context, clients, start_at.take());
+                clients = warming.await?;
+            }
+            let clients = self.connect(scenario, context, clients, start_at).await?;
+            Ok::<_, RunError>((fitted, clients, flushes, listeners))
         };
         let Some(prepared) = context.stop.unless_stopped(preparing).await else {
             return Ok(None);
         };
-        let (clients, flushes_per_write, listeners) = prepared?;
+        let (fitted, mut clients, flushes_per_write, listeners) = prepared?;
         let limiter = self.limit_cpus(launcher.as_deref())?;
-        let start = match steps.start_at {
+        let start = match start_at {
             None => Instant::now() + LEAD,
             Some(at) if Instant::now() <= at => at,
             Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
         };
         progress.stage("warming up");
         let (overflows_before, stop) = (listen_overflows(), context.stop);
+        let (window, end) = (fitted.window(start), &Stop::default());
+        match quota {
+            // A shard gets no operation if there are more shards than operations.
+            Some(0) => end.stop(),
+            Some(count) => clients.threads.limit_to(count),
+            None => clients.most_due = self.added.operations(),
+        }
+        let samples = steps.writes_samples.then(|| {
+            let path = context
+                .results
+                .path()
+                .join(format!("samples/{}.csv", self.id));
+            let first = self.only_replica(scenario.workload().targets).unwrap_or(1);
+            clients.threads.sample_into(&path, window.from, first)
+        });
+        let samples = samples.transpose()?;
         let injecting = async {
             let Some(launcher) = launcher.as_deref_mut() else {
                 return Ok(None);
             };
             let (driver, faults) = (driver::of(self.system), &scenario.workload().faults);
-            let (window, slowness) = (self.window(start), self.added.slowness());
-            let injected = inject(driver, launcher, &self.id, window, faults, slowness, stop);
+            let (window, slowness) = ((window, quota.is_none()), self.added.slowness());
+            let injected = inject(driver, launcher, &self.id, window, faults, slowness, end);
             injected.await.map(Some)
         };
         let show = |tick, leader| progress.tick(&tick, leader);
-        let loading = self.load(scenario, context, clients, start, steps.record, show);
-        let (measured, injected) = tokio::join!(loading, injecting);
+        // The load has a stop of its own, because the last operation of a count ends it without interrupting the job.
+        let own = RunContext {
+            stop: end,
+            ..*context
+        };
+        let loading = fitted.load(scenario, &own, clients, start, steps.record, show);
+        // After a failure, nothing may wait for the end of the window, which can be an hour away.
+        let loading = async { loading.await.inspect_err(|_| end.stop()) };
+        let both = async { tokio::join!(loading, injecting) };
+        let (measured, injected) = end.on(stop.stopped(), both).await;
         let (mut measured, injected) = (measured?, injected?);
         measured.flushes_per_write = flushes_per_write;
         let first = &mut measured.clients[0];
@@ -152,6 +184,11 @@ impl Run {
         measures.set(MeasuredColumn::Overloaded, Some(f64::from(is_overloaded)));
         measures.set(MeasuredColumn::PausedMs, Some(paused_ms));
         measures.set(MeasuredColumn::ListenOverflows, overflows);
+        if let Some(samples) = samples
+            && let Err(why) = samples.finish(all(&measured.collected.total).due()).await
+        {
+            measured.notes.push(format!("warning: {why}"));
+        }
         let facts = match launcher.zip(injected) {
             Some((launcher, injected)) => {
                 self.check_proxies(launcher, &measured)?;
@@ -311,6 +348,7 @@ fn share_of_others(measured: &Measured, cluster_cpu_s: f64) -> Option<f64> {
 /// Returns the cluster's processor time within the window, in seconds, from the scrapes.
 fn scraped_cpu_s(rows: &[ClusterRow], window: Window) -> f64 {
     let cores = rows.iter().filter_map(|row| row.cpu_cores);
-    // Each row covers one second, or all of a shorter window.
-    cores.fold(0.0, |sum, cores| sum + cores) * window.length().as_secs_f64().min(1.0)
+    // Each row covers one second, or all of a shorter window. The last part of a second has no row.
+    let seconds = window.length().as_secs_f64();
+    cores.fold(0.0, |sum, cores| sum + cores) * seconds / seconds.floor().max(1.0)
 }

@@ -7,6 +7,7 @@
 //! | `lifecycle.rs` | the steps in their order |
 //! | `connections.rs` | the first connections, and how many an open loop may add |
 //! | `unrecorded.rs` | loads that leave no results |
+//! | `counted.rs` | runs that measure a number of operations |
 //! | `elections.rs` | the elections after the load |
 //! | `verdict.rs` | whether the run counts |
 //! | `outage.rs` | the time without writes after a fault |
@@ -14,6 +15,7 @@
 //! | `summary.rs` | the summary for the terminal |
 
 mod connections;
+mod counted;
 mod elections;
 mod error;
 mod lifecycle;
@@ -143,6 +145,8 @@ pub struct Measured {
     pub flow: Flow,
     /// The window that was measured. A stop ends it early.
     pub window: Window,
+    /// The operations that a closed loop with a count was to do.
+    pub quota: Option<u64>,
     /// When the window started.
     pub began: SystemTime,
     /// Processor time of this process within the window, in seconds.
@@ -259,11 +263,9 @@ impl Run {
             all_users: workload.is_closed(),
             deadline,
         };
-        let endpoints = match self.entry(workload.targets) {
-            Some((id, _)) if workload.targets != Targets::Leader => {
-                std::slice::from_ref(&context.endpoints[id as usize - 1])
-            }
-            _ => context.endpoints,
+        let endpoints = match self.only_replica(workload.targets) {
+            Some(id) => &context.endpoints[id - 1..id],
+            None => context.endpoints,
         };
         set_up(driver::of(self.system), params, endpoints, self.checks).await
     }
@@ -276,6 +278,12 @@ impl Run {
     /// Returns the replica that all clients talk to because of their places, and their round trip to it.
     fn entry(&self, targets: Targets) -> Option<(u64, Duration)> {
         self.places()?.entry(targets)
+    }
+
+    /// Returns the id of the only replica that the clients know, if their places allow no other.
+    fn only_replica(&self, targets: Targets) -> Option<usize> {
+        let (id, _) = self.entry(targets)?;
+        (targets != Targets::Leader).then_some(id as usize)
     }
 
     /// Returns the delay between clients and replicas, there and back.
@@ -320,7 +328,10 @@ impl Run {
         if let Some(plans) = scenario.client_plans(self.seed, numbers)? {
             return Ok(LoadPlan::Closed(plans));
         }
-        let timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
+        let mut timeline = scenario.timeline(self.seed, self.warmup, self.duration)?;
+        if let Some(count) = clients.most_due {
+            timeline = timeline.at_most(count, self.warmup.as_nanos() as u64);
+        }
         Ok(LoadPlan::Open {
             timeline: timeline.of_machine(self.share),
             targets: self.spread(scenario, context),
@@ -382,7 +393,7 @@ impl Run {
         let leader = scraper.as_ref().map(Scraper::leader);
         let (over, is_over) = oneshot::channel::<()>();
         let loading = async {
-            let loaded = load.run().await;
+            let loaded = load.run().await.inspect_err(|_| context.stop.stop());
             // Without a scraper there is no receiver; ignore the error.
             let _ = over.send(());
             loaded
@@ -422,6 +433,7 @@ impl Run {
             timing: loaded.timing,
             flow,
             window: window.until(context.stop),
+            quota: self.quota(workload),
             began,
             generator_cpu_s,
             machine,

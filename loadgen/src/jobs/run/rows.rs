@@ -144,7 +144,7 @@ fn row(
         clients: connections,
         connections,
         message_bytes: scenario.message_bytes(),
-        target_rate_per_s: scenario.offered_per_s(run.warmup, run.duration),
+        target_rate_per_s: run.offered_per_s(scenario, measured.window.length()),
         trial: run.trial,
         seed: run.seed,
         started_at: utc::rfc3339(measured.began),

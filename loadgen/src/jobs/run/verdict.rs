@@ -29,6 +29,8 @@ const LAG_SHARE: f64 = 0.05;
 /// In a run of this length, rising response times show an overload that is too slight for [`is_overloaded`]. In a shorter run, they
 /// may be a slow moment of the machine.
 const LONG_RUN: Duration = Duration::from_secs(20);
+/// A closed loop with a count is judged by its whole seconds, and fewer than these show no drift.
+const SHORTEST_COUNTED: Duration = Duration::from_secs(10);
 
 /// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -130,6 +132,8 @@ pub fn judge(
         Some((Flaw::Interrupted, "it was ended early".to_owned()))
     } else if matches!(facts.audit, audit::Verdict::Impossible(_)) {
         Some((Flaw::NotAudited, facts.audit.text()))
+    } else if let Some(reason) = run.abandoned(measured) {
+        Some((Flaw::Errors, reason))
     } else if all.due() == 0 {
         Some((Flaw::NothingDue, nothing_due(scenario, run)))
     } else {
@@ -252,12 +256,32 @@ pub(super) fn steadiness(
     }
     let is_overloaded = measured.measures.get(MeasuredColumn::Overloaded) > Some(0.0);
     let p50_us = &measured.collected.p50_us;
-    let unsteady = match steady::judge(&measured.flow, measured.window, p50_us, is_overloaded) {
+    let length = measured.window.length();
+    let found = match measured.quota {
+        None => steady::judge(&measured.flow, measured.window, p50_us, is_overloaded),
+        Some(_) if length < SHORTEST_COUNTED => {
+            return ("not judged: too few operations".to_owned(), None);
+        }
+        // The steps of the flow divide the limit of the run, so they are too coarse.
+        Some(_) => {
+            let seconds = measured
+                .collected
+                .rows
+                .chunk_by(|a, b| a.second == b.second);
+            let rates = seconds.map(|rows| rows.iter().map(|it| it.ok as f64).sum());
+            steady::drift(
+                &Vec::from_iter(rates.take(length.as_secs() as usize)),
+                length,
+            )
+            .map(Unsteady::Rate)
+        }
+    };
+    let unsteady = match found {
         Some(unsteady) => unsteady,
         None if is_overloaded => return ("not judged: the load was too high".to_owned(), None),
         None => return (SteadyResult::Steady.name().to_owned(), None),
     };
-    let is_long = measured.window.length() >= LONG_RUN;
+    let is_long = length >= LONG_RUN;
     let flaw = match unsteady {
         Unsteady::Response(change) if is_long && change.to > change.from => Flaw::QueueGrew,
         _ => Flaw::NotSteady,

@@ -110,6 +110,17 @@ impl Client {
         self.session.set_delay(time / 2);
     }
 
+    /// Sends its HTTP requests with reqwest, from its next move on.
+    #[doc(hidden)]
+    pub fn use_reqwest(&mut self) {
+        self.session.use_reqwest();
+    }
+
+    /// Returns the index of the endpoint that got its last attempt, if the driver knows it.
+    pub(super) fn last_endpoint(&self) -> Option<usize> {
+        self.session.last_endpoint()
+    }
+
     /// The client's number, unique in the run.
     pub fn number(&self) -> u32 {
         self.number

@@ -1,0 +1,71 @@
+//! A closed loop that measures a number of operations instead of a time.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::client::Ending;
+use super::recorder::Times;
+use crate::driver::ATTEMPT_LIMIT;
+
+/// The operations that the clients of all threads may do. A free client takes the next one, so none idles while some are left.
+#[derive(Debug)]
+pub(super) struct Quota {
+    count: u64,
+    taken: AtomicU64,
+    ended: AtomicU64,
+    created: Instant,
+    /// When an operation last succeeded, in milliseconds since `created`.
+    last_success_ms: AtomicU64,
+}
+
+impl Quota {
+    pub(super) fn new(count: u64) -> Self {
+        Quota {
+            count,
+            taken: AtomicU64::new(0),
+            ended: AtomicU64::new(0),
+            created: Instant::now(),
+            last_success_ms: AtomicU64::new(0),
+        }
+    }
+
+    /// Takes an operation. Returns false if none is left.
+    pub(super) fn take(&self) -> bool {
+        self.taken.fetch_add(1, Relaxed) < self.count
+    }
+
+    /// Counts an outcome, and returns whether the load is over. It is also over if the cluster is dead: the operation has
+    /// failed after a long time in which no other one succeeded. Each further one would wait for its deadline, too.
+    pub(super) fn ends_with(&self, times: Times, outcome: Ending) -> bool {
+        let is_last = self.ended.fetch_add(1, Relaxed) + 1 == self.count;
+        if outcome == Ending::Ok {
+            let ms = (times.done - self.created).as_millis() as u64;
+            self.last_success_ms.store(ms, Relaxed);
+            return is_last;
+        }
+        let last_success = self.created + Duration::from_millis(self.last_success_ms.load(Relaxed));
+        is_last || times.done - times.due.max(last_success) > ATTEMPT_LIMIT
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_failure_without_any_success_ends_the_load_early() {
+        let quota = Quota::new(100);
+        let ends = |due, done, outcome| {
+            let [due, done] = [due, done].map(|s| quota.created + Duration::from_secs(s));
+            let taken = due;
+            quota.ends_with(Times { due, taken, done }, outcome)
+        };
+        assert!(!ends(0, 9, Ending::Ok), "a slow success");
+        assert!(!ends(0, 10, Ending::Unknown), "another one has succeeded");
+        assert!(!ends(30, 31, Ending::Failed), "the clients were thinking");
+        assert!(ends(31, 41, Ending::Failed));
+    }
+}

@@ -1,0 +1,221 @@
+//! Writes a row for each measured operation: `--samples`.
+//!
+//! The threads of the load pass batches to a thread that formats and writes them. ⚠ They never wait for it. If its queue is full, a
+//! batch is lost, and the file keeps a name that says so.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
+
+use telegraft_formats::workload::Kind;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+
+use super::client::Ending;
+use super::recorder::Times;
+
+/// The samples in a batch, and the most batches that wait for the disk. Together they take less than 40 MB.
+const BATCH: usize = 2_048;
+const BATCHES: usize = 256;
+/// How long the disk may take for the waiting batches after the load.
+const FINISH_LIMIT: Duration = Duration::from_secs(60);
+
+/// A measured operation.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample {
+    pub(super) kind: Kind,
+    /// The index of the endpoint that got the last attempt, if that is known.
+    pub(super) endpoint: Option<usize>,
+    /// None if the operation is unfinished.
+    pub(super) outcome: Option<Ending>,
+    pub(super) times: Times,
+}
+
+/// Gathers the samples of one thread. Dropping it passes the last ones on.
+#[derive(Clone, Debug)]
+pub(super) struct Sampler {
+    batch: Vec<Sample>,
+    batches: SyncSender<Vec<Sample>>,
+}
+
+impl Sampler {
+    pub(super) fn push(&mut self, sample: Sample) {
+        self.batch.push(sample);
+        if self.batch.len() == BATCH {
+            self.pass_on();
+        }
+    }
+
+    fn pass_on(&mut self) {
+        let batch = std::mem::replace(&mut self.batch, Vec::with_capacity(BATCH));
+        // `SampleFile::finish` notices a lost batch by the number of rows.
+        let _ = self.batches.try_send(batch);
+    }
+}
+
+impl Drop for Sampler {
+    fn drop(&mut self) {
+        self.pass_on();
+    }
+}
+
+/// Why a run lacks its file of samples.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SamplesError {
+    /// The file cannot be written.
+    #[error("the samples are lost: cannot write {}: {}", .0.display(), .1)]
+    Io(PathBuf, io::Error),
+    /// The file lacks so many rows.
+    #[error("the disk was too slow for the samples: {} lacks {} rows", .0.display(), .1)]
+    Incomplete(PathBuf, u64),
+}
+
+/// A file of samples. Its name ends with `.partial` until it has all rows.
+#[derive(Debug)]
+pub struct SampleFile {
+    partial: PathBuf,
+    rows: oneshot::Receiver<io::Result<u64>>,
+}
+
+impl SampleFile {
+    /// Starts the thread that writes `path`. Due times count from `from`, and the first endpoint is the replica `first_replica`.
+    pub(super) fn begin(
+        path: &Path,
+        from: Instant,
+        first_replica: usize,
+    ) -> io::Result<(SampleFile, Sampler)> {
+        let ((batches, waiting), (written, rows)) = (sync_channel(BATCHES), oneshot::channel());
+        let partial = path.with_extension("csv.partial");
+        let own = partial.clone();
+        let builder = std::thread::Builder::new().name("samples".to_owned());
+        builder.spawn(move || {
+            // The disk may be full, and the replicas and the other results need the space.
+            let remove = |_: &io::Error| drop(fs::remove_file(&own));
+            written.send(write(&own, &waiting, from, first_replica).inspect_err(remove))
+        })?;
+        let batch = Vec::new();
+        Ok((SampleFile { partial, rows }, Sampler { batch, batches }))
+    }
+
+    /// Waits for the last rows of a load that has ended with `measured` operations, and gives the file its name.
+    ///
+    /// # Errors
+    /// The file is not complete.
+    pub async fn finish(self, measured: u64) -> Result<(), SamplesError> {
+        let SampleFile { partial, rows } = self;
+        let failed = |error| SamplesError::Io(partial.clone(), error);
+        let rows = timeout(FINISH_LIMIT, rows).await;
+        let rows = rows.map_err(|late| failed(late.into()))?;
+        match measured - rows.expect("the writer answers").map_err(failed)? {
+            0 => fs::rename(&partial, partial.with_extension("")).map_err(failed),
+            missing => Err(SamplesError::Incomplete(partial, missing)),
+        }
+    }
+}
+
+/// Writes batches until all samplers are dropped. Returns the number of rows.
+fn write(
+    path: &Path,
+    batches: &Receiver<Vec<Sample>>,
+    from: Instant,
+    first_replica: usize,
+) -> io::Result<u64> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let mut file = File::create(path)?;
+    file.write_all(b"due_us,op,replica,outcome,response_us,service_us\n")?;
+    let (mut rows, mut text) = (0, String::new());
+    for batch in batches {
+        text.clear();
+        for sample in &batch {
+            sample.put(&mut text, from, first_replica);
+        }
+        file.write_all(text.as_bytes())?;
+        rows += batch.len() as u64;
+    }
+    file.sync_all().map(|()| rows)
+}
+
+impl Sample {
+    /// Appends its row. No field needs quotes.
+    fn put(&self, text: &mut String, from: Instant, first_replica: usize) {
+        let Times { due, taken, done } = self.times;
+        let us = |time: Duration| time.as_micros() as i64;
+        let mut digits = itoa::Buffer::new();
+        // One of the differences is zero. An operation that waited from the warm-up into the window gets a negative time.
+        text.push_str(digits.format(us(due - from) - us(from - due)));
+        text.extend([",", self.kind.name(), ","]);
+        text.extend(self.endpoint.map(|it| digits.format(first_replica + it)));
+        text.push_str(match self.outcome {
+            Some(Ending::Ok) => ",ok",
+            Some(Ending::Failed) => ",failed",
+            Some(Ending::Unknown) => ",unknown",
+            None => ",unfinished",
+        });
+        for since in [due, taken] {
+            text.push(',');
+            text.extend(self.outcome.map(|_| digits.format(us(done - since))));
+        }
+        text.push('\n');
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sample(due: Instant) -> Sample {
+        let [taken, done] = [2, 7].map(|us| due + Duration::from_micros(us));
+        Sample {
+            kind: Kind::Send,
+            endpoint: Some(1),
+            outcome: Some(Ending::Ok),
+            times: Times { due, taken, done },
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_file_with_all_rows_gets_its_name() {
+        let (directory, start) = (tempfile::tempdir().unwrap(), Instant::now());
+        let from = start + Duration::from_micros(5);
+        for (measured, name) in [(2, "cpus-0.1.csv"), (3, "cpus-0.1.csv.partial")] {
+            let path = directory.path().join(format!("{measured}/cpus-0.1.csv"));
+            let (file, mut sampler) = SampleFile::begin(&path, from, 1).unwrap();
+            sampler.push(sample(start));
+            sampler.push(Sample {
+                endpoint: None,
+                outcome: None,
+                ..sample(from)
+            });
+            drop(sampler);
+            assert_eq!(file.finish(measured).await.is_ok(), measured == 2);
+            assert_eq!(
+                fs::read_to_string(path.with_file_name(name)).unwrap(),
+                "due_us,op,replica,outcome,response_us,service_us\n-5,send,2,ok,7,5\n0,send,,unfinished,,\n"
+            );
+        }
+    }
+
+    #[test]
+    fn a_writer_that_hangs_holds_up_no_client_and_takes_bounded_memory() {
+        let ((batches, waiting), batch) = (sync_channel(BATCHES), Vec::new());
+        let (mut sampler, sample) = (Sampler { batch, batches }, sample(Instant::now()));
+        (0..2 * BATCH * BATCHES).for_each(|_| sampler.push(sample));
+        drop(sampler);
+        let kept: usize = waiting.iter().map(|batch| batch.capacity()).sum();
+        assert!(kept * size_of::<Sample>() < 40_000_000, "{kept}");
+    }
+
+    #[tokio::test]
+    async fn a_full_disk_is_reported_and_gets_its_space_back() {
+        let directory = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink("/dev/full", directory.path().join("a.csv.partial")).unwrap();
+        let path = directory.path().join("a.csv");
+        let (file, _) = SampleFile::begin(&path, Instant::now(), 1).unwrap();
+        let error = file.finish(0).await.unwrap_err().to_string();
+        assert!(error.contains("No space left"), "{error}");
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 0);
+    }
+}
