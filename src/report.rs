@@ -73,7 +73,7 @@ pub(crate) struct Args {
     /// The meanings are replicas, clients, label, trial, rate, latency, mean, p50, p90, p95, p99, p99.9 and ignore. Columns with
     /// usual names are found without this option. unit=s, ms, us or ns is for latencies that have no unit.
     #[arg(long, value_name = "MEANING=NAME,…", help_heading = "Your own table")]
-    columns: Option<Choices>,
+    columns: Vec<String>,
     /// Where to write the report [default: the first DIR, or NAME-report for NAME.csv].
     ///
     /// With `--export json`, this is the file [default: stdout]. With `--export hdr-percentiles`, it is
@@ -137,7 +137,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         .find(|it| !takes_logs && is_user_table(it))
     {
         return user_table(&args, table, out);
-    } else if args.columns.is_some() && args.directories[0].exists() {
+    } else if !args.columns.is_empty() && args.directories[0].exists() {
         return Err(Failure::usage("--columns is only for a table of your own"));
     }
     if let Some(out) = &args.paper {
@@ -189,7 +189,8 @@ fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
             table.display()
         )));
     }
-    let report = TableReport::read(table, &args.columns.clone().unwrap_or_default())?;
+    let choices: Choices = args.columns.join(",").parse().map_err(Failure::usage)?;
+    let report = TableReport::read(table, &choices)?;
     report.write(out)?;
     let page = out.join("report.html");
     output::print(&match args.report.format {

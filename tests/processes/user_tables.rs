@@ -96,6 +96,13 @@ fn repeated_rows_are_trials_unless_an_unknown_column_tells_them_apart() {
 }
 
 #[test]
+fn named_runs_stay_apart_and_similar_names_get_a_warning() {
+    let done = report("run,tps\nold,5\nnew,7\nNew,8\n", &[]);
+    done.says("3 runs of 3 configurations");
+    done.says("[\"new\", \"New\"] look alike");
+}
+
+#[test]
 fn a_doubtful_table_is_refused_with_the_cure() {
     for (table, cure) in [
         ("nodes,p99\n3,7\n", "--columns unit=s"),

@@ -173,7 +173,7 @@ fn experiments(context: &Context<'_>) -> Section {
     if stressed || !context.data.stress.is_empty() {
         section.paragraph(Text::parse(STRESSED));
     }
-    for text in METHOD {
+    for text in METHOD.into_iter().filter(|_| !runs.is_empty()) {
         section.paragraph(Text::parse(text));
     }
     if let Some(baseline) = context.groups.iter().find(|group| group.is_baseline()) {

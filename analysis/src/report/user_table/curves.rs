@@ -9,6 +9,8 @@ use crate::plots::{Colour, MOST_LINES};
 use crate::report::cells::{heading, numbered};
 use crate::report::document::Figure;
 use crate::report::lists::evenly;
+use crate::report::phrases::counted;
+use crate::report::text::one_line;
 use crate::stats::{self, Estimate, Sample};
 
 /// The rows of each configuration that differs from the others in one setting only.
@@ -24,9 +26,18 @@ pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&
 /// Returns what a report calls a column, and its unit.
 pub(super) fn head(column: &Column) -> (String, &'static str) {
     match column.meaning {
-        Meaning::Label => (column.name.clone(), ""),
+        Meaning::Label => (one_line(&column.name), ""),
         Meaning::Rate => ("throughput".to_owned(), "ops/s"),
         other => (other.to_string(), if other.is_figure() { "ms" } else { "" }),
+    }
+}
+
+/// Returns a setting of a configuration: `3 replicas`, or `batch 8`.
+fn phrase(setting: &Column, rows: &[usize]) -> String {
+    match (setting.meaning, setting.numbers[rows[0]]) {
+        (Meaning::Replicas, Some(count)) => counted(count as usize, "replica"),
+        (Meaning::Clients, Some(count)) => counted(count as usize, "client"),
+        _ => format!("{} {}", setting.name, setting.texts[rows[0]]),
     }
 }
 
@@ -57,8 +68,7 @@ pub(super) fn effects(table: &RunTable) -> (Vec<String>, Vec<Figure>) {
     for (nth, axis) in varied.iter().enumerate() {
         let others = |rows: &[usize]| {
             let others = varied.iter().filter(|it| it.name != axis.name);
-            Vec::from_iter(others.map(|it| format!("{} {}", head(it).0, it.texts[rows[0]])))
-                .join(", ")
+            Vec::from_iter(others.map(|it| phrase(it, rows))).join(", ")
         };
         let mut ordered = Vec::from_iter(&table.configurations);
         let value = |rows: &[usize]| axis.numbers[rows[0]].unwrap_or(f64::INFINITY);
@@ -134,15 +144,12 @@ fn change(axis: &Column, figure: &Column, curve: &Curve<'_>, others: &str) -> Op
         Some(it) => format!("no clear difference: {}", it.as_changes()),
         None => "untested".to_owned(),
     };
-    let (setting, (name, unit)) = (head(axis).0, head(figure));
-    let [first, last] = [first, last].map(|rows| &axis.texts[rows[0]]);
+    let (name, unit) = head(figure);
+    let [first, last] = [first, last].map(|rows| phrase(axis, rows));
     let with = if others.is_empty() { "" } else { ", with " };
-    let (from, to, percent) = (
-        sig3(from.value()),
-        sig3(to.value()),
-        signed_percent(ratio.value),
-    );
+    let [from, to] = [from, to].map(|it| sig3(it.value()));
+    let percent = signed_percent(ratio.value);
     Some(format!(
-        "From {setting} {first} to {last}{with}{others}, the {name} goes from {from} to {to} {unit}: {percent} % ({certainty})."
+        "From {first} to {last}{with}{others}, the {name} goes from {from} to {to} {unit}: {percent} % ({certainty})."
     ))
 }

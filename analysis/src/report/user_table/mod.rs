@@ -15,6 +15,7 @@ use super::phrases::counted;
 use super::table::{Cell, Column, Table, interned};
 use super::text::{Text, shortened};
 use super::{cells, files, markdown, summary};
+use crate::lists::{distinct, grouped_by};
 use crate::{AnalysisError, io_failure};
 
 const SINGLE: &str = "Each configuration has one row. Intervals and tests need three.";
@@ -103,7 +104,7 @@ fn compose(table: &RunTable, name: &str) -> Document {
         counted(table.configurations.len(), "configuration")
     );
     lead.blocks.push(Block::Answer(Text::plain(extent)));
-    lead.warnings(left_out(table));
+    lead.warnings([left_out(table), misspelt(table)].concat());
     lead.blocks.push(Block::Table(results(table)));
     let place = if sentences.len() > MOST_SENTENCES {
         &mut effects
@@ -201,6 +202,19 @@ fn left_out(table: &RunTable) -> Vec<Text> {
         found.extend(warning(&format!("{:?} has no value in", it.name), &lines));
     }
     found
+}
+
+/// Warns of labels that differ only in case, accents or a final point.
+fn misspelt(table: &RunTable) -> Vec<Text> {
+    let plain = |it: &&String| deunicode::deunicode(it.trim_end_matches('.')).to_lowercase();
+    let labels = columns(table, |it| it == Meaning::Label).into_iter();
+    let alike = labels.flat_map(|it| grouped_by(distinct(&it.texts), plain));
+    let warning = |it| {
+        cells::warning(format!(
+            "The labels {it:?} look alike, but count as different."
+        ))
+    };
+    alike.filter(|it| it.len() > 1).map(warning).collect()
 }
 
 /// Names the unknown columns in which the trials of a configuration differ.

@@ -22,7 +22,7 @@ impl FromStr for Choices {
 
     fn from_str(text: &str) -> Result<Choices, TableError> {
         let mut choices = Choices::default();
-        for pair in text.split(',') {
+        for pair in text.split_terminator(',') {
             let bad = || Refusal::NoPair(pair.to_owned());
             let (key, name) = pair.split_once('=').ok_or_else(bad)?;
             match (key.trim(), normal_name(name)) {
@@ -140,6 +140,13 @@ pub(super) fn find_labels(columns: &mut [Column]) {
             .zip(&it.numbers)
             .any(|it| !it.0.is_empty() && it.1.is_none())
     };
+    // A column `run` may name the runs instead of numbering them.
+    for it in columns
+        .iter_mut()
+        .filter(|it| it.meaning == Meaning::Trial && !it.is_chosen && has_text(it))
+    {
+        it.meaning = Meaning::Label;
+    }
     let mut open = Vec::from_iter(0..columns.len());
     open.retain(|at| columns[*at].is_unknown() && !Words::of(&columns[*at].name).is_incidental());
     // A setting has fewer values than a measurement that follows from it.

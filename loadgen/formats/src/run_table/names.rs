@@ -70,7 +70,7 @@ const LATENCIES: &str = "latency lat response";
 
 /// Words for what differs from trial to trial.
 const INCIDENTAL: &str = "operations ops requests messages total errors error failed failures success successful ok elapsed duration \
-    time timestamp date second seconds seed id index note notes comment cpu memory min max avg mean median std stdev stddev \
+    time timestamp date second seconds seed id index note notes comment comments remark remarks cpu memory min max avg mean median std stdev stddev \
     latency lat throughput tps p50 p75 p90 p95 p99";
 
 /// Words that make a setting of such a name, as in `max_batch`.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_formats::results::{
     ClusterRow, ElectionRow, EventRow, ResultDir, Row, RunLine, StageRow,
 };
+use telegraft_formats::settings::{Setting, Value};
 
 fn committed(run: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -188,4 +189,56 @@ fn a_rate_may_be_far_from_the_successes_but_not_from_what_was_due() {
     );
     assert!(!is_good(["0", "900", "52875"]));
     assert!(!is_good(["53", "0", "52875"]));
+}
+
+#[test]
+#[ignore = "slow: the gate runs it"]
+fn every_numeric_column_is_read_with_a_decimal_comma() {
+    let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
+    let dir = tempfile::tempdir().unwrap();
+    // Returns the first row with `text` in one column, as a file with this decimal mark has it.
+    let read = |column: &str, text: &str, mark: &str| {
+        let cell = |name: &&str| {
+            let old = names
+                .iter()
+                .position(|it| it == name)
+                .map_or("", |at| &rows[0][at]);
+            let cell = if *name == column { text } else { old };
+            cell.parse::<f64>()
+                .map_or(cell.to_owned(), |_| cell.replace('.', mark))
+        };
+        let cells = Vec::from_iter(RunLine::columns().iter().map(cell));
+        let file = format!("{}\n{}\n", RunLine::columns().join(";"), cells.join(";"));
+        std::fs::write(dir.path().join(RunLine::FILE), file).unwrap();
+        let mut found: Option<RunLine> = None;
+        ResultDir::open(dir.path())
+            .unwrap()
+            .for_each(|_, row| found = Some(row))
+            .unwrap();
+        found
+    };
+    let mut tested = Vec::new();
+    for column in RunLine::columns() {
+        let setting = Setting::ALL
+            .into_iter()
+            .find(|it| it.is_added() && it.key() == *column);
+        let is_numeric = |text: &str| match setting {
+            Some(it) => it
+                .definition()
+                .kind
+                .parse(text)
+                .is_ok_and(|it| it.to_string() == text && !matches!(it, Value::Word(_))),
+            None => read(column, "word", ".").is_none(),
+        };
+        for text in ["0.125", "1.5", "1.0"]
+            .into_iter()
+            .filter(|it| is_numeric(it))
+        {
+            let with_point = read(column, text, ".");
+            assert_eq!(read(column, text, ","), with_point, "{column} {text}");
+            tested.extend(with_point.map(|_| *column));
+        }
+    }
+    tested.dedup();
+    assert!(tested.len() > 30 && tested.contains(&"cpus"), "{tested:?}");
 }

@@ -14,7 +14,7 @@ use crate::csv_reader::USE_ORIGINAL;
 use crate::places::Places;
 use crate::results::sanity::{SLACK, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
-use crate::settings::{Added, Kind, Setting};
+use crate::settings::{Added, Setting, Value};
 
 /// The suffix of `system_version` when the baseline is the same build as the program that measured it.
 pub const SAME_BUILD: &str = ".same";
@@ -170,9 +170,14 @@ impl<'de> Visitor<'de> for RunLineVisitor {
                     }
                     // A spreadsheet may have saved `0.1` as `0,10`.
                     let kind = &setting.definition().kind;
-                    let share =
-                        matches!(kind, Kind::Cpus).then(|| kind.parse(&text.replace(',', ".")));
-                    let share = share.and_then(Result::ok).map(|it| it.to_string());
+                    let is_fraction = |it: &Value| matches!(it, Value::Cpus(_) | Value::Rate(_));
+                    let share = text
+                        .contains(',')
+                        .then(|| kind.parse(&text.replace(',', ".")));
+                    let share = share
+                        .and_then(Result::ok)
+                        .filter(is_fraction)
+                        .map(|it| it.to_string());
                     line.added.set(setting, share.unwrap_or(text));
                 }
             }
