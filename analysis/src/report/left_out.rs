@@ -27,7 +27,7 @@ pub(super) fn notes(context: &Context<'_>, shown: &[&Group<'_>]) -> Vec<String> 
         };
         let reasons = distinct(hidden.iter().flat_map(|it| differences(it, shown)));
         notes.push(format!(
-            "{WITHOUT_ROW} {}{names}, because of differences in {}. The report's other tables have them all.",
+            "{WITHOUT_ROW} {}{names}, because of differences in {}. The other tables of report.md have them all.",
             counted(hidden.len(), "configuration"),
             listed(&reasons, "and")
         ));
@@ -55,6 +55,6 @@ fn differences(group: &Group<'_>, shown: &[&Group<'_>]) -> Vec<String> {
     let fewest = similar
         .map(from)
         .filter(|it| !it.is_empty())
-        .min_by_key(Vec::len);
+        .min_by_key(|it| (it[0] == "system", it.len()));
     fewest.unwrap_or_else(|| vec!["workload".to_owned()])
 }

@@ -58,6 +58,8 @@ fn summary(paths: &[PathBuf]) -> Summary {
 
 #[track_caller]
 fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
+    // With several directories, the name of a file or a run begins with its directory.
+    let prefix = format!("{}/", alone[0].file_name().unwrap().display());
     let (alone, together) = (paper(alone), paper(together));
     assert!(alone.keys().eq(together.keys()));
     for (name, text) in &alone {
@@ -66,7 +68,7 @@ fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
             "values.tex" => text
                 .lines()
                 .for_each(|line| assert!(together[name].contains(line), "{line}")),
-            _ => assert_eq!(*text, together[name], "{name}"),
+            _ => assert_eq!(*text, together[name].replace(&prefix, ""), "{name}"),
         }
     }
 }
@@ -94,7 +96,7 @@ fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
         assert_eq!(answers(&alone), answers(&paths));
     }
     let paths = [yours, mine];
-    assert!(summary(&paths).terminal("").contains("are about yours"));
+    assert!(summary(&paths).notes.concat().contains("are about yours"));
     assert!(paper(&paths)["systems-answer.tex"].contains("mine handles 1,370"));
 }
 

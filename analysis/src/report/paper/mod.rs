@@ -123,10 +123,13 @@ pub fn write_paper_with(
         let is_open = part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
         is_open && part.switch.is_none() && part.command(&data.subject).is_some()
     });
+    // A configuration of a later directory may fit into no table.
+    let mut unshown = summary.notes.clone();
+    unshown.retain(|it| data.sources.len() > 1 && it.starts_with(super::left_out::WITHOUT_ROW));
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),
-        left_out: [read.unread(), read.unused.clone(), others].concat(),
+        left_out: [read.unread(), read.unused.clone(), others, unshown].concat(),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }
