@@ -85,16 +85,22 @@ impl Table {
             // A line break in the text of an audit would look like another row.
             table.add_row(shown.iter().map(|at| one_line(&row[*at].shown())));
         }
-        let widths: Vec<usize> = shown
+        let mut widths: Vec<usize> = shown
             .iter()
             .map(|at| self.least_width(*at, names))
             .collect();
-        let fits = widths
-            .iter()
-            .map(|width| width + GAP)
-            .sum::<usize>()
-            .saturating_sub(1)
-            <= width;
+        let needed: usize = widths.iter().map(|width| width + GAP).sum();
+        let fits = needed.saturating_sub(1) <= width;
+        // comfy-table leaves the spare room unused if all columns are near their least width.
+        let mut spare = width.saturating_sub(needed.saturating_sub(1));
+        for (least, whole) in widths
+            .iter_mut()
+            .zip(table.column_max_content_widths())
+            .take(names)
+        {
+            let more = spare.min(usize::from(whole).saturating_sub(*least));
+            (*least, spare) = (*least + more, spare - more);
+        }
         for (nth, column) in table.column_iter_mut().enumerate() {
             // The table's style adds another space between columns.
             column.set_padding((0, 1));
