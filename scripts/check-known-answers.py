@@ -68,6 +68,7 @@ CASES = [
     Case("open, 300 a second", "bench", LIMITED, constant(300), 100, overload=CLUSTER, warmup="1s"),
     Case("refusals", "bench", LIMITED + " --longest-wait 0.1", constant(150), 100, overload=CLUSTER, sessions=False),
     Case("10 connections", "bench", LIMITED, constant(80, ", connections = 10"), 50, overload=BOTH),
+    Case("eight threads", "bench", "--threads 8", constant(4), 4, sessions=False),
     Case("ramp", "bench", LIMITED, RAMP, 50, 200),
     Case("reads of 300 ms", "bench", "--read-time 0.3", constant(500), 500, 300, operations=MOSTLY_READS),
     Case("writes of 800 ms", "load", "--write-time 0.8", constant(200), 200, 800),

@@ -24,6 +24,7 @@ class Server:
         self.free = self.stalled_until = 0.0
         # The processor time at which the last send was done.
         self.burnt = 0.0
+        self.threads = asyncio.Semaphore(options.threads)
 
     def written(self, now: float) -> float | None:
         """Returns when a write that arrives now is answered; None if it is refused."""
@@ -77,6 +78,7 @@ class Server:
         return 201, made, done
 
     async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await self.threads.acquire()
         try:
             while True:
                 first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode().strip().split("\r\n")
@@ -89,6 +91,7 @@ class Server:
                 writer.write(b"HTTP/1.1 %d X\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text))
         except (asyncio.IncompleteReadError, ConnectionError):
             writer.close()
+            self.threads.release()
 
 
 async def main() -> None:
@@ -102,6 +105,7 @@ async def main() -> None:
     parser.add_argument("--stall", type=float, default=0, help="the length of one stall of the writes")
     parser.add_argument("--stall-at", type=int, default=0, help="the number of the send after which it begins")
     parser.add_argument("--burn", type=float, default=0, help="the processor time of each send")
+    parser.add_argument("--threads", type=int, default=10_000, help="serve only so many connections at a time")
     options = parser.parse_args()
     host, port = options.listen.rsplit(":", 1)
     listener = await asyncio.start_server(Server(options).serve, host, int(port), backlog=4096)

@@ -67,7 +67,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     }
     let all_done = run.total(|row| row.unfinished) == 0
         && row.verdict == RunVerdict::Valid
-        && !run.is_unsteady();
+        && !(run.is_long() && run.is_unsteady());
     if row.arrival != CLOSED && all_done && !is_behind {
         return Some(Limit::Nothing);
     }

@@ -217,7 +217,12 @@ impl Run {
         causes(self.line())
     }
 
-    /// Whether the throughput or the response times drifted during the run.
+    /// Whether the run is long enough to show effects that grow slowly, and to tell them from a slow moment of the machine.
+    pub(crate) fn is_long(&self) -> bool {
+        self.any().duration_s >= 20.0
+    }
+
+    /// Whether the figures drifted during the run, or its times were too short.
     pub(crate) fn is_unsteady(&self) -> bool {
         let steady = self.any().steady.as_str();
         !["", "steady"].contains(&steady) && !steady.starts_with("not judged")

@@ -16,9 +16,6 @@ use crate::input::run::Run;
 use crate::number::{Number, sig3};
 use crate::stats::MIN_TRIALS;
 
-/// In a trial of this length, a drift is no slow moment of the machine.
-const LONG_TRIAL_S: f64 = 20.0;
-
 /// Returns a warning for each kind of disturbance that may have made a figure wrong.
 pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let mut groups = context.all();
@@ -86,8 +83,12 @@ fn sentences(context: &Context<'_>, groups: &[&Group<'_>], reader: Reader) -> Ve
 
     let unsteady = Vec::from_iter(groups.iter().flat_map(|it| unsteady(it)));
     if let Some(first) = unsteady.first() {
+        let times = match reader {
+            Reader::User => "--warmup and --duration",
+            Reader::Examiner => "the length of the run",
+        };
         found.push(format!(
-            "{} of {total} runs did not reach a steady state, so their figures depend on the warm-up and the duration: {}{}.",
+            "{} of {total} runs did not reach a steady state, so their figures depend on {times}: {}{}.",
             unsteady.len(),
             first.any().steady,
             reader.reference(&first.name)
@@ -102,7 +103,7 @@ fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     let mut runs = group.counted.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
     let is_majority = runs.len() * 2 > group.counted.len();
-    runs.retain(|run| is_majority || run.any().duration_s >= LONG_TRIAL_S);
+    runs.retain(|run| is_majority || run.is_long());
     runs
 }
 

@@ -7,7 +7,6 @@ use super::cells::{marked, ms};
 use super::context::Context;
 use super::table::{Cell, Column, MARK, Table, UNKNOWN};
 use super::text::Text;
-use super::threats::STEADY_FROM_S;
 use crate::groups::limit::{Limit, limit, limiting_host};
 use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
@@ -114,7 +113,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             Some(Limit::Nothing) => Cell::text("nothing"),
             None => Cell::Unknown,
         });
-        let is_short = row.duration_s < STEADY_FROM_S && steady.starts_with("not judged");
+        let is_short = !run.is_long() && steady.starts_with("not judged");
         cells.push(if steady.is_empty() || is_short {
             Cell::Unknown
         } else {

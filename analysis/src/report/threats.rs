@@ -17,9 +17,6 @@ use crate::input::system::is_baseline;
 use crate::number::{sig3, spread};
 use crate::stats::MIN_TRIALS;
 
-/// The duration from which on the load generator checks whether a run was steady.
-pub(super) const STEADY_FROM_S: f64 = 20.0;
-
 /// The ratio between trials of one configuration from which on their spread is reported.
 const SPREAD: f64 = 1.1;
 
@@ -133,7 +130,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
         "A"
     };
     let mut found = Vec::from_iter(extent.map(|it| format!("{subject} configuration has {it}.")));
-    let is_young = |run: &&Run| run.any().duration_s < STEADY_FROM_S && !run.is_external();
+    let is_young = |run: &&Run| !run.is_long() && !run.is_external();
     let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
     if are_young && !found.is_empty() {
         found.push(

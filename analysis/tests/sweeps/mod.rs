@@ -208,17 +208,21 @@ fn a_trial_that_stalled_throughout_counts_with_nothing() {
 }
 
 #[test]
-fn an_unsteady_trial_counts_and_is_named() {
-    let summary = with_first_trial(|row| {
-        (row.steady, row.verdict) = ("throughput falls".into(), "invalid:not-steady".into());
-    });
-    assert_eq!(trials(&summary), [10, 10]);
-    assert!(
-        summary
-            .notes
-            .concat()
-            .contains("1 of 20 runs did not reach a steady state")
-    );
+fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
+    for (unsteady, seconds, is_named) in [(1, 2.0, false), (2, 2.0, true), (1, 20.0, true)] {
+        let drifting = variant(move |row| {
+            row.duration_s = seconds;
+            if row.trial <= unsteady {
+                (row.steady, row.verdict) = ("the rate fell".into(), "invalid:not-steady".into());
+            }
+        });
+        let (_dir, draft) = reported(3, &[drifting]);
+        assert_eq!(trials(draft.summary()), [3]);
+        let warnings = draft.summary().warnings.concat();
+        let expected = format!("{unsteady} of 3 runs did not reach a steady state");
+        assert_eq!(warnings.contains(&expected), is_named, "{warnings}");
+        assert_eq!(warnings.contains("--duration: the rate fell"), is_named);
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The time without successful writes after a fault.
 
-use telegraft_formats::results::RunRow;
+use telegraft_formats::results::{EventKind, RunRow};
 use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
@@ -158,13 +158,14 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let load = [Setting::Rate, Setting::Clients, Setting::MessageBytes];
         let said = context.constant(group, &load);
         Some(Text::plain(format!(
-            "After {} ({}), {}{} had no successful write for {}{} ms {trials}.",
+            "After {} ({}), {}{} had no successful write for {}{} ms {trials}.{}",
             faults(group),
             group.any().workload,
             replicas(context, group),
             phrases::with(&phrases::settings(context, group, &said)),
             bound(group),
-            rounded(outage_ms(group)?)
+            rounded(outage_ms(group)?),
+            client_limit(group).unwrap_or_default()
         )))
     };
     let groups = with_faults(context).into_iter().flatten();
@@ -241,7 +242,22 @@ fn sentence(context: &Context<'_>, set: &[&Group<'_>]) -> Option<String> {
     );
     let mut said = context.constant(first, &[Setting::Clients, Setting::Rate]);
     said.push(Setting::ElectionTimeout);
-    Some(ended(context, &text, first, &said))
+    let limit = set.iter().find_map(|group| client_limit(group));
+    Some(ended(context, &text, first, &said) + &limit.unwrap_or_default())
+}
+
+/// Returns a further sentence if an outage lasted as long as clients wait for an answer. A killed replica closes its connections,
+/// so nobody waits for it.
+fn client_limit(group: &Group<'_>) -> Option<String> {
+    let limit = group.any().attempt_limit_ms?;
+    let mut events = group.counted.iter().flat_map(|run| &run.events);
+    let may_hang =
+        events.any(|it| it.event == EventKind::Pause || it.event == EventKind::Partition);
+    // An attempt may have begun a little before the fault.
+    let is_reached = by_trial(group).iter().any(|ms| *ms >= 0.9 * limit as f64);
+    (may_hang && is_reached).then(|| {
+        format!(" The clients wait {} ms for a replica that hangs, so another may have been ready much sooner.", count(limit))
+    })
 }
 
 /// Plots the outages of systems side by side; `None` unless several systems had the same faults.

@@ -63,11 +63,11 @@ impl fmt::Display for Unsteady {
         };
         f.write_str(&match *self {
             Unsteady::ShortDuration(time) => format!(
-                "--duration is too short for responses that take {} ms",
+                "the measured time is too short for responses that take {} ms",
                 ms(time)
             ),
             Unsteady::ShortWarmup(time) => format!(
-                "--warmup is too short for responses that take {} ms",
+                "the warm-up is too short for responses that take {} ms",
                 ms(time)
             ),
             Unsteady::Rate(change) => format!("the rate {} a second", moved(change, 1.0)),
@@ -175,12 +175,12 @@ mod tests {
             |warmup, duration| Some(too_short(ms(1_280), ms(warmup), ms(duration))?.to_string());
         assert_eq!(
             said(100, 350).unwrap(),
-            "--duration is too short for responses that take 1,280 ms"
+            "the measured time is too short for responses that take 1,280 ms"
         );
         assert!(
             said(100, 10_000)
                 .unwrap()
-                .starts_with("--warmup is too short")
+                .starts_with("the warm-up is too short")
         );
         assert_eq!([said(1_300, 4_000), said(0, 60_000)], [None, None]);
         let fall = Unsteady::Rate(Change {

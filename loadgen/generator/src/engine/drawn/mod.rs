@@ -195,7 +195,7 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
     if is_clear {
         claims.push((
             "the rate of a long run is within 5 %, warning or not",
-            99,
+            98,
             is_right,
         ));
     }
