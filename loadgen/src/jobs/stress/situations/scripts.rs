@@ -566,7 +566,6 @@ async fn entries_across_snapshot(h: &mut Harness) -> Played {
     h.mend(old, follower)?;
     h.within(soon, |now| now.applied(follower) >= end).await?;
     h.mute(old, follower)?;
-    require(h.seen.term(follower) == term, "the follower timed out")?;
     // The late request is answered first, and then the snapshot. The reply that commits too much shows who is wrong.
     let is_alone = |now: &Seen| now.applied(old) > now.last(follower).max(end);
     h.hold(old, follower, Hold::Answered);
@@ -576,6 +575,8 @@ async fn entries_across_snapshot(h: &mut Harness) -> Played {
         h.suspects = vec![m::INSIDE_SNAPSHOT];
     } else if h.within(h.pace.round_trips(1), is_alone).await? {
         h.suspects = vec![m::MATCH_AFTER_SNAPSHOT];
+    } else {
+        require(h.seen.term(follower) == term, "the follower timed out")?;
     }
     h.link_only(&[follower, third])?;
     h.serve(&[follower, third]).await.map(drop)
