@@ -30,8 +30,6 @@ pub struct Tick {
     pub second: usize,
     /// The counts over all kinds.
     pub counts: Counts,
-    /// The mean response time of the slowest kind; none without a success.
-    pub slowest_kind: Option<Duration>,
     /// Operations that were due and waited for a connection at its end.
     pub queued: u64,
 }
@@ -115,10 +113,7 @@ impl Collector {
         let p50_us = all.response.value_at_quantile(0.5);
         self.collected.p50_us.push(p50_us);
         add(&mut self.collected.total, counts);
-        let answered = counts.iter().filter(|it| !it.response.is_empty());
-        let means = answered.map(|it| Duration::from_secs_f64(it.response.mean() / 1e6));
         Ok(Tick {
-            slowest_kind: means.max(),
             second,
             counts: all,
             queued,

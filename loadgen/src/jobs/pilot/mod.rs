@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use super::Lengths;
 use super::run::{Run, RunContext, RunError};
 use crate::launch::Launcher;
-use ramp::{LONGEST_PILOT, Ramp};
+use ramp::{LONGEST_PILOT, Ramp, usual_response};
 pub(crate) use ramp::{Settling, at_least};
 pub(crate) use times::Given;
 
@@ -56,7 +56,10 @@ impl Run {
             duration: self.duration,
         };
         let look = |tick: Tick| {
-            ramp.add(tick.counts.answered(), tick.slowest_kind);
+            ramp.add(
+                tick.counts.answered(),
+                usual_response(&tick.counts.response),
+            );
             ramp.is_over(planned)
         };
         let measured = self

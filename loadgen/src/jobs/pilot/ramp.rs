@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use hdrhistogram::Histogram;
 use telegraft_generator::engine::steady::drift;
 
 use crate::jobs::Lengths;
@@ -29,6 +30,8 @@ const UNSEEN_RISE: Duration = Duration::from_millis(300);
 const MARGIN: f64 = 1.5;
 /// The measured time has at least this many response times.
 const RESPONSES: u32 = 5;
+/// A pause of this many microseconds is no slow answer. A disk or a share of a processor causes such pauses.
+const PAUSE_US: f64 = 100_000.0;
 
 /// The seconds of a load, from its start.
 #[derive(Debug, Default)]
@@ -38,7 +41,7 @@ pub(crate) struct Ramp {
     may_be_cold: bool,
     /// The successes in each second.
     rates: Vec<f64>,
-    /// The mean response time of the slowest kind of operation in each second; none without a success.
+    /// The [`usual_response`] of each second; none without a success.
     responses: Vec<Option<Duration>>,
 }
 
@@ -75,6 +78,14 @@ pub(crate) fn at_least(planned: Duration, needed: Duration) -> Duration {
         planned,
         |time, next| if time < needed { time.max(next) } else { time },
     )
+}
+
+/// Returns the mean of response times in microseconds. If quick reads hide slow writes in it, returns nearly the time of the writes:
+/// the mean in which each operation weighs as much as it lasted.
+pub(super) fn usual_response(times: &Histogram<u64>) -> Option<Duration> {
+    let mean = Some(times.mean()).filter(|mean| *mean > 0.0)?;
+    let weighted = mean + times.stdev().powi(2) / mean;
+    Some(Duration::from_secs_f64(mean.max(weighted - PAUSE_US) / 1e6))
 }
 
 impl Ramp {
@@ -177,6 +188,20 @@ mod tests {
     /// A closed loop of 64 clients.
     fn closed(rate: impl Fn(u64) -> u64) -> (usize, f64, f64) {
         chosen(true, |at| (rate(at), 64.0 / rate(at) as f64))
+    }
+
+    #[test]
+    fn slow_writes_count_among_quick_reads_and_short_pauses_do_not() {
+        let mut times = Histogram::new(3).unwrap();
+        assert_eq!(usual_response(&times), None);
+        times.record_n(1_000, 90).unwrap();
+        let with_ten_of = |us| {
+            let mut times = times.clone();
+            times.record_n(us, 10).unwrap();
+            usual_response(&times).unwrap().as_millis()
+        };
+        assert_eq!(with_ten_of(86_000), 9);
+        assert!((1_850..2_000).contains(&with_ten_of(2_000_000)));
     }
 
     #[test]
