@@ -71,7 +71,16 @@ async fn when_idle_the_highest_rate_of_a_running_system_is_found() {
     // No answer arrives within a microsecond. The probes are long enough for one operation per
     // second.
     let out = dir.path().join("missed");
-    let bounds = ["--slo-p99", "1us", "--start-rate", "2", "--format", "json"];
+    let bounds = [
+        "--slo-p95",
+        "1us",
+        "--precision",
+        "5%",
+        "--start-rate",
+        "2",
+        "--format",
+        "json",
+    ];
     let output = find_max(&target, "3s", &out, &bounds).await;
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(99), "{stderr}");

@@ -33,6 +33,7 @@ mod launched;
 mod limits;
 mod live;
 mod load;
+mod load_options;
 mod long_pages;
 mod members;
 mod mistakes;

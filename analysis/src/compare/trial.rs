@@ -113,6 +113,8 @@ impl Statistic {
             (Statistic::Arrived, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
+            // The rate of one kind follows from the share of reads, so more reads would look like slower sends.
+            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.any()) => None,
             _ => self.metric().of(run, op),
         }
     }

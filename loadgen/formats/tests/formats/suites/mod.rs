@@ -1,5 +1,6 @@
 //! Suite and workload files: what they mean, and which errors their authors see.
 
+mod added;
 mod errors;
 mod explain;
 mod mutations;

@@ -1,0 +1,62 @@
+//! The keys `reads`, `operation_count`, `samples` and `http_client`.
+
+use telegraft_formats::workload::bounds::MAX_DURATION;
+use telegraft_formats::workload::weight_of;
+
+use super::*;
+
+fn read(text: &str) -> Result<Suite, SuiteError> {
+    let dir = directory(text, WORKLOAD);
+    let path = dir.path().join("all.toml");
+    let suite = suite::load(path.to_str().unwrap(), &Overrides::default())?;
+    suite.configurations().map(|_| suite)
+}
+
+#[test]
+fn a_share_of_reads_keeps_the_proportions_among_the_reads() {
+    let suite = read("workloads = ['read-heavy', 'send-only']\nreads = [0, 0.3, '99.9%', '100 %']");
+    let all = suite.unwrap().configurations().unwrap();
+    for (name, expected) in [
+        ("read-heavy-reads-0", [1_000_000, 0, 0]),
+        ("read-heavy-reads-30", [700_000, 200_000, 100_000]),
+        ("read-heavy-reads-99.9", [1_000, 666_000, 333_000]),
+        ("read-heavy-reads-100", [0, 666_667, 333_333]),
+        ("send-only-reads-30", [700_000, 300_000, 0]),
+    ] {
+        let own = all.iter().find(|it| it.name.ends_with(name)).expect(name);
+        let weight = |kind| weight_of(&own.workload.operations, kind).unwrap_or(0);
+        assert_eq!([Kind::Send, Kind::Read, Kind::Inbox].map(weight), expected);
+    }
+}
+
+#[test]
+fn a_resumed_suite_has_the_same_settings_and_limits() {
+    let text = "workloads = ['small']\nreads = ['7%', 1, 'default']\noperation_count = 5\nsamples = true\nhttp_client = 'reqwest'\n";
+    for (more, limit) in [
+        ("", MAX_DURATION),
+        ("duration = '2s'", Duration::from_secs(2)),
+    ] {
+        let suite = read(&format!("{text}{more}")).unwrap();
+        assert_eq!((suite.duration, suite.sweep.writes_samples), (limit, true));
+        assert_eq!(read(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
+    }
+}
+
+#[test]
+fn what_cannot_work_is_refused_by_name() {
+    for (keys, expected) in [
+        ("reads = 90", "as 0.9 for 90 %"),
+        ("reads = '101%'", "as 90% or 0.9"),
+        ("reads = 'NaN'", "as 90% or 0.9"),
+        ("operation_count = 0", "at least one"),
+        ("samples = [true, false]", "true or false"),
+        ("http_client = 'reqwest'\ntls = 'on'", "cannot use TLS"),
+        (
+            "http_client = 'reqwest'\ntransport = 'websocket'",
+            "cannot use WebSockets",
+        ),
+    ] {
+        let error = read(&format!("{SUITE}{keys}")).unwrap_err().to_string();
+        assert!(error.contains(expected), "{keys}: {error}");
+    }
+}
