@@ -84,14 +84,18 @@ pub struct Loaded {
     pub note: Option<String>,
     /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
     pub has_duration: bool,
-    /// Whether the user has given the warm-up, in the same ways.
-    pub has_warmup: bool,
     /// The target half-width of confidence intervals, as a fraction. `bench` adds trials until they are this narrow.
     pub precision: Option<f64>,
 }
 
 /// Does the same as [`load`], and also returns the facts that [`Suite`] has no fields for.
 pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, SuiteError> {
+    load_with_warmup(name, overrides).map(|(loaded, _)| loaded)
+}
+
+/// Does the same as [`load_described`], and also returns whether the user has given the warm-up, in an option or a file.
+#[doc(hidden)]
+pub fn load_with_warmup(name: &str, overrides: &Overrides) -> Result<(Loaded, bool), SuiteError> {
     overrides::check(overrides)?;
     let source = Source::find("suite", name, None, &[&SUITES, &WORKLOADS])?;
     let document = source.parse()?;
@@ -151,13 +155,14 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
                 .flatten(),
         )
         .chain(leave_out_unfit_parts(&mut suite, overrides));
-    Ok(Loaded {
+    let loaded = Loaded {
         note: notes.reduce(|first, next| format!("{first}\n{next}")),
         suite,
         has_duration,
-        has_warmup: overrides.warmup.is_some() || is_in_file("warmup") || is_in_file(short::KEY),
         precision: source.located(table.read("precision", |item| item.share()))?,
-    })
+    };
+    let has_warmup = overrides.warmup.is_some() || is_in_file("warmup") || is_in_file(short::KEY);
+    Ok((loaded, has_warmup))
 }
 
 /// Removes the parts that cannot run with these overrides, and returns notes. So options keep working if a suite gains a part.

@@ -45,7 +45,8 @@ pub use explain::{explain, goals};
 pub use fields::Assignment;
 pub use hosts_file::{Host, HostList};
 pub use load::{
-    Loaded, inline_workloads, load, load_alone, load_described, load_with_note, load_workload,
+    Loaded, inline_workloads, load, load_alone, load_described, load_with_note, load_with_warmup,
+    load_workload,
 };
 pub use outline::outline;
 pub use percentiles::percentiles_of;

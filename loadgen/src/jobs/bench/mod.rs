@@ -136,7 +136,8 @@ pub async fn run(
             let path = directory.join(SUITE_FILE);
             let mut loaded = suite::load_described(&path.to_string_lossy(), &overrides)?;
             loaded.suite.fit_cpus(job.hosts.is_some(), false)?;
-            (loaded, nonce)
+            let given = given(&job, &loaded, true);
+            ((loaded, given), nonce)
         }
     };
     let stop = Stop::default();
@@ -147,13 +148,13 @@ pub async fn run(
 /// Boxes the work, so that this crate compiles it and not each caller of [`run`].
 fn boxed(
     job: Job,
-    suite: Loaded,
+    (loaded, given): (Loaded, Given),
     nonce: String,
     stop: Stop,
 ) -> BoxFuture<'static, Result<SuiteTotals, JobError>> {
     Box::pin(async move {
-        let stressed = stress::jobs(&suite.suite, &job);
-        let mut totals = run_all(job, suite, nonce, stop.clone()).await?;
+        let stressed = stress::jobs(&loaded.suite, &job);
+        let mut totals = run_all(job, loaded, given, nonce, stop.clone()).await?;
         for job in stressed {
             if job.system.file().is_some() && !totals.interrupted {
                 stress::play_situations(job, &stop, &mut totals).await?;
@@ -171,8 +172,8 @@ fn not_resumed(directory: &Path) -> impl FnOnce(ResumeError) -> JobError + '_ {
 }
 
 /// Loads the suite, and tells the user at once which parts of it are left out.
-fn load_suite(job: &Job) -> Result<Loaded, SuiteError> {
-    let mut loaded = suite::load_described(&job.suite, &job.overrides)?;
+fn load_suite(job: &Job) -> Result<(Loaded, Given), SuiteError> {
+    let (mut loaded, has_warmup) = suite::load_with_warmup(&job.suite, &job.overrides)?;
     let is_built_in = built_in_suites().iter().any(|it| it.name == job.suite);
     let unfit = loaded.suite.fit_cpus(job.hosts.is_some(), is_built_in)?;
     for note in loaded.note.iter().chain(&unfit) {
@@ -184,7 +185,8 @@ fn load_suite(job: &Job) -> Result<Loaded, SuiteError> {
         }
     }
     warn_of_timing(&loaded.suite)?;
-    Ok(loaded)
+    let given = given(job, &loaded, has_warmup);
+    Ok((loaded, given))
 }
 
 /// Warns once about each doubtful round trip, election timeout and heartbeat. Runs with elections experiment with the timeout
@@ -244,12 +246,12 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
 }
 
 /// Returns what pilot runs must not change.
-fn given(job: &Job, loaded: &Loaded) -> Given {
+fn given(job: &Job, loaded: &Loaded, has_warmup: bool) -> Given {
     // A pilot run from this machine says nothing about the load from a generator's host.
     let mut hosts = job.hosts.iter().flat_map(|list| &list.hosts);
     let is_built_in = built_in_suites().iter().any(|it| it.name == job.suite);
     Given {
-        warmup: loaded.has_warmup || job.resume.is_some() || hosts.any(|it| it.is_generator),
+        warmup: has_warmup || hosts.any(|it| it.is_generator),
         duration: loaded.has_duration,
         trials: !is_built_in || job.overrides.trials.is_some() || job.precision.is_some(),
     }
@@ -260,8 +262,7 @@ fn given(job: &Job, loaded: &Loaded) -> Given {
 /// # Errors
 /// When the suite, a workload or an override is wrong.
 pub fn explain(job: &Job) -> Result<String, JobError> {
-    let loaded = load_suite(job)?;
-    let given = given(job, &loaded);
+    let (loaded, given) = load_suite(job)?;
     let (mut suite, precision) = (loaded.suite, loaded.precision);
     let mut further = String::new();
     if let Some(goal) = job.precision.or(precision) {
@@ -305,10 +306,10 @@ fn prepare(job: &Job, suite: &Suite, planned: &BTreeSet<String>) -> Result<Prepa
 async fn run_all(
     job: Job,
     loaded: Loaded,
+    given: Given,
     nonce: String,
     stop: Stop,
 ) -> Result<SuiteTotals, JobError> {
-    let given = given(&job, &loaded);
     let (mut suite, precision) = (loaded.suite, loaded.precision);
     if job.hosts.as_ref().is_some_and(|hosts| !hosts.insecure) && job.resume.is_none() {
         suite.use_tls_by_default();
