@@ -41,6 +41,26 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_count_that_is_too_low_for_its_share_or_its_clients_gets_a_warning() {
+    let _slot = slot().await;
+    let dir = tempfile::tempdir().unwrap();
+    let keys =
+        "warmup = '0s'\ndurability = 'none'\ncpus = 0.2\nclients = [1, 2]\nclient_rtt = '40ms'";
+    let suite = file(dir.path(), "suite.toml", &suite_of_sends(keys));
+    let out = path_in(dir.path(), "out");
+    let ended = run(&["bench", &suite, "-n", "3", "--out", &out]).await;
+    ended.exits_with(0).says(&["steady state"]);
+    let results = Results::open(&out);
+    for (clients, why) in [(1, "--cpus"), (2, "the number of clients")] {
+        let row = results.row(&format!("telegraft-1-sends-clients-{clients}-t1"), "all");
+        assert_eq!(
+            row.steady.as_str(),
+            format!("the count is too low for {why}")
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn no_replica_stays_stopped_after_the_command_is_killed() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();

@@ -53,7 +53,7 @@ async fn a_generator_host_measures_and_the_results_come_back() {
         hosts_file(dir.path(), GENERATOR),
         path_in(dir.path(), "out"),
     );
-    let command = "bench send-only --replicas 3 --systems telegraft --clients 2 --trials 1 --warmup 0s --duration 500ms";
+    let command = "bench send-only --replicas 3 --systems telegraft --clients 2 --trials 1 --warmup 0s --duration 500ms --samples";
     let ended = start(command, &hosts, &out).ended().await;
     ended.exits_with(0).says(&[
         "3 replicas run on 2 hosts",
@@ -65,6 +65,8 @@ async fn a_generator_host_measures_and_the_results_come_back() {
         (row.hosts.as_deref(), row.audit.as_str()),
         (Some("a b a"), "ok")
     );
+    let samples = results.text(&format!("samples/{}.csv", row.run_id));
+    assert_eq!(samples.matches(",ok,").count() as u64, row.ok);
     let testbed = results.dir.read_testbed().unwrap().unwrap();
     assert_eq!(testbed.generator.as_deref(), Some("g"));
     assert!(testbed.host("a").unwrap().round_trips_us["b"] > 0.0);

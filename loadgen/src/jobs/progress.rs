@@ -99,19 +99,17 @@ impl Progress {
         let nth = self.before + self.begun;
         let (place, left) = match self.runs {
             None => (nth.to_string(), String::new()),
+            // A run that measures a number of operations has the longest duration only as its limit.
+            Some(runs) if lengths.duration == MAX_DURATION => {
+                (format!("{nth}/{}", self.before + runs), String::new())
+            }
             Some(runs) => {
                 let left = u32::try_from(runs - done).unwrap_or(u32::MAX);
                 let overheads = overhead.unwrap_or(OVERHEAD).saturating_mul(left);
                 let left = (load_left + overheads).as_secs();
-                // A run that measures a number of operations has the longest duration as its limit.
-                let bound = if lengths.duration == MAX_DURATION {
-                    "at most "
-                } else {
-                    ""
-                };
                 (
                     format!("{nth}/{}", self.before + runs),
-                    format!("{bound}{}:{:02} to go", left / 60, left % 60),
+                    format!("{}:{:02} to go", left / 60, left % 60),
                 )
             }
         };

@@ -36,7 +36,7 @@ use self::leaders::{Changes, leader};
 use self::replica::{Scrape, unreachable};
 use self::stages::Stages;
 
-/// The usual time between two scrapes.
+/// The time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a near replica may take to answer. It is less than a second, so that the next scrape is punctual.
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
@@ -56,8 +56,8 @@ pub struct Scraper {
     /// The members that were there at first, and those that were added to `replicas` since; none before the first answer.
     members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
-    /// The time between two scrapes: a second, or all of a shorter run.
-    interval: Duration,
+    /// Whether a load that ends in its first second is scraped at that end.
+    needs_row: bool,
 }
 
 /// The results of all scrapes.
@@ -89,14 +89,13 @@ impl Scraper {
             replicas: urls.to_vec(),
             members: None,
             leader: watch::Sender::new(None),
-            interval: SECOND,
+            needs_row: false,
         })
     }
 
     /// Gives a run of less than a second one row for each replica, as its second 0.
-    pub(crate) fn at_least_once_in(mut self, duration: Duration) -> Self {
-        // A tiny run must not be scraped again and again while the scraper waits for its last round.
-        self.interval = duration.clamp(LAST_WAIT * 2, SECOND);
+    pub(crate) fn at_least_once(mut self) -> Self {
+        self.needs_row = true;
         self
     }
 
@@ -118,7 +117,7 @@ impl Scraper {
         let mut rows = ScrapedRows::new(self.run_id.clone(), self.replicas.len(), from);
         let mut number = 0;
         while number <= MAX_SECONDS {
-            let due = from + self.interval * number;
+            let due = from + SECOND * number;
             if !ended {
                 tokio::select! {
                     biased;
@@ -126,7 +125,9 @@ impl Scraper {
                     () = &mut until => ended = true,
                 }
             }
-            if ended {
+            // The replicas' processor clocks are too coarse for a shorter load.
+            let lacks_row = self.needs_row && number == 1 && from.elapsed() >= LAST_WAIT;
+            if ended && !lacks_row {
                 if due > Instant::now() + LAST_WAIT {
                     break;
                 }

@@ -4,7 +4,6 @@ use std::fs;
 
 use telegraft_cluster::say;
 use telegraft_formats::suite::{Conditions, Suite, SuiteError};
-use telegraft_formats::systems::Promise;
 use telegraft_generator::driver::Installed;
 use telegraft_generator::engine::DRAIN;
 
@@ -28,11 +27,8 @@ pub(super) fn choose(runs: &[Planned], given: Given) -> Vec<&Planned> {
                 && (&it.workload, &it.added) == (&run.workload, &run.added)
         })
     };
-    // A deliberate overload has no steady state.
-    let can_settle =
-        |run: &Planned| run.system.promises().has(Promise::Stores) && !run.workload.overload;
     first()
-        .filter(|run| given.needs_pilot(run.system) && can_settle(run) && !has_larger(run))
+        .filter(|run| given.needs_pilot(run.system, &run.workload) && !has_larger(run))
         .collect()
 }
 
@@ -109,6 +105,7 @@ mod tests {
     use std::time::Duration;
 
     use telegraft_formats::suite::{Overrides, load};
+    use telegraft_formats::workload::Arrival;
 
     use super::*;
     use crate::jobs::bench::plan;
@@ -151,6 +148,21 @@ mod tests {
             trials: true,
         };
         assert_eq!(with_slow_writers(given)[2], "write-heavy: 18 of 2s + 350ms");
+    }
+
+    #[test]
+    fn no_pilot_fills_a_long_log_or_waits_for_a_load_that_never_settles() {
+        let mut runs = plan(&load("growth", &Overrides::default()).unwrap()).unwrap();
+        let chosen = choose(&runs, Given::default());
+        let names = Vec::from_iter(chosen.iter().map(|it| it.workload.name.as_str()));
+        assert_eq!(names, ["log-empty"]);
+
+        runs = vec![chosen[0].clone(); 2];
+        runs[0].workload.overload = true;
+        if let Arrival::Open { stages, .. } = &mut runs[1].workload.arrival {
+            (stages[0].rate, stages[0].to) = (0.0, Some(100.0));
+        }
+        assert!(choose(&runs, Given::default()).is_empty());
     }
 
     #[test]

@@ -313,7 +313,7 @@ impl SearchRuns {
             notes: Vec::new(),
             causes: Vec::new(),
         };
-        if self.given.needs_pilot(system) {
+        if self.given.needs_pilot(system, &prober.workload) {
             prober.fit_times(self.given, place.quiet).await?;
             place
                 .results

@@ -202,9 +202,11 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
     let probed = environment(results.path(), &job.build, job_length).await?;
     let context = context_on(&cluster, &results, &stop);
     let given = Given::by(&job.overrides);
-    // Shards must agree on their times without a message, and a recording has its own.
-    let is_fixed = job.share != Share::WHOLE || start_at.is_some() || scenario.trace().is_some();
-    if given.needs_pilot(job.system) && !is_fixed {
+    // Shards must agree on their times without a message.
+    if given.needs_pilot(job.system, &workload) && job.share == Share::WHOLE && start_at.is_none() {
+        if !job.quiet {
+            say!("pilot run, to find the warm-up");
+        }
         let run = run_on(&cluster, &suite, id.clone(), new_nonce()?, &workload);
         let found = run
             .pilot(scenario.workload().clone(), &context, None, false)

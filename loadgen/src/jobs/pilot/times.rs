@@ -6,12 +6,15 @@
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
 use telegraft_formats::suite::{Overrides, Suite};
-use telegraft_formats::systems::System;
+use telegraft_formats::systems::{Promise, System};
+use telegraft_formats::workload::{Arrival, Workload};
 
 use super::ramp::{Settling, at_least};
 
 /// Longer trials become fewer, but not fewer than this. The interval of two trials is too wide to say anything.
 const FEWEST_TRIALS: u32 = 3;
+/// The most messages that a pilot run sends to fill its rooms. The real run sends them again, and a running cluster keeps both.
+const MOST_PREFILL: usize = 100_000;
 
 /// What the user has given, in an option or a file. A built-in suite only suggests its values.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -30,9 +33,19 @@ impl Given {
         }
     }
 
-    /// Whether the system gets pilot runs. A user's program may be cold, which a given duration does not help.
-    pub(crate) fn needs_pilot(self, system: System) -> bool {
-        !self.warmup && (!self.duration || system.file().is_some())
+    /// Whether a run gets a pilot. A user's program may be cold, which a given duration does not help.
+    pub(crate) fn needs_pilot(self, system: System, workload: &Workload) -> bool {
+        let has_load = match &workload.arrival {
+            Arrival::Closed { .. } => true,
+            // A warm-up has the first rate.
+            Arrival::Open { stages, .. } => stages.first().is_some_and(|it| it.rate > 0.0),
+            Arrival::Trace { .. } => false,
+        };
+        // A deliberate overload has no steady state.
+        let can_settle = has_load && !workload.overload && system.promises().has(Promise::Stores);
+        let is_wanted = !self.warmup && (!self.duration || system.file().is_some());
+        let prefill = workload.population.rooms * workload.population.prefill;
+        is_wanted && can_settle && prefill <= MOST_PREFILL
     }
 
     /// Lengthens the times of a suite with one configuration, and tells the user.

@@ -54,12 +54,8 @@ impl Run {
             Some(at) => sleep_until(at).await,
             None => {}
         }
-        // Without listeners, this load does not fix the window in which deliveries are measured.
-        let mut workload = scenario.workload().clone();
-        workload.listening = None;
-        let scenario = Scenario::new(workload, self.seed, None)?;
-        let loading = self.load_unrecorded(&scenario, context, clients, self.warmup, |_| false);
-        Ok(loading.await?.clients)
+        let workload = scenario.workload().clone();
+        self.preheat(workload, context, clients, self.warmup).await
     }
 
     /// Says that a closed loop reached neither of its limits, because the cluster was dead.

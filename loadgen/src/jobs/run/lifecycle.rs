@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::summary::{caveat, delay_warning};
 use super::verdict::{is_overloaded, steadiness};
-use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError, all};
+use super::{ClusterFacts, Done, LEAD, Measured, Run, RunContext, RunError, all, as_closed_loop};
 use crate::check::flushes;
 use crate::faults::FaultError;
 use crate::faults::planned::{Injected, inject};
@@ -80,9 +80,8 @@ impl Run {
                 None => None,
             };
             if let Some(length) = steps.preheat {
-                clients = self
-                    .preheat(scenario.workload(), context, clients, length)
-                    .await?;
+                let workload = as_closed_loop(scenario.workload());
+                clients = self.preheat(workload, context, clients, length).await?;
             }
             let listeners = match scenario.workload().listening {
                 Some(listening) => {

@@ -386,7 +386,7 @@ impl Run {
         let kinds = scenario.kinds().to_vec();
         let collector = Collector::new(&self.id, kinds, threads, window, hlog);
         let scraper = if context.scraped {
-            Some(Scraper::new(self.id.clone(), &context.urls())?.at_least_once_in(self.duration))
+            Some(Scraper::new(self.id.clone(), &context.urls())?.at_least_once())
         } else {
             None
         };

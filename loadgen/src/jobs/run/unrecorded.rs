@@ -23,16 +23,18 @@ pub(crate) fn as_closed_loop(workload: &Workload) -> Workload {
 }
 
 impl Run {
-    /// Warms a program up for `length`, and returns the clients, whose ledgers the audit needs. An open loop near the warm
-    /// program's capacity cannot do that: it would take minutes to work off the backlog of the cold seconds.
+    /// Warms a program up with a closed loop for `length`, and returns the clients, whose ledgers the audit needs. An open loop near
+    /// the warm program's capacity cannot do that: it would take minutes to work off the backlog of the cold seconds.
     pub(super) async fn preheat(
         &self,
-        workload: &Workload,
+        mut workload: Workload,
         context: &RunContext<'_>,
         clients: Vec<Client>,
         length: Duration,
     ) -> Result<Vec<Client>, RunError> {
-        let scenario = Scenario::new(as_closed_loop(workload), self.seed, None)?;
+        // Without listeners, this load does not fix the window in which deliveries are measured.
+        workload.listening = None;
+        let scenario = Scenario::new(workload, self.seed, None)?;
         let loading = self.load_unrecorded(&scenario, context, clients, length, |_| false);
         Ok(loading.await?.clients)
     }
@@ -49,6 +51,8 @@ impl Run {
         let run = Run {
             warmup: Duration::ZERO,
             duration,
+            // The measured load must not repeat these operations, or its joins would change nothing.
+            seed: !self.seed,
             ..self.clone()
         };
         let parent = context.results.path();

@@ -31,6 +31,9 @@ const LAG_SHARE: f64 = 0.05;
 const LONG_RUN: Duration = Duration::from_secs(20);
 /// A closed loop with a count is judged by its whole seconds, and fewer than these show no drift.
 const SHORTEST_COUNTED: Duration = Duration::from_secs(10);
+/// A replica spends its share of a processor at full speed, early in each period of up to 100 ms. A count ends within a period, and
+/// so may overstate the rate of a shorter run by more than 5 %.
+const SHORTEST_WITH_SHARES: Duration = Duration::from_secs(2);
 
 /// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -257,10 +260,20 @@ pub(super) fn steadiness(
     let is_overloaded = measured.measures.get(MeasuredColumn::Overloaded) > Some(0.0);
     let p50_us = &measured.collected.p50_us;
     let length = measured.window.length();
+    let has_shares = (measured.measures.get(MeasuredColumn::CpusExceeded)).is_some();
+    let least = measured.clients.len() as u64 * u64::from(steady::LEAST_RESPONSE_TIMES);
+    let too_few = |why| {
+        (
+            format!("the count is too low for {why}"),
+            Some(Flaw::NotSteady),
+        )
+    };
     let found = match measured.quota {
         None => steady::judge(&measured.flow, measured.window, p50_us, is_overloaded),
+        Some(quota) if quota < least => return too_few("the number of clients"),
+        Some(_) if has_shares && length < SHORTEST_WITH_SHARES => return too_few("--cpus"),
         Some(_) if length < SHORTEST_COUNTED => {
-            return ("not judged: too few operations".to_owned(), None);
+            return ("not judged: the run was too short".to_owned(), None);
         }
         // The steps of the flow divide the limit of the run, so they are too coarse.
         Some(_) => {
