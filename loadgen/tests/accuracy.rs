@@ -319,7 +319,11 @@ fn operations_without_a_free_connection_are_unfinished() {
         row.ok_per_s <= 41.0 && row.ok_per_s < row.ok as f64 / 2.0,
         "{row:?}"
     );
-    assert!(ran.measured.flow.is_overloaded(ran.measured.window, false));
+    assert!(
+        ran.measured
+            .backlog
+            .has_overload(ran.measured.window, false)
+    );
 }
 
 #[test]

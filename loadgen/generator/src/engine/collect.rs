@@ -19,6 +19,8 @@ pub struct Collected {
     pub total: Box<ByKind>,
     /// One row for each kind and second.
     pub rows: Vec<IntervalRow>,
+    /// The operations of all kinds that succeeded in each second, whenever they were due.
+    pub ok: Vec<u64>,
     /// The median response time over all kinds in each second, in microseconds.
     pub p50_us: Vec<u64>,
 }
@@ -110,6 +112,7 @@ impl Collector {
             self.collected.rows.push(row);
             all.add(counts);
         }
+        self.collected.ok.push(all.answered());
         let p50_us = all.response.value_at_quantile(0.5);
         self.collected.p50_us.push(p50_us);
         add(&mut self.collected.total, counts);

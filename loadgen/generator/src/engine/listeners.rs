@@ -65,8 +65,19 @@ struct Shared {
 }
 
 impl Listeners {
-    /// Starts the listeners, and waits until each has its first page. `round_trip` is their simulated distance from the replicas.
+    /// Starts the listeners, and waits until each has its first page.
     pub async fn start(
+        listening: Listening,
+        world: &Arc<World>,
+        driver: &dyn Driver,
+        endpoints: &[Endpoint],
+    ) -> Result<Self, ListenError> {
+        Self::start_far(listening, world, driver, endpoints, Duration::ZERO).await
+    }
+
+    /// Like [`Listeners::start`], with a simulated `round_trip` to the replicas.
+    #[doc(hidden)]
+    pub async fn start_far(
         listening: Listening,
         world: &Arc<World>,
         driver: &dyn Driver,

@@ -6,13 +6,13 @@
 //! that time it goes to an idle client; without one it waits (`queue.rs`). The queue stores no
 //! operations, because it can compute the due times again. If operations wait, `growth.rs` adds clients.
 
+pub mod backlog;
 pub mod client;
 pub mod collect;
 pub mod deliveries;
 #[cfg(test)]
 mod drawn;
 pub mod findings;
-pub mod flow;
 pub mod growth;
 mod inbox;
 pub mod ledger;
@@ -23,10 +23,11 @@ pub mod recorder;
 #[doc(hidden)]
 pub mod samples;
 mod set_up;
+#[doc(hidden)]
 pub mod steady;
 mod thread;
 pub mod world;
-pub mod writes;
+mod writes;
 
 use std::io;
 use std::path::Path;
@@ -40,7 +41,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinError;
 use tokio::time::Instant;
 
-use self::flow::Flow;
+use self::backlog::Backlog;
 use self::growth::Growth;
 use self::quota::Quota;
 use self::samples::{SampleFile, Sampler};
@@ -128,7 +129,7 @@ pub struct Loaded {
     /// How well the generator kept time.
     pub timing: Timing,
     /// The operations over time; none if no load ran.
-    pub flow: Option<Flow>,
+    pub backlog: Option<Backlog>,
     /// The recording of each thread.
     pub recording: Vec<RecordingPart>,
 }
@@ -151,12 +152,26 @@ struct Thread {
 }
 
 impl Threads {
-    /// Deals the clients out to at most `count` threads, and waits until the first `connected` have opened their connections. What
-    /// is not open by `until` is opened when an operation needs it. The other clients are spare, and only for a load with a [`Growth`].
+    /// Deals the clients out to `count` threads, at most one for each client, and waits until they have opened their connections.
+    /// What is not open by `until` is opened when an operation needs it.
     ///
     /// # Errors
     /// When a thread cannot be started.
     pub async fn connect(
+        clients: Vec<Client>,
+        count: usize,
+        until: Instant,
+    ) -> Result<Self, LoadError> {
+        Self::connect_first(clients, usize::MAX, count, until).await
+    }
+
+    /// Like [`Threads::connect`], but connects only the first `connected` clients. The others are spare, and only for a load
+    /// with a [`Growth`].
+    ///
+    /// # Errors
+    /// When a thread cannot be started.
+    #[doc(hidden)]
+    pub async fn connect_first(
         clients: Vec<Client>,
         connected: usize,
         count: usize,
@@ -243,7 +258,7 @@ impl Load {
         let (count, clients) = (self.threads.count(), self.threads.connected);
         let of = u32::try_from(count).expect("threads are few");
         let is_closed = matches!(self.work, LoadPlan::Closed(_));
-        let flow = Flow::new(self.start, self.window, is_closed.then_some(clients));
+        let backlog = Backlog::of(self.start, self.window, is_closed.then_some(clients));
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut dealt = Vec::from_iter((0..count).map(|_| Vec::new()));
@@ -273,7 +288,7 @@ impl Load {
                 work,
                 start: self.start,
                 window: self.window,
-                flow: flow.clone(),
+                backlog: backlog.clone(),
                 drain: self.drain,
                 stop: self.stop.clone(),
                 seconds: self.seconds.clone(),
@@ -284,7 +299,7 @@ impl Load {
             outcomes.push(thread.outcome);
         }
         let mut loaded = Loaded {
-            flow: Some(flow),
+            backlog: Some(backlog),
             ..Loaded::default()
         };
         for outcome in outcomes {
@@ -292,7 +307,7 @@ impl Load {
             loaded.clients.extend(part.clients);
             loaded.writes.add(&part.writes);
             loaded.timing.add(&part.timing);
-            if let (Some(sum), Some(more)) = (&mut loaded.flow, &part.flow) {
+            if let (Some(sum), Some(more)) = (&mut loaded.backlog, &part.backlog) {
                 sum.add(more);
             }
             loaded.recording.extend(part.recording);

@@ -7,7 +7,7 @@
 //! window is not cut off. The operation counts in the second in which it completed.
 //!
 //! The rate counts other operations: those that were completed in the window, whenever they were due. A closed loop counts an
-//! operation at an edge of the window by its part inside it. `flow.rs` corrects the count after the load.
+//! operation at an edge of the window by its part inside it. `backlog.rs` corrects the count after the load.
 //!
 //! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
 //! witness of it. To add it for each client would raise the count. So it takes the place of the client's next success of its kind, if it
@@ -22,9 +22,9 @@ use telegraft_formats::results::{LatencyUs, Operation, RunRow, SCHEMA_VERSION, T
 use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
-use super::flow::Flow;
+use super::backlog::Backlog;
 use super::samples::{Sample, Sampler};
-use super::writes::Writes;
+pub use super::writes::Writes;
 use crate::driver::{Tries, Trouble};
 use crate::engine::client::Ending;
 use crate::stop::Stop;
@@ -314,7 +314,7 @@ pub struct Recorder {
     window: Window,
     stop: Stop,
     /// The operations over time; none in a stress run.
-    pub(super) flow: Option<Flow>,
+    pub(super) backlog: Option<Backlog>,
     /// The current second.
     second: usize,
     counts: Box<ByKind>,
@@ -335,12 +335,12 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Returns an empty recorder. Without a `flow`, the load is a closed loop.
-    pub fn new(window: Window, stop: Stop, flow: Option<Flow>) -> Self {
+    /// Returns an empty recorder. Without a `backlog`, the load is a closed loop.
+    pub fn new(window: Window, stop: Stop, backlog: Option<Backlog>) -> Self {
         Recorder {
             window,
             stop,
-            flow,
+            backlog,
             second: 0,
             counts: Box::default(),
             queued: 0,
@@ -359,7 +359,7 @@ impl Recorder {
     }
 
     fn is_open(&self) -> bool {
-        self.flow.as_ref().is_some_and(Flow::is_open)
+        self.backlog.as_ref().is_some_and(Backlog::is_open)
     }
 
     /// Ends all seconds before `second`.
@@ -399,9 +399,9 @@ impl Recorder {
         // Other errors, such as 404, 500 or a broken connection, are no sign of overload.
         if let Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504)) = tries.troubles.last()
             && outcome != Ending::Ok
-            && let Some(flow) = &mut self.flow
+            && let Some(backlog) = &mut self.backlog
         {
-            flow.shed(kind, times.due);
+            backlog.shed(kind, times.due);
         }
         let window = self.window();
         self.complete(window, kind, times, outcome);
@@ -465,8 +465,8 @@ impl Recorder {
         if outcome != Ending::Ok {
             return;
         }
-        if let Some(flow) = &mut self.flow {
-            flow.succeeded(kind, times);
+        if let Some(backlog) = &mut self.backlog {
+            backlog.succeeded(kind, times);
         }
         let completed = if self.is_open() {
             f64::from(window.contains(times.done))
@@ -540,8 +540,8 @@ impl Recorder {
     /// Records that an operation was given up at `now`, or that no client has taken it.
     pub fn unfinished(&mut self, kind: Kind, due: Instant, now: Instant, tries: &Tries) {
         let window = self.window();
-        if let Some(flow) = &mut self.flow {
-            flow.shed(kind, due);
+        if let Some(backlog) = &mut self.backlog {
+            backlog.shed(kind, due);
         }
         if kind == Kind::Send {
             // An operation that no client took has waited behind others, which mark the time since. There may be millions of them.

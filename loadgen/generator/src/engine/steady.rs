@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use telegraft_formats::workload::with_commas;
 
-use super::flow::Flow;
+use super::backlog::Backlog;
 use super::recorder::Window;
 
 /// The smallest change that matters, as a share of the mean.
@@ -79,9 +79,14 @@ impl fmt::Display for Unsteady {
 }
 
 /// Says why a constant load was not steady, if it was not. `p50_us` has the median response time of each second, or 0.
-pub fn judge(flow: &Flow, window: Window, p50_us: &[u64], is_overloaded: bool) -> Option<Unsteady> {
+pub fn judge(
+    backlog: &Backlog,
+    window: Window,
+    p50_us: &[u64],
+    is_overloaded: bool,
+) -> Option<Unsteady> {
     let length = window.length();
-    let rate = drift(&flow.rates(window), length).map(Unsteady::Rate);
+    let rate = drift(&backlog.rates(window), length).map(Unsteady::Rate);
     if is_overloaded {
         // The overload explains why response times are long, and why they grow.
         return rate;
@@ -89,10 +94,11 @@ pub fn judge(flow: &Flow, window: Window, p50_us: &[u64], is_overloaded: bool) -
     let medians = p50_us.iter().take(length.as_secs() as usize);
     let medians = Vec::from_iter(medians.filter(|us| **us > 0).map(|us| *us as f64));
     // In a closed loop, the response time follows from the rate.
-    let response = drift(&medians, length)
-        .filter(|it| flow.is_open() && it.from.max(it.to) >= RESPONSE_FACTOR * it.from.min(it.to));
+    let response = drift(&medians, length).filter(|it| {
+        backlog.is_open() && it.from.max(it.to) >= RESPONSE_FACTOR * it.from.min(it.to)
+    });
     (response.map(Unsteady::Response))
-        .or_else(|| too_short(flow.typical_service(window)?, flow.warmup(), length))
+        .or_else(|| too_short(backlog.typical_service(window)?, backlog.warmup(), length))
         .or(rate)
 }
 

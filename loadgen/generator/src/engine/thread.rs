@@ -17,7 +17,7 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::flow::Flow;
+use super::backlog::Backlog;
 use super::growth::{Growth, MOST_OPENING, Pace};
 use super::queue::{Next, Queue};
 use super::quota::Quota;
@@ -42,7 +42,7 @@ const GROWTH_PAUSE: Duration = Duration::from_millis(1);
 #[derive(Debug)]
 pub(super) struct ThreadLoad {
     pub(super) work: LoadPlan,
-    pub(super) flow: Flow,
+    pub(super) backlog: Backlog,
     pub(super) start: Instant,
     pub(super) window: Window,
     pub(super) drain: Duration,
@@ -168,7 +168,7 @@ impl ThreadLoad {
             recorder: Mutex::new(Recorder::new(
                 self.window,
                 self.stop.clone(),
-                Some(self.flow),
+                Some(self.backlog),
             )),
             recording: Mutex::new(self.recording),
             queue: queue.map(Mutex::new),
@@ -267,7 +267,7 @@ impl Shared {
             clients,
             writes: recorder.writes,
             timing: recorder.timing,
-            flow: recorder.flow,
+            backlog: recorder.backlog,
             recording: recording.into_iter().collect(),
         }
     }

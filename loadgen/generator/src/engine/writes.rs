@@ -29,18 +29,24 @@ impl Writes {
         self.wanted.add(&other.wanted);
     }
 
+    /// Returns the last millisecond in which a write succeeded.
+    pub fn last(&self) -> Option<u64> {
+        self.succeeded.last()
+    }
+
     /// Returns the millisecond of the last success, or 0, if a write was wanted in vain after it.
+    #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
-        let last = self.succeeded.last().unwrap_or(0);
+        let last = self.last().unwrap_or(0);
         (self.wanted.last()? >= last).then_some(last)
     }
 
     /// Returns the longest outage that begins between `lost` and `until`. An outage begins when a write is wanted. It lasts until
     /// any write succeeds, or until `until` if none does. All times are in milliseconds.
-    pub fn longest_outage(&self, lost: u64, until: u64) -> u64 {
+    pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
         let has = |set: &Bitmap, at: u64| u32::try_from(at).is_ok_and(|at| set.contains(at));
         let (mut began, mut longest) = (None, 0);
-        for at in lost..=until.max(self.succeeded.last().unwrap_or(0)) {
+        for at in lost..=until.max(self.last().unwrap_or(0)) {
             if has(&self.succeeded, at) {
                 longest = longest.max(began.take().map_or(1, |began| at - began));
             }
@@ -74,10 +80,10 @@ mod tests {
     #[test]
     fn an_outage_counts_from_the_fault_and_idle_time_is_none() {
         let writes = writes(&[(0, 900, true), (990, 1_740, true), (3_500, 3_502, true)]);
-        assert_eq!(writes.longest_outage(1_000, 9_000), 740);
-        assert_eq!(writes.longest_outage(1_000, 1_100), 740);
-        assert_eq!(writes.longest_outage(2_000, 9_000), 2);
-        assert_eq!(writes.longest_outage(4_000, 9_000), 0);
+        assert_eq!(writes.longest_gap(1_000, 9_000), 740);
+        assert_eq!(writes.longest_gap(1_000, 1_100), 740);
+        assert_eq!(writes.longest_gap(2_000, 9_000), 2);
+        assert_eq!(writes.longest_gap(4_000, 9_000), 0);
         assert_eq!(writes.stopped_at(), None);
     }
 
@@ -88,8 +94,8 @@ mod tests {
             (1_800, 1_801, true),
             (3_000, 3_001, false),
         ]);
-        assert_eq!(writes.longest_outage(1_000, 3_100), 601);
-        assert_eq!(writes.longest_outage(1_000, 5_000), 2_000);
+        assert_eq!(writes.longest_gap(1_000, 3_100), 601);
+        assert_eq!(writes.longest_gap(1_000, 5_000), 2_000);
         assert_eq!(writes.stopped_at(), Some(1_801));
     }
 }

@@ -327,11 +327,11 @@ mod tests {
     use telegraft_formats::settings::Added;
     use telegraft_formats::suite::{Overrides, load_workload};
     use telegraft_formats::workload::{Share, Tls};
+    use telegraft_generator::engine::backlog::Backlog;
     use telegraft_generator::engine::collect::Collected;
-    use telegraft_generator::engine::flow::Flow;
+    use telegraft_generator::engine::recorder::Writes;
     use telegraft_generator::engine::recorder::{ByKind, Counts, Timing};
     use telegraft_generator::engine::world::Checks;
-    use telegraft_generator::engine::writes::Writes;
     use tokio::time::Instant;
 
     use super::*;
@@ -382,7 +382,7 @@ mod tests {
             seen: Counts::default(),
             writes: Writes::default(),
             timing: Timing::default(),
-            flow: Flow::new(window.from, window, None),
+            backlog: Backlog::of(window.from, window, None),
             window,
             quota: None,
             began: SystemTime::now(),

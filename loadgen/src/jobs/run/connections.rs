@@ -99,7 +99,7 @@ impl Run {
         let until = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
         sleep_until(until - CONNECT_LIMIT).await;
         let world = Arc::clone(clients[0].world());
-        let threads = Threads::connect(clients, connected, threads, until).await?;
+        let threads = Threads::connect_first(clients, connected, threads, until).await?;
         Ok(Connected {
             threads,
             growth,
@@ -121,14 +121,14 @@ impl Run {
         measured: &mut Measured,
         allowed: usize,
     ) {
-        if !measured.flow.is_open() {
+        if !measured.backlog.is_open() {
             return;
         }
         let total = &measured.collected.total;
         let due = all(total).due().max(1) as f64;
         let of_kind = |kind: Kind| {
             let share = total[kind.index()].due() as f64 / due;
-            Some(measured.flow.usual_service(kind)?.mul_f64(share))
+            Some(measured.backlog.fastest(kind)?.mul_f64(share))
         };
         let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
         let needed = scenario.most_due_within(idle * SLOW) / self.share.of as usize;

@@ -87,7 +87,10 @@ impl Run {
                 Some(listening) => {
                     let (world, driver) = (clients[0].world(), driver::of(self.system));
                     let way = self.client_round_trip(scenario.workload().targets);
-                    Some(Listeners::start(listening, world, driver, context.endpoints, way).await?)
+                    Some(
+                        Listeners::start_far(listening, world, driver, context.endpoints, way)
+                            .await?,
+                    )
                 }
                 None => None,
             };

@@ -52,15 +52,15 @@ use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
 use telegraft_formats::workload::{Share, Targets, Tls};
 use telegraft_generator::audit::{Expected, audit};
 use telegraft_generator::driver::{Endpoint, SetUpError, SetUpParams};
+use telegraft_generator::engine::backlog::Backlog;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::collect::{Collected, Collector, Tick};
 use telegraft_generator::engine::deliveries::Deliveries;
 use telegraft_generator::engine::findings::Findings;
-use telegraft_generator::engine::flow::Flow;
 use telegraft_generator::engine::ledger::Ledger;
+use telegraft_generator::engine::recorder::Writes;
 use telegraft_generator::engine::recorder::{Counts, Timing, Window};
 use telegraft_generator::engine::world::Checks;
-use telegraft_generator::engine::writes::Writes;
 use telegraft_generator::engine::{Load, LoadPlan, SECONDS_CAPACITY, Stop, set_up};
 pub use telegraft_generator::plan::{Scenario, ScenarioError};
 use telegraft_generator::{audit, driver};
@@ -142,7 +142,7 @@ pub struct Measured {
     /// How punctual the generator was.
     pub timing: Timing,
     /// The operations over time.
-    pub flow: Flow,
+    pub backlog: Backlog,
     /// The window that was measured. A stop ends it early.
     pub window: Window,
     /// The operations that a closed loop with a count was to do.
@@ -421,8 +421,8 @@ impl Run {
             processors_in(window, context.stop)
         );
         let (mut loaded, mut collected) = (loaded?, collected?);
-        let flow = loaded.flow.expect("the load ran");
-        flow.settle(&mut collected.total, window.until(context.stop));
+        let backlog = loaded.backlog.expect("the load ran");
+        backlog.settle(&mut collected.total, window.until(context.stop));
         loaded.clients.sort_unstable_by_key(Client::number);
         let mut measured = Measured {
             clients: loaded.clients,
@@ -431,7 +431,7 @@ impl Run {
             elections: Vec::new(),
             writes: loaded.writes,
             timing: loaded.timing,
-            flow,
+            backlog,
             window: window.until(context.stop),
             quota: self.quota(workload),
             began,

@@ -26,7 +26,7 @@ impl Outage {
         };
         let (first, (last, end)) = (facts.faults.first()?.0, *facts.faults.last()?);
         let [first, last, end] = [first, last, end].map(milli);
-        let ms = measured.writes.longest_outage(first, end);
+        let ms = measured.writes.longest_gap(first, end);
         let stopped = measured.writes.stopped_at().map(|at| at.max(first));
         Some(Outage {
             ms,

@@ -245,7 +245,7 @@ pub(super) fn is_overloaded(
     );
     // Each operation's kind is drawn at random.
     let is_random = !is_even || scenario.kinds().len() > 1;
-    measured.flow.is_overloaded(window, is_random)
+    measured.backlog.has_overload(window, is_random)
 }
 
 /// Returns the text for the column `steady`, and how the run was not steady.
@@ -269,13 +269,13 @@ pub(super) fn steadiness(
         )
     };
     let found = match measured.quota {
-        None => steady::judge(&measured.flow, measured.window, p50_us, is_overloaded),
+        None => steady::judge(&measured.backlog, measured.window, p50_us, is_overloaded),
         Some(quota) if quota < least => return too_few("the number of clients"),
         Some(_) if has_shares && length < SHORTEST_WITH_SHARES => return too_few("--cpus"),
         Some(_) if length < SHORTEST_COUNTED => {
             return ("not judged: the run was too short".to_owned(), None);
         }
-        // The steps of the flow divide the limit of the run, so they are too coarse.
+        // The steps of the backlog divide the limit of the run, so they are too coarse.
         Some(_) => {
             let seconds = measured
                 .collected

@@ -13,8 +13,8 @@ use telegraft_formats::workload::Kind;
 use tokio::time::Instant;
 
 use self::server::{Load, Served, Server, Shape};
+use super::backlog::Backlog;
 use super::client::Ending;
-use super::flow::Flow;
 use super::recorder::{ByKind, Recorder, Times, Window};
 use super::steady::{self, Unsteady};
 use super::writes::Writes;
@@ -44,7 +44,7 @@ fn report(server: &Server, list: &[Served]) -> Reported {
     let mut recorder = Recorder::new(
         window,
         Stop::default(),
-        Some(Flow::new(start, window, clients)),
+        Some(Backlog::of(start, window, clients)),
     );
     let mut carried = Vec::from_iter((0..clients.unwrap_or(0)).map(|_| None));
     let (mut total, mut p50_us) = (ByKind::default(), Vec::new());
@@ -83,13 +83,13 @@ fn report(server: &Server, list: &[Served]) -> Reported {
     }
     recorder.finish();
     collect(&mut recorder);
-    let flow = recorder.flow.unwrap();
-    flow.settle(&mut total, window);
-    let is_overloaded = flow.is_overloaded(window, is_random);
+    let backlog = recorder.backlog.unwrap();
+    backlog.settle(&mut total, window);
+    let is_overloaded = backlog.has_overload(window, is_random);
     Reported {
         completed: total[Kind::Send.index()].completed,
         is_overloaded,
-        unsteady: steady::judge(&flow, window, &p50_us, is_overloaded),
+        unsteady: steady::judge(&backlog, window, &p50_us, is_overloaded),
         writes: recorder.writes,
     }
 }
@@ -145,7 +145,7 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
     let warns = reported.unsteady.is_some() || reported.is_overloaded;
     let outage_ms = reported
         .writes
-        .longest_outage(0, (duration * 1e3).round() as u64);
+        .longest_gap(0, (duration * 1e3).round() as u64);
     let mut claims = vec![
         (
             "the rate is within 5 % of the work in the window alone, or the run says why not",

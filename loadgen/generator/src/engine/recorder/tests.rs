@@ -1,8 +1,8 @@
 use super::*;
 
 fn open_loop(window: Window) -> Recorder {
-    let flow = Flow::new(window.from, window, None);
-    Recorder::new(window, Stop::default(), Some(flow))
+    let backlog = Backlog::of(window.from, window, None);
+    Recorder::new(window, Stop::default(), Some(backlog))
 }
 
 fn millis(count: u64) -> Duration {

@@ -356,7 +356,7 @@ impl<'a> Loadable<'a> {
         };
         let (seconds, mut measured) = mpsc::channel(SECONDS_CAPACITY);
         let until = Instant::now() + Duration::from_secs(60);
-        let threads = Threads::connect(clients, usize::MAX, self.threads, until)
+        let threads = Threads::connect(clients, self.threads, until)
             .await
             .unwrap();
         let start = Instant::now();

@@ -43,11 +43,11 @@ fn judged(
         from: at(warmup),
         to: at(warmup + duration),
     };
-    let (mut flow, mut total) = (Flow::new(start, window, None), ByKind::default());
+    let (mut backlog, mut total) = (Backlog::of(start, window, None), ByKind::default());
     let counts = &mut total[Kind::Send.index()];
     for (due, done) in dues.iter().map(|due| (at(*due), server(*due).map(at))) {
         if let Some(done) = done {
-            flow.succeeded(
+            backlog.succeeded(
                 Kind::Send,
                 Times {
                     due,
@@ -58,14 +58,14 @@ fn judged(
             counts.ok += u64::from(window.contains(due));
             counts.completed += f64::from(window.contains(done));
         } else {
-            flow.shed(Kind::Send, due);
+            backlog.shed(Kind::Send, due);
             counts.failed += u64::from(window.contains(due));
         }
     }
-    flow.settle(&mut total, window);
+    backlog.settle(&mut total, window);
     (
-        flow.ends_behind(Kind::Send, window),
-        flow.is_overloaded(window, is_random),
+        backlog.ends_behind(Kind::Send, window),
+        backlog.has_overload(window, is_random),
         total[Kind::Send.index()].completed / duration,
     )
 }

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::recorder::{ByKind, Counts, Times, Window};
 use crate::driver::ATTEMPT_LIMIT;
+use crate::plan::Timeline;
 
 /// The number of steps in the measured time. As many follow it.
 const STEPS: usize = 200;
@@ -28,12 +29,12 @@ const MOST_GROUP: u64 = 64;
 const MARGIN: f64 = 0.02;
 /// To find an overload, the measured time is divided into fifths.
 const PARTS: usize = 5;
-/// [`Flow::rates`] has one rate for so many steps.
+/// [`Backlog::rates`] has one rate for so many steps.
 const SLICE: usize = 5;
 
 /// The operations of a load over time.
 #[derive(Clone, Debug)]
-pub struct Flow {
+pub struct Backlog {
     /// The number of clients of a closed loop; none for an open loop.
     clients: Option<usize>,
     warmup: Duration,
@@ -108,13 +109,19 @@ impl Steps {
     }
 }
 
-impl Flow {
+impl Backlog {
+    /// Returns empty steps for an open loop that begins at `start`.
+    pub fn new(_timeline: &Timeline, start: Instant, window: Window) -> Self {
+        Self::of(start, window, None)
+    }
+
     /// Returns empty steps for a load that begins at `start`. Only a closed loop has a number of `clients`.
-    pub fn new(start: Instant, window: Window, clients: Option<usize>) -> Self {
+    #[doc(hidden)]
+    pub fn of(start: Instant, window: Window, clients: Option<usize>) -> Self {
         let step = (window.length() / STEPS as u32).max(Duration::from_micros(1));
         let warmup = window.from - start;
         let before = MOST_WARMUP_STEPS.min(warmup.div_duration_f64(step).ceil() as usize);
-        Flow {
+        Backlog {
             clients,
             warmup,
             origin: window.from - step * before as u32,
@@ -124,6 +131,7 @@ impl Flow {
     }
 
     /// Whether the load is an open loop.
+    #[doc(hidden)]
     pub fn is_open(&self) -> bool {
         self.clients.is_none()
     }
@@ -167,7 +175,7 @@ impl Flow {
     }
 
     /// Adds the operations of another thread.
-    pub(super) fn add(&mut self, other: &Flow) {
+    pub(super) fn add(&mut self, other: &Backlog) {
         for (own, other) in self.kinds.iter_mut().zip(&other.kinds) {
             for (own, other) in own.0.iter_mut().zip(&other.0) {
                 *own = own.plus(other);
@@ -176,7 +184,7 @@ impl Flow {
     }
 
     /// Returns the mean service time of a kind while the cluster was quickest; none if nothing succeeded.
-    pub fn usual_service(&self, kind: Kind) -> Option<Duration> {
+    pub fn fastest(&self, kind: Kind) -> Option<Duration> {
         let steps = &self.kinds[kind.index()];
         let all = steps.sum(0..steps.0.len());
         let (mut group, mut lowest) = (Step::default(), all.mean_service());
@@ -191,7 +199,7 @@ impl Flow {
 
     /// Returns the lag that a kind has although it keeps up, in steps.
     fn usual_lag(&self, kind: Kind) -> f64 {
-        let usual = self.usual_service(kind).unwrap_or_default();
+        let usual = self.fastest(kind).unwrap_or_default();
         usual.div_duration_f64(self.step)
     }
 
@@ -214,6 +222,7 @@ impl Flow {
     }
 
     /// Corrects the recorders' [`Counts::completed`] at the edges of the window, now that the whole load is known.
+    #[doc(hidden)]
     pub fn settle(&self, total: &mut ByKind, window: Window) {
         let counted: f64 = total.iter().map(|it| it.completed).sum();
         let most = self.most_completed(window).filter(|most| *most < counted);
@@ -255,23 +264,24 @@ impl Flow {
     }
 
     /// Whether a kind was behind at the end of the window, by more than a gap that recurs, such as a server's tick.
-    fn ends_behind(&self, kind: Kind, window: Window) -> bool {
+    pub fn ends_behind(&self, kind: Kind, window: Window) -> bool {
         let [from, to] = self.steps_of(window);
         let (steps, usual) = (&self.kinds[kind.index()], self.usual_lag(kind));
         // Gaps are known only to a step.
         let excess = steps.lag(to) - usual - (steps.gaps(usual, to)[1] + 1) as f64;
-        excess > MARGIN * (to - from) as f64 || self.falls_behind(kind, window, false)
+        excess > MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
     }
 
     /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are random, a queue may grow for a
     /// while by chance.
-    pub fn is_overloaded(&self, window: Window, is_random: bool) -> bool {
-        let falls_behind = |kind| self.falls_behind(kind, window, is_random);
-        self.is_open() && Kind::ALL.into_iter().any(falls_behind)
+    #[doc(hidden)]
+    pub fn has_overload(&self, window: Window, is_random: bool) -> bool {
+        let is_overloaded = |kind| self.is_overloaded(kind, window, is_random);
+        self.is_open() && Kind::ALL.into_iter().any(is_overloaded)
     }
 
     /// Whether the lag of a kind is higher than its longest stall explains, and still grows.
-    fn falls_behind(&self, kind: Kind, window: Window, is_random: bool) -> bool {
+    pub fn is_overloaded(&self, kind: Kind, window: Window, is_random: bool) -> bool {
         let [mut from, mut to] = self.steps_of(window);
         let (steps, usual) = (&self.kinds[kind.index()], self.usual_lag(kind));
         // In the end, a queue may be so long that all operations expire. Only the time before tells this from a cluster that hangs.
