@@ -130,12 +130,11 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if args.directories.iter().any(is_out) {
         return Err(Failure::usage("--out names an input: choose another path"));
     }
-    let takes_logs = matches!(args.export, Some(Export::HdrPercentiles));
-    if let Some(table) = args
-        .directories
-        .iter()
-        .find(|it| !takes_logs && is_user_table(it))
-    {
+    // With this export, a file that is no `runs.csv` is a log of histograms.
+    if let Some(table) = args.directories.iter().find(|it| is_user_table(it)) {
+        if matches!(args.export, Some(Export::HdrPercentiles)) {
+            return export_logs(&args);
+        }
         return user_table(&args, table, out);
     } else if !args.columns.is_empty() && args.directories[0].exists() {
         return Err(Failure::usage("--columns is only for a table of your own"));
@@ -148,9 +147,6 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
     match args.export {
         Some(Export::Json) => return export_json(&args),
-        Some(Export::HdrPercentiles) if args.directories.iter().any(|path| path.is_file()) => {
-            return export_logs(&args);
-        }
         Some(Export::HdrPercentiles) => return export_percentiles(&args, out),
         None => {}
     }

@@ -147,3 +147,46 @@ fn the_input_is_never_replaced() {
     assert_eq!([second.code, third.code], [Some(1), Some(2)]);
     assert_eq!(third.file("tables/summary.csv"), before);
 }
+
+#[test]
+fn the_cells_decide_whether_a_column_is_a_setting() {
+    for (table, expected) in [
+        (",tps\nraft,100\npaxos,200\n", "2 runs of 2 conf"),
+        (",tps\n3,100\n5,200\n", "label=\"unnamed1\""),
+        (",tps,\n0,100,\n,tps,\n1,200,\n", "2 runs of 1 conf"),
+        ("operations,tps\nread,900\nwrite,90\n", "2 runs of 2 conf"),
+        (
+            "run,memory,note,tps\n1,7 MB,cold,9\n-,n/a,warm,8\n",
+            "2 runs of 1 conf",
+        ),
+        ("nice,tps\n5,9\n-5,8\n", "From nice -5 to nice 5"),
+        ("p50_ms\n.5\n.7\n", "2 runs of 1 conf"),
+    ] {
+        report(table, &[]).says(expected);
+    }
+    report(",tps\n1,100\n2,200\n", &["--columns", "replicas=unnamed1"]).says("to 2 replicas");
+}
+
+#[test]
+fn a_time_or_another_unit_is_never_taken_for_operations_a_second() {
+    for name in ["avg_op_seconds", "ops_total_seconds", "avg s/op"] {
+        report(&format!("{name},p50_ms\n3,2\n"), &[]).says(&format!("{name} not used"));
+    }
+    for name in ["kops/s", "ops/ms", "requests/min"] {
+        let done = report(
+            &format!("{name},p50_ms\n3,2\n"),
+            &["--columns", &format!("rate={name}")],
+        );
+        done.says("convert the column");
+    }
+}
+
+#[test]
+fn a_file_of_runs_is_no_log_of_histograms() {
+    let runs = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/analysis/tests/data/open/runs.csv"
+    );
+    let dir = TempDir::new().expect("a directory");
+    run(dir, &[runs, "--export", "hdr-percentiles", "--out", "hdr"]).says("files in hdr");
+}

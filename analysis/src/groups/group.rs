@@ -13,13 +13,10 @@ use super::metric::{Figure, Metric};
 use super::settings::{CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{Run, missed, sum};
+use crate::input::run::{Run, missed, recorded, sum};
 use crate::input::system::{delay_label, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
-
-/// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
-pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
 
 /// The runs of one configuration.
 #[derive(Debug)]
@@ -134,7 +131,7 @@ impl<'a> Group<'a> {
             // Without histograms, plots and tables must show the same trial.
             if let Figure::Known(estimate) = &mut figure
                 && let Metric::Response(percentile) = metric
-                && let Some(rows) = self.latencies(op, "").filter(|it| it.recorded.is_some())
+                && let Some(rows) = self.latencies(op, "").filter(|it| !it.rows.is_empty())
                 && let LatencyUs::Known(us) = rows.at(percentile)
             {
                 estimate.value = us as f64;
@@ -163,46 +160,23 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
     // A trial in which nothing succeeded needs no histogram, and must not stand for the others.
     let has_no_latency = trials.iter().all(|it| it.latencies.count() == 0);
     if trials.is_empty() || has_no_latency && trials.len() < runs.len() {
-        return recorded(runs, op).filter(|_| suffix.is_empty());
+        let rows = Vec::from_iter(
+            runs.iter()
+                .filter_map(|run| Some(RunRow::clone(run.row(op)?))),
+        );
+        return (suffix.is_empty() && !rows.is_empty()).then(|| Pooled {
+            latencies: Latencies::default(),
+            missed: sum(rows.iter().map(missed)),
+            left_out: runs.len(),
+            rows,
+        });
     }
     let Responses { latencies, missed } = Responses::together(&trials);
     Some(Pooled {
         latencies,
         missed,
         left_out: runs.len() - trials.len(),
-        recorded: None,
-    })
-}
-
-/// Returns the percentiles of trials without histograms. Each is that of the median trial, or of the slower of the middle two.
-fn recorded(runs: &[&Run], op: &Op) -> Option<Pooled> {
-    let rows = Vec::from_iter(runs.iter().filter_map(|run| run.row(op)));
-    let sorted = |of: fn(&RunRow) -> LatencyUs| {
-        let mut all = Vec::from_iter(rows.iter().map(|row| of(row)));
-        all.retain(|it| *it != LatencyUs::None);
-        all.sort_by_key(|it| match it {
-            LatencyUs::Known(us) => *us,
-            _ => u64::MAX,
-        });
-        all
-    };
-    let median = |all: Vec<LatencyUs>| all.get(all.len() / 2).copied().unwrap_or_default();
-    (!rows.is_empty()).then(|| Pooled {
-        latencies: Latencies::default(),
-        missed: sum(rows.iter().map(|row| missed(row))),
-        left_out: runs.len(),
-        recorded: Some(Recorded {
-            ok: sum(rows.iter().map(|row| row.ok)),
-            // In the order of `PER_MILLE`.
-            percentiles: [
-                median(sorted(|row| row.response_p50_us)),
-                median(sorted(|row| row.response_p90_us)),
-                median(sorted(|row| row.response_p95_us)),
-                median(sorted(|row| row.response_p99_us)),
-                median(sorted(|row| row.response_p999_us)),
-                sorted(|row| row.response_max_us).pop().unwrap_or_default(),
-            ],
-        }),
+        rows: Vec::new(),
     })
 }
 
@@ -215,38 +189,33 @@ pub(crate) struct Pooled {
     pub(crate) missed: u64,
     /// The number of valid trials whose histograms are missing or bad.
     pub(crate) left_out: usize,
-    /// The percentiles from the rows, if no trial has a histogram.
-    recorded: Option<Recorded>,
-}
-
-/// The percentiles that rows have.
-#[derive(Debug)]
-struct Recorded {
-    ok: u64,
-    /// The latencies at [`PER_MILLE`].
-    percentiles: [LatencyUs; PER_MILLE.len()],
+    /// The rows of the trials, if none has a histogram.
+    rows: Vec<RunRow>,
 }
 
 impl Pooled {
     /// The number of latencies.
     pub(crate) fn operations(&self) -> u64 {
-        match &self.recorded {
-            Some(recorded) => recorded.ok,
-            None => self.latencies.count(),
-        }
+        self.latencies.count() + sum(self.rows.iter().map(|row| row.ok))
     }
 
-    /// Returns a percentile. Without histograms, only those in [`PER_MILLE`] are
-    /// known.
+    /// Returns a percentile. Without histograms, it is that of the median trial, or of the slower of the middle two. The
+    /// longest latency is always that of all trials.
     pub(crate) fn at(&self, percentile: impl Into<Percentile>) -> LatencyUs {
         let percentile = percentile.into();
-        let Some(recorded) = &self.recorded else {
+        if self.rows.is_empty() {
             return self.latencies.percentile(percentile, self.missed);
-        };
-        let at = PER_MILLE
-            .iter()
-            .position(|q| Percentile::per_mille(*q) == percentile);
-        at.map_or(LatencyUs::None, |at| recorded.percentiles[at])
+        }
+        let mut all = Vec::from_iter(self.rows.iter().map(|row| recorded(row, percentile)));
+        all.retain(|it| *it != LatencyUs::None);
+        all.sort_by_key(|it| match it {
+            LatencyUs::Known(us) => *us,
+            _ => u64::MAX,
+        });
+        if percentile < Percentile::per_mille(1000) {
+            all.truncate(all.len() / 2 + 1);
+        }
+        all.pop().unwrap_or_default()
     }
 }
 

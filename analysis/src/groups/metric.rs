@@ -6,7 +6,7 @@ use telegraft_formats::results::{LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::Op;
-use crate::input::run::Run;
+use crate::input::run::{Run, recorded};
 use crate::stats::{Better, Estimate, Responses, Sample};
 
 /// A metric of an operation that is compared.
@@ -171,21 +171,7 @@ pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
 /// Returns the histogram of an operation, or else the percentile in its row.
 fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
     let Some(responses) = run.responses(op, "") else {
-        let row = run.row(op)?;
-        let recorded = [
-            (500, row.response_p50_us),
-            (900, row.response_p90_us),
-            (950, row.response_p95_us),
-            (990, row.response_p99_us),
-            (999, row.response_p999_us),
-            (1000, row.response_max_us),
-        ];
-        return TrialValue::of(
-            recorded
-                .iter()
-                .find(|it| Percentile::per_mille(it.0) == at)?
-                .1,
-        );
+        return TrialValue::of(recorded(run.row(op)?, at));
     };
     Some(TrialValue::of_histogram(Arc::new(responses), at))
 }

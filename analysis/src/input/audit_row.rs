@@ -12,12 +12,10 @@ pub(crate) struct AuditRow {
     pub(crate) audit: OrOther<AuditResult>,
 }
 
-impl AuditRow {
-    /// Whether the audit found a broken promise.
-    pub(crate) fn is_violation(&self) -> bool {
-        let text = self.audit.as_str();
-        !(self.audit.is_known() || text.is_empty() || text.starts_with(AuditResult::IMPOSSIBLE))
-    }
+/// Whether an audit found a broken promise.
+pub(super) fn is_violation(audit: &OrOther<AuditResult>) -> bool {
+    let text = audit.as_str();
+    !(audit.is_known() || text.is_empty() || text.starts_with(AuditResult::IMPOSSIBLE))
 }
 
 impl Row for AuditRow {

@@ -1,4 +1,5 @@
 //! Everything that was read of one result directory or several.
+
 use std::path::PathBuf;
 
 use telegraft_formats::results::{
@@ -74,17 +75,16 @@ pub(crate) struct Source {
 }
 
 impl Data {
-    /// Takes the `chosen` percentiles. Without any, takes those of the first suite that names some.
+    /// Takes the `chosen` percentiles. Without any, takes those of the first suite that names some. A user's program goes by
+    /// its own suites, in the answers and in the tables.
     pub(crate) fn with_percentiles(mut self, chosen: &[Percentile]) -> Data {
-        let suites = self.sources.iter().filter_map(|it| it.suite.as_deref());
-        let of_suite = suites
-            .filter(|_| chosen.is_empty())
-            .find_map(percentiles_of);
-        self.percentiles
-            .extend(of_suite.as_deref().unwrap_or(chosen));
-        self.of_program = self
-            .of_program
-            .map(|it| Box::new(it.with_percentiles(chosen)));
+        let mut sources = self.of_program.as_deref().unwrap_or(&self).sources.iter();
+        let of_suite = sources.find_map(|it| percentiles_of(it.suite.as_deref()?));
+        let of_suite = of_suite.as_deref().filter(|_| chosen.is_empty());
+        self.percentiles.extend(of_suite.unwrap_or(chosen));
+        if let Some(own) = &mut self.of_program {
+            own.percentiles.clone_from(&self.percentiles);
+        }
         self
     }
 

@@ -58,16 +58,18 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
     if inside.is_empty() {
         let files = FILES.join(", ");
         let reason = format!("it is no result directory: there is none of runs.csv, {files} in it");
-        return Err(ResultsError::Unreadable(Problem::of_file(
-            path.display(),
-            reason,
-        )));
+        return Err(unreadable(path, reason));
     }
     others.retain(|it| !is_report(it));
     Ok((
         inside,
         problems(others, "there is no runs.csv in it: left out"),
     ))
+}
+
+/// Returns the error for an input that is refused as a whole.
+pub(crate) fn unreadable(path: &Path, reason: String) -> ResultsError {
+    ResultsError::Unreadable(Problem::of_file(path.display(), reason))
 }
 
 /// Whether `path` is a file that lacks the columns of `runs.csv`.

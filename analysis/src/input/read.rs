@@ -17,7 +17,7 @@ use telegraft_formats::results::{
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 
-use crate::input::audit_row::AuditRow;
+use crate::input::audit_row::{AuditRow, is_violation};
 use crate::input::locate::{exists, has_only_situations};
 use crate::input::machine_and_build::{same, same_hosts, unlike};
 use crate::input::run::Run;
@@ -251,12 +251,16 @@ impl Directory {
             let id = run.any().run_id.clone();
             self.by_id.entry(id).or_insert(at);
         }
-        // The first reading has listed whatever this one cannot read.
+        if self.problems.is_empty() && self.runs.iter().all(Run::audit_fine) {
+            return;
+        }
+        // A damaged row may still name its run and a violation. The first reading has listed whatever this one cannot read.
         let _ = for_each_row(file, |_, row: AuditRow| {
             if !self.by_id.contains_key(&row.run_id) {
                 self.lost_runs.insert(row.run_id.clone());
             }
-            self.failed_audits.extend(row.is_violation().then_some(row));
+            self.failed_audits
+                .extend(is_violation(&row.audit).then_some(row));
         });
     }
 

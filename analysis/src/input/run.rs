@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use telegraft_formats::results::cause::{Cause, causes};
 use telegraft_formats::results::{
-    AuditResult, ElectionRow, EventKind, EventRow, LAST_WRITE, Latencies, LogStorage, OrOther,
-    RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
+    AuditResult, ElectionRow, EventKind, EventRow, LAST_WRITE, Latencies, LatencyUs, LogStorage,
+    OrOther, Percentile, RefusalRow, RunLine, RunRow, RunVerdict, SAME_BUILD, StageRow, Word as _,
 };
 use telegraft_formats::systems::System;
 
@@ -68,6 +68,23 @@ pub(crate) struct Run {
     pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
     pub(crate) lacking: Vec<Op>,
+}
+
+/// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
+pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
+
+/// Returns a percentile of the response times, if it is one of [`PER_MILLE`].
+pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
+    let all = [
+        row.response_p50_us,
+        row.response_p90_us,
+        row.response_p95_us,
+        row.response_p99_us,
+        row.response_p999_us,
+        row.response_max_us,
+    ];
+    let nth = PER_MILLE.iter().position(|it| at == (*it).into());
+    nth.map_or(LatencyUs::None, |nth| all[nth])
 }
 
 /// What is equal in all trials of a configuration: workload, system, replicas, the hash of all

@@ -7,6 +7,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
 
+use crate::input::audit_row::is_violation;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::situations::{Situation, Standing};
@@ -51,28 +52,22 @@ impl Data {
             notes.push(format!("The verdict and the answers are about {name}, the first program of your own in these results."));
         }
         if own > 1 {
-            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. The first one with an experiment decides. Every violation counts."));
+            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. Each answer comes from the first directory that has its experiment. A violation counts in any directory."));
         }
         self.subject = self.classified(name);
         if self.subject.is_program() && !notes.is_empty() {
             self.unused.extend(notes);
-            let mut own = self.of_system(&self.subject);
-            let is_own = |run: &&Run| run.any().system.as_str() == self.subject.name();
-            if let repeated @ 1.. = self.runs.iter().filter(is_own).count() - own.runs.len() {
-                let note = format!(
-                    "Left out of the answers as repetitions: {}.",
-                    counted(repeated, "run")
-                );
-                own.unused.push(note.clone());
-                self.unused.push(note);
-            }
+            let own = self.of_system(&self.subject);
+            self.unused.clone_from(&own.unused);
             self.of_program = Some(Box::new(own));
         }
     }
 
     /// Returns the results of each system but the subject.
     pub(crate) fn of_others(&self) -> impl Iterator<Item = Data> {
-        let mut others = distinct(self.systems().iter().map(|it| self.classified(it.1)));
+        let failed = self.failed_audits.iter().map(|row| row.system.as_str());
+        let names = self.systems().into_iter().map(|it| it.1).chain(failed);
+        let mut others = distinct(names.map(|it| self.classified(it)));
         others.retain(|it| *it != self.subject);
         others.into_iter().map(|it| self.of_system(&it))
     }
@@ -120,12 +115,19 @@ impl Data {
         let is_violated = |it: &Stress| it.answer() == StressAnswer::Violated;
         let is_kept = |it: &&Stress| is_violated(it) || self.run_of(it).is_none_or(is_new);
         self.stress = self.stress.iter().filter(is_kept).cloned().collect();
-        self.runs.retain(|run| is_new(run) || !run.audit_fine());
-        let all = self.situations.clone();
+        let (runs, all) = (self.runs.len(), self.situations.clone());
+        self.runs
+            .retain(|run| is_new(run) || run.rows.iter().any(|it| is_violation(&it.audit)));
         self.situations.retain(|it| {
             let is_earlier = |other: &Situation| other.source < it.source && other.name == it.name;
             it.standing == Standing::Violated || !all.iter().any(is_earlier)
         });
+        let (runs, situations) = (runs - self.runs.len(), all.len() - self.situations.len());
+        for (count, noun) in [(runs, "run"), (situations, "situation")] {
+            let repeated = counted(count, noun);
+            let note = format!("Left out of the answers as repetitions: {repeated}.");
+            self.unused.extend((count > 0).then_some(note));
+        }
     }
 
     /// Removes a directory, and renumbers the later ones.

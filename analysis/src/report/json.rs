@@ -2,14 +2,14 @@
 
 use serde::{Serialize, Serializer};
 use serde_json::Value;
-use telegraft_formats::results::{RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::results::{Percentile, RunLine, RunRow, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
-use crate::groups::group::{Group, PER_MILLE, groups};
+use crate::groups::group::{Group, groups};
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
-use crate::input::run::Run;
+use crate::input::run::{PER_MILLE, Run};
 use crate::report::document::Document;
 use crate::report::summary::{Milliseconds, Summary};
 use crate::report::table::{Table, TableJson};
@@ -196,11 +196,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
 fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Milliseconds>> {
     let found = group.latencies(op, suffix)?;
     let of = |per_mille: u64| {
-        let name = match (per_mille / 10, per_mille % 10) {
-            (100, _) => "max".to_owned(),
-            (percent, 0) => format!("p{percent}"),
-            (percent, tenth) => format!("p{percent}_{tenth}"),
-        };
+        let name = Percentile::per_mille(per_mille).name().replace('.', "_");
         (name, Milliseconds(found.at(per_mille)))
     };
     Some(Named(PER_MILLE.map(of).into()))

@@ -45,7 +45,7 @@ fn differences(group: &Group<'_>, shown: &[&Group<'_>]) -> Vec<String> {
         if group.any().system != row.any().system {
             names = vec!["system".to_owned()];
         } else if group.runs[0].pool() != row.runs[0].pool() {
-            names.push("machine or build (if known)".to_owned());
+            names.push("directory (the machine or the code may differ)".to_owned());
         }
         names
     };

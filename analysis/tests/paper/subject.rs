@@ -122,6 +122,8 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
     let added = together.verdict.strip_prefix(&alone.verdict).unwrap();
     assert!(added.contains("telegraft, failed"), "{added}");
     assert_eq!(together.consistent, Some(false));
+    let written = write_paper(&paths, &dir.path().join("paper")).unwrap();
+    assert!(written.left_out.concat().contains("telegraft, failed"));
 }
 
 #[test]
@@ -175,4 +177,44 @@ fn an_edited_system_file_is_compared_and_quoted() {
     ] {
         assert!(text.contains(expected), "{expected} in {text}");
     }
+}
+
+/// Replaces a text in the rows of a directory. The header stays.
+fn edit_rows(path: &Path, from: &str, to: &str) {
+    let runs = fs::read_to_string(path.join("runs.csv")).unwrap();
+    let (header, rows) = runs.split_once('\n').unwrap();
+    assert!(rows.contains(from), "{rows}");
+    fs::write(
+        path.join("runs.csv"),
+        format!("{header}\n{}", rows.replace(from, to)),
+    )
+    .unwrap();
+}
+
+#[test]
+fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = [("v2", "mine"), ("v1", "mine"), ("other", "yours")]
+        .map(|(directory, name)| program(dir.path(), directory, name, &[(3, 930)]));
+    add_situation(&paths[0], "mine", "passed");
+    add_situation(&paths[1], "mine", "failed");
+    edit_rows(&paths[1], ",ok,", ",not possible: no leader,");
+    let found = summary(&paths);
+    assert_eq!(found.consistent, Some(true), "{}", found.verdict);
+    assert!(found.notes.concat().contains("repetitions: 3 runs"));
+    assert!(found.notes.concat().contains("repetitions: 1 situation"));
+
+    // No row of the other program can be read whole.
+    edit_rows(&paths[2], ",ok,", ",a message is lost,");
+    edit_rows(&paths[2], "hash3", "#REF!");
+    assert!(summary(&paths).verdict.contains("yours, failed"));
+}
+
+#[test]
+fn the_suite_of_another_system_does_not_choose_the_percentiles() {
+    let dir = tempfile::tempdir().unwrap();
+    let paths = ["etcd", "mine"].map(|name| program(dir.path(), name, name, &[(3, 930)]));
+    fs::write(paths[0].join("suite.toml"), "percentiles = [75]\n").unwrap();
+    assert!(summary(&paths[..1]).terminal("").contains("p75"));
+    assert!(!summary(&paths).terminal("").contains("p75"));
 }

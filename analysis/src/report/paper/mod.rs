@@ -78,14 +78,17 @@ pub fn write_paper_with(
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
     let parts = questions::parts(&context, &summary, &document, &all);
-    let others = Vec::from_iter(
+    let mut others = Vec::from_iter(
         read.of_others()
             .map(|it| format!("The paper has {} only in comparisons.", it.subject.name())),
     );
     let values = if others.is_empty() {
         values::values(&context, &summary, &document)
     } else {
-        let summary = Summary::new(&all);
+        let (own, summary) = (&summary.verdict, Summary::new(&all));
+        if summary.consistent == Some(false) && summary.verdict != *own {
+            others.push(format!("The verdict on all systems: {}", summary.verdict));
+        }
         values::values(&all, &summary, &compose(&all, &summary))
     };
     let answered = parts.iter().filter(|part| !part.answer.is_empty());

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use curves::{columns, estimate, head};
-use telegraft_formats::results::{Problem, ResultsError, SCHEMA_VERSION};
+use telegraft_formats::results::SCHEMA_VERSION;
 use telegraft_formats::run_table::{Choices, Meaning, RunTable};
 
 use super::document::{Block, Document, Section};
@@ -15,6 +15,7 @@ use super::phrases::counted;
 use super::table::{Cell, Column, Table, interned};
 use super::text::{Text, shortened};
 use super::{cells, files, markdown, summary};
+use crate::input::locate::unreadable;
 use crate::lists::{distinct, grouped_by};
 use crate::{AnalysisError, io_failure};
 
@@ -46,13 +47,9 @@ impl TableReport {
         let input = path.canonicalize().map_err(io_failure("read", path))?;
         let file = File::open(path).map_err(io_failure("read", path))?;
         let table = RunTable::read(file, choices);
-        let table = table.map_err(|it| {
-            ResultsError::Unreadable(Problem::of_file(path.display(), it.to_string()))
-        })?;
-        let document = compose(
-            &table,
-            &path.file_name().unwrap_or_default().to_string_lossy(),
-        );
+        let table = table.map_err(|it| unreadable(path, it.to_string()))?;
+        let name = path.file_name().unwrap_or_default();
+        let document = compose(&table, &name.to_string_lossy());
         Ok(TableReport { input, document })
     }
 
@@ -61,14 +58,10 @@ impl TableReport {
     /// # Errors
     /// A file cannot be written, or the input or another file that is not from a report is in the way.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
-        let path = self.input.clone();
-        if out
-            .join("tables")
-            .canonicalize()
-            .is_ok_and(|it| path.starts_with(it))
-        {
+        let tables = out.join("tables").canonicalize();
+        if tables.is_ok_and(|it| self.input.starts_with(it)) {
             let reason = "the report could replace it: choose another directory with --out";
-            return Err(ResultsError::Unreadable(Problem::of_file(path.display(), reason)).into());
+            return Err(unreadable(&self.input, reason.to_owned()).into());
         }
         files::write(&self.document, &markdown::markdown(&self.document), "", out)
     }
@@ -94,10 +87,8 @@ impl TableReport {
 
 fn compose(table: &RunTable, name: &str) -> Document {
     let (sentences, plots) = curves::effects(table);
-    let (mut lead, mut effects) = (
-        Section::new("", ""),
-        Section::new("effects", "What does each setting change?"),
-    );
+    let mut lead = Section::new("", "");
+    let mut effects = Section::new("effects", "What does each setting change?");
     let runs = counted(table.lines.len(), "run");
     let extent = format!(
         "The table has {runs} of {}.",
@@ -123,10 +114,8 @@ fn compose(table: &RunTable, name: &str) -> Document {
 }
 
 fn results(table: &RunTable) -> Table {
-    let (settings, figures) = (
-        columns(table, Meaning::is_setting),
-        columns(table, Meaning::is_figure),
-    );
+    let settings = columns(table, Meaning::is_setting);
+    let figures = columns(table, Meaning::is_figure);
     let mut heads = Vec::new();
     for it in &settings {
         // The prefix keeps a user's name apart from our keys, and from the formulas of spreadsheets.

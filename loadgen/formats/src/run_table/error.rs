@@ -34,6 +34,8 @@ pub(super) enum Refusal {
         "no column is known as a rate or a latency. {READS}, saved as CSV. Name others with --columns rate=NAME,p50=NAME. The columns are: {0}"
     )]
     NoFigure(String),
+    #[error("{0:?} may not be in operations a second: convert the column, and name it ops_per_s")]
+    OtherScale(String),
     #[error(
         "line {0}: the latency in column {1:?} has no unit. Give it with --columns unit=s (or ms, us, ns), or in the header"
     )]

@@ -1,12 +1,16 @@
 //! Gives each column its meaning: by `--columns`, by its name, or by its cells.
 
 use std::collections::{HashMap, HashSet};
+use std::iter::zip;
 use std::str::FromStr;
 
 use super::error::{Refusal, TableError};
-use super::names::{Meaning, Unit, Words, unit};
+use super::names::{Meaning, Unit, Words, is_missing, unit};
 use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
+
+/// Begins the name of a column that has none in the file.
+const UNNAMED: &str = "unnamed";
 
 /// The value of `--columns`, such as `rate=tps,unit=ms`.
 #[derive(Clone, Debug, Default)]
@@ -85,6 +89,18 @@ impl Column {
         neighbours.any(|it| self.texts[it[0]] != self.texts[it[1]])
     }
 
+    /// Whether a cell is neither a number nor missing.
+    fn has_text(&self) -> bool {
+        zip(&self.texts, &self.numbers).any(|it| !is_missing(it.0) && it.1.is_none())
+    }
+
+    /// Whether the column probably has no setting. The index that pandas and R write has no name.
+    fn is_incidental(&self) -> bool {
+        let is_word = |it: &String| it.starts_with(char::is_alphabetic) && !is_missing(it);
+        self.name.starts_with(UNNAMED) && !self.has_text()
+            || Words::of(&self.name).is_incidental(self.texts.iter().any(is_word))
+    }
+
     /// Whether the column has no meaning, although the user has not said so.
     pub fn is_unknown(&self) -> bool {
         self.meaning == Meaning::Ignore && !self.is_chosen
@@ -93,14 +109,18 @@ impl Column {
 
 /// Returns empty columns with the meanings that their names have.
 pub(super) fn columns(names: &[String], choices: &Choices) -> Result<Vec<Column>, Refusal> {
+    // A column without a name gets one, so that messages and `--columns` can refer to it.
+    let names = Vec::from_iter(names.iter().zip(1..).map(|(name, nth)| match name.trim() {
+        "" => format!("{UNNAMED}{nth}"),
+        _ => name.clone(),
+    }));
     let all = || printable(&Vec::from_iter(names.iter().map(|it| shown(it))).join(", "));
     let exists = |name: &str| name.is_empty() || names.iter().any(|it| normal_name(it) == name);
     if let Some((_, name)) = choices.names.iter().find(|it| !exists(&it.1)) {
         return Err(Refusal::NoColumn(name.clone(), all()));
     }
-    let has_statistic = names
-        .iter()
-        .any(|it| choices.meaning(it) > Some(Meaning::Latency));
+    let has_statistic =
+        names.iter().filter_map(|it| choices.meaning(it)).max() > Some(Meaning::Latency);
     let mut columns: Vec<Column> = Vec::new();
     for name in names.iter().cloned() {
         let is_chosen = choices.of(&name).is_some();
@@ -109,8 +129,11 @@ pub(super) fn columns(names: &[String], choices: &Choices) -> Result<Vec<Column>
             Some(Meaning::Latency) if has_statistic && !is_chosen => Meaning::Ignore,
             meaning => meaning.unwrap_or(Meaning::Ignore),
         };
+        if meaning == Meaning::Rate && Words::of(&name).has_other_scale() {
+            return Err(Refusal::OtherScale(name));
+        }
         let may_repeat = matches!(meaning, Meaning::Label | Meaning::Trial | Meaning::Ignore);
-        for other in columns.iter().filter(|it| !it.name.is_empty()) {
+        for other in &columns {
             if normal_name(&other.name) == normal_name(&name) {
                 return Err(Refusal::SameName(name));
             } else if other.meaning == meaning && !may_repeat {
@@ -134,26 +157,19 @@ pub(super) fn columns(names: &[String], choices: &Choices) -> Result<Vec<Column>
 
 /// Makes labels of the unknown columns that may be settings: those with text, and those with numbers that tell rows apart.
 pub(super) fn find_labels(columns: &mut [Column]) {
-    let has_text = |it: &Column| {
-        it.texts
-            .iter()
-            .zip(&it.numbers)
-            .any(|it| !it.0.is_empty() && it.1.is_none())
-    };
     // A column `run` may name the runs instead of numbering them.
-    for it in columns
-        .iter_mut()
-        .filter(|it| it.meaning == Meaning::Trial && !it.is_chosen && has_text(it))
-    {
-        it.meaning = Meaning::Label;
+    for it in columns.iter_mut() {
+        if it.meaning == Meaning::Trial && !it.is_chosen && it.has_text() {
+            it.meaning = Meaning::Label;
+        }
     }
     let mut open = Vec::from_iter(0..columns.len());
-    open.retain(|at| columns[*at].is_unknown() && !Words::of(&columns[*at].name).is_incidental());
+    open.retain(|at| columns[*at].is_unknown() && !columns[*at].is_incidental());
     // A setting has fewer values than a measurement that follows from it.
     let values = |it: &Column| it.texts.iter().collect::<HashSet<_>>().len();
-    open.sort_by_cached_key(|at| (!has_text(&columns[*at]), values(&columns[*at])));
+    open.sort_by_cached_key(|at| (!columns[*at].has_text(), values(&columns[*at])));
     for at in open {
-        if has_text(&columns[at]) || columns[at].varies_in(&groups(columns, Meaning::is_setting)) {
+        if columns[at].has_text() || columns[at].varies_in(&groups(columns, Meaning::is_setting)) {
             columns[at].meaning = Meaning::Label;
         }
     }
@@ -163,10 +179,8 @@ pub(super) fn find_labels(columns: &mut [Column]) {
 pub(super) fn groups(columns: &[Column], is_key: fn(Meaning) -> bool) -> Vec<Vec<usize>> {
     let mut groups: HashMap<Vec<&String>, Vec<usize>> = HashMap::new();
     for row in 0..columns[0].texts.len() {
-        let key = columns
-            .iter()
-            .filter(|it| is_key(it.meaning))
-            .map(|it| &it.texts[row]);
+        let keys = columns.iter().filter(|it| is_key(it.meaning));
+        let key = keys.map(|it| &it.texts[row]);
         groups.entry(key.collect()).or_default().push(row);
     }
     let mut groups = Vec::from_iter(groups.into_values());

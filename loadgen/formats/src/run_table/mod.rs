@@ -16,9 +16,9 @@ use error::Refusal;
 pub use error::TableError;
 pub use layout::{Choices, Column};
 pub use names::Meaning;
-use names::{Words, unit};
+use names::{Words, is_missing, unit};
 
-use crate::csv_reader::{self, Cause, Failure, RawRow, is_formula_error, shown};
+use crate::csv_reader::{self, Cause, Failure, RawRow, shown};
 
 /// The most rows. All stay in memory.
 const MAX_ROWS: usize = 10_000;
@@ -29,8 +29,8 @@ const MAX_CONFIGURATIONS: usize = 1_000;
 /// More bare latencies than this in one configuration are taken for single requests.
 const MOST_TRIALS: usize = 30;
 
-/// What people and programs write for a missing value.
-const MISSING: [&str; 9] = ["", "-", "–", "—", "na", "n/a", "nan", "null", "none"];
+/// Words for a row that sums up other rows.
+const TOTALS: &str = "total totals subtotal sum average avg mean median stddev";
 
 /// A table of results.
 #[derive(Debug)]
@@ -65,13 +65,14 @@ fn read(input: impl Read, choices: &Choices) -> Result<RunTable, Refusal> {
         Failure::Io(error) => Refusal::Io(error),
         Failure::Line(line, wrong) => Refusal::Line(line, wrong.cause),
     })?;
-    let mut columns = layout::columns(file.head().1, choices)?;
+    let header = file.head().1.to_vec();
+    let mut columns = layout::columns(&header, choices)?;
     let (mut lines, mut other_lines, mut first_error) = (Vec::new(), Vec::new(), None);
     while let Some((line, row)) = file.next()? {
         let row = row.map_err(|wrong| Refusal::Line(line, wrong.cause))?;
         if lines.len() + other_lines.len() == MAX_ROWS {
             return Err(Refusal::TooMany(MAX_ROWS, "rows"));
-        } else if is_no_run(&row, &columns) {
+        } else if is_no_run(&row, &header, &columns) {
             other_lines.push(line);
             continue;
         }
@@ -111,22 +112,16 @@ fn read(input: impl Read, choices: &Choices) -> Result<RunTable, Refusal> {
 }
 
 /// Whether a row is a total, a remark or the header again.
-fn is_no_run(row: &RawRow<'_>, columns: &[Column]) -> bool {
+fn is_no_run(row: &RawRow<'_>, header: &[String], columns: &[Column]) -> bool {
     let cells = Vec::from_iter((0..columns.len()).map(|at| row.text(at).trim()));
-    let is_total = |cell: &&str| {
-        let (words, totals) = (
-            Words::of(cell),
-            "total totals subtotal sum average avg mean median stddev",
-        );
-        words.has(totals) && words.without(&[totals, "grand"]).is_empty()
+    let is_total = |(cell, column): (&&str, &Column)| {
+        let words = Words::of(cell);
+        let is_total = words.has(TOTALS) && words.without(&[TOTALS, "grand"]).is_empty();
+        is_total && column.meaning != Meaning::Label
     };
-    let is_remark = cells[1..].concat().is_empty() && !cells[0].starts_with(char::is_numeric);
-    let is_header = cells.iter().zip(columns).all(|it| *it.0 == it.1.name);
-    let open = cells
-        .iter()
-        .zip(columns)
-        .filter(|it| it.1.meaning != Meaning::Label);
-    is_remark || is_header || open.map(|it| it.0).any(is_total)
+    let begins_number = |it: char| it.is_numeric() || it == '.';
+    let is_remark = cells[1..].concat().is_empty() && !cells[0].starts_with(begins_number);
+    is_remark || cells == header || cells.iter().zip(columns).any(is_total)
 }
 
 /// Returns the number in a cell. Only a count and a figure must be one, and a figure may be missing.
@@ -139,8 +134,8 @@ fn number(row: &RawRow<'_>, line: u64, at: usize, column: &Column) -> Result<Opt
     };
     Ok(match column.meaning {
         Meaning::Replicas | Meaning::Clients => Some(row.whole(at).map_err(bad)? as f64),
-        other if !other.is_figure() => amount(text.trim_end_matches('%')).ok(),
-        _ if MISSING.contains(&&*text.to_lowercase()) || is_formula_error(text) => None,
+        other if !other.is_figure() => row.real_in(text.trim_end_matches('%')).ok(),
+        _ if is_missing(text) => None,
         Meaning::Rate => Some(amount(text)?),
         _ => {
             let digits = text.trim_end_matches(char::is_alphabetic);
@@ -156,46 +151,33 @@ fn number(row: &RawRow<'_>, line: u64, at: usize, column: &Column) -> Result<Opt
 
 /// Refuses lists of single requests and time series. Their rows are no independent trials.
 fn refuse_other_forms(columns: &[Column]) -> Result<(), Refusal> {
-    let runs = layout::groups(columns, |it| it <= Meaning::Trial);
+    let mut runs = layout::groups(columns, |it| it <= Meaning::Trial);
     let is_per_request = |it: Words| it.is_clock() || it.has("request status code outcome id");
+    let mut names = columns.iter().map(|it| Words::of(&it.name));
     if let [only] = Vec::from_iter(columns.iter().filter(|it| it.meaning.is_figure()))[..]
         && only.meaning == Meaning::Latency
         && !only.is_chosen
-        && (runs.iter().any(|rows| rows.len() > MOST_TRIALS)
-            || columns
-                .iter()
-                .map(|it| Words::of(&it.name))
-                .any(is_per_request))
+        && (runs.iter().any(|rows| rows.len() > MOST_TRIALS) || names.any(is_per_request))
     {
         return Err(Refusal::Requests(only.name.clone()));
     }
-    let has_counts = columns
-        .iter()
-        .any(|it| (Meaning::Replicas..=Meaning::Trial).contains(&it.meaning));
-    for clock in columns
-        .iter()
-        .filter(|it| it.is_unknown() && Words::of(&it.name).is_clock())
-    {
+    let is_count = |it: &Column| (Meaning::Replicas..=Meaning::Trial).contains(&it.meaning);
+    if !columns.iter().any(is_count) {
+        // An unknown measurement may have become a label, and so have split a series.
+        runs.push(Vec::from_iter(0..columns[0].texts.len()));
+    }
+    let is_clock = |it: &&Column| it.is_unknown() && Words::of(&it.name).is_clock();
+    for clock in columns.iter().filter(is_clock) {
         // Of a time of day, the seconds are enough to show even steps.
         let seconds = |row: usize| clock.texts[row].split([':', 'Z', '+']).nth(2)?.parse().ok();
         let time = |row: usize| clock.numbers[row].or_else(|| seconds(row));
         let is_series = |rows: &Vec<usize>| {
-            let steps = rows
-                .windows(2)
-                .filter_map(|it| Some(time(it[1])? - time(it[0])?));
-            let steps = Vec::from_iter(steps.take(4));
-            steps.len() > 1
-                && steps
-                    .iter()
-                    .all(|it| (it - steps[0]).abs() < steps[0] / 10.0)
+            let step = |it: &[usize]| Some(time(it[1])? - time(it[0])?);
+            let steps = Vec::from_iter(rows.windows(2).filter_map(step).take(4));
+            let is_even = |it: &f64| (it - steps[0]).abs() < steps[0] / 10.0;
+            steps.len() > 1 && steps.iter().all(is_even)
         };
-        // An unknown measurement may have become a label, and so have split the series.
-        let all = Vec::from_iter(0..clock.texts.len());
-        if runs
-            .iter()
-            .chain((!has_counts).then_some(&all))
-            .any(is_series)
-        {
+        if runs.iter().any(is_series) {
             return Err(Refusal::TimeSeries(clock.name.clone()));
         }
     }

@@ -1,21 +1,13 @@
 //! What the names of columns usually mean. A name gets a meaning only if all its words fit it, so neither `target_tps` nor
 //! `throughput (MB/s)` is taken for the rate.
 
+use strum::{Display, EnumString, VariantNames};
+
+use crate::csv_reader::is_formula_error;
 use crate::places::unit::symbol;
 
 /// What a column holds. The variants are in the order of a report's columns.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    strum::Display,
-    strum::EnumString,
-    strum::VariantNames,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Display, EnumString, VariantNames)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Meaning {
     /// Anything else that tells configurations apart.
@@ -66,12 +58,17 @@ const TRIALS: &str = "trial run rep repeat repetition iteration round runid tria
 const RATES: &str = "throughput thru tput tps qps rps";
 const COUNTED: &str =
     "op ops operations req reqs requests msg msgs messages tx txn txns transactions commits";
+const DIVIDED: &str =
+    "per ops operations req reqs requests msgs messages txns transactions commits";
+const MEANS: &str = "avg mean average";
 const LATENCIES: &str = "latency lat response";
 
 /// Words for what differs from trial to trial.
-const INCIDENTAL: &str = "operations ops requests messages total errors error failed failures success successful ok elapsed duration \
-    time timestamp date second seconds seed id index note notes comment comments remark remarks cpu memory min max avg mean median std stdev stddev \
-    latency lat throughput tps p50 p75 p90 p95 p99";
+const MEASURED: &str = "operations ops requests messages total errors failed failures elapsed duration second seconds index \
+    cpu memory min max avg mean median std stdev stddev latency lat throughput tps p50 p75 p90 p95 p99";
+
+/// The same for columns that may have words.
+const REMARKS: &str = "error success successful ok time timestamp date seed id note notes comment comments remark remarks";
 
 /// Words that make a setting of such a name, as in `max_batch`.
 const CHOSEN: &str = "target offered network batch delay size limit type";
@@ -93,12 +90,8 @@ impl Words {
             spaced.extend(begins_word.then_some(' ').into_iter().chain([c]));
         }
         let words = spaced.split(|c: char| !c.is_alphanumeric() && c != '%');
-        Words(
-            words
-                .filter(|it| !it.is_empty())
-                .map(str::to_lowercase)
-                .collect(),
-        )
+        let words = words.filter(|it| !it.is_empty());
+        Words(words.map(str::to_lowercase).collect())
     }
 
     /// Whether one of the words is in a list with spaces.
@@ -118,44 +111,37 @@ impl Words {
 
     /// Whether the column may say when something happened.
     pub(super) fn is_clock(&self) -> bool {
-        !self.0.is_empty()
-            && self
-                .without(&["t ts time timestamp stamp start starttime date elapsed interval"])
-                .is_empty()
+        let clocks = "t ts time timestamp stamp start starttime date elapsed interval";
+        !self.0.is_empty() && self.without(&[clocks]).is_empty()
     }
 
-    /// Whether the column probably has no setting. The index that pandas writes has no name.
-    pub(super) fn is_incidental(&self) -> bool {
-        self.0.is_empty()
-            || self.is_clock()
-            || self.meaning().is_some()
-            || self.has(INCIDENTAL) && !self.has(CHOSEN)
+    /// Whether a rate of this name counts something else than single operations in a second.
+    pub(super) fn has_other_scale(&self) -> bool {
+        self.has("k kops ktps kqps krps kreq mops tpm rpm kb kib mb mib mbps bytes")
+            || self.unit().map_or(self.has("per"), |it| it != Unit::S)
+    }
+
+    /// Whether the column probably has no setting. `cpu` is a measurement if it has numbers, and a setting if it `has_words`.
+    pub(super) fn is_incidental(&self, has_words: bool) -> bool {
+        let is_incidental = self.has(REMARKS) || self.has(MEASURED) && !has_words;
+        self.is_clock() || self.meaning().is_some() || is_incidental && !self.has(CHOSEN)
     }
 
     pub(super) fn meaning(&self) -> Option<Meaning> {
         let counted = self.without(&["n no nr num number of"]);
-        let is_rate = match self.unit() {
-            None => self.has(RATES) && !self.has("per"),
-            Some(unit) => {
-                unit == Unit::S
-                    && (self.has(RATES) || self.has(COUNTED) && self::unit(&self.0[0]).is_none())
-            }
-        };
-        let rest = self.without(&[
-            RATES,
-            COUNTED,
-            "per in avg mean average total achieved actual",
-        ]);
-        match self
-            .without(&[LATENCIES, "time in percentile pct"])
-            .as_str()
-        {
+        // `ops_s` is a rate, but `op_s` and `s/op` are times.
+        let is_divided = |it: &[String]| is_in(DIVIDED, &it[0]) && unit(&it[1]) == Some(Unit::S);
+        let is_rate = self.has(RATES) && !self.has_other_scale()
+            || self.has(COUNTED) && self.0.windows(2).any(is_divided);
+        let rest = self.without(&[RATES, COUNTED, "per in total achieved actual", MEANS]);
+        let statistic = self.without(&[LATENCIES, "time in percentile pct"]);
+        match statistic.as_str() {
             _ if is_rate && rest.is_empty() => Some(Meaning::Rate),
             _ if is_in(REPLICAS, &counted) => Some(Meaning::Replicas),
             _ if is_in(CLIENTS, &counted) => Some(Meaning::Clients),
             _ if is_in(TRIALS, &counted) && self.unit().is_none() => Some(Meaning::Trial),
             "" => self.has(LATENCIES).then_some(Meaning::Latency),
-            "avg" | "mean" | "average" => Some(Meaning::Mean),
+            other if is_in(MEANS, other) => Some(Meaning::Mean),
             "median" => Some(Meaning::P50),
             // A bare number is no name.
             other if self.0.len() == 1 && other.parse::<u64>().is_ok() => None,
@@ -167,7 +153,7 @@ impl Words {
 }
 
 /// A unit of latencies.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumString)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub(super) enum Unit {
     Ns = -6,
@@ -185,4 +171,10 @@ impl Unit {
 
 pub(super) fn unit(word: &str) -> Option<Unit> {
     symbol(word).unwrap_or(word).parse().ok()
+}
+
+/// Whether a cell has what people and programs write for a missing value.
+pub(super) fn is_missing(cell: &str) -> bool {
+    let missing = ["", "-", "–", "—", "na", "n/a", "nan", "null", "none"];
+    missing.contains(&&*cell.to_lowercase()) || is_formula_error(cell)
 }
