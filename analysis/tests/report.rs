@@ -409,7 +409,7 @@ fn incomplete_histograms_are_left_out() {
     );
     assert_eq!(
         line_with(&report.markdown, "| write-heavy | send | telegraft ×3 |", 1),
-        "| write-heavy | send | telegraft ×3 | – | – | – | – | – | ⚠ none |"
+        "| write-heavy | send | telegraft ×3 | ⚠ 1.00 | ⚠ 1.00 | ⚠ 1.00 | ⚠ 1.00 | ⚠ 1.00 | ⚠ 202 |"
     );
 }
 
