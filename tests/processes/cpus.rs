@@ -57,6 +57,8 @@ async fn a_count_that_is_too_low_for_its_share_or_its_clients_gets_a_warning() {
             row.steady.as_str(),
             format!("the count is too low for {why}")
         );
+        // The replica is scraped although the count ends the run in its first second.
+        assert!(results.text("cluster.csv").contains(&row.run_id));
     }
 }
 
