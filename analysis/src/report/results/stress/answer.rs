@@ -359,7 +359,7 @@ pub(crate) fn unknown(stress: &[Stress]) -> Option<Text> {
     }
     let stored = appeared.saturating_add(implied).min(sends);
     Some(Text::plain(format!(
-        "{} sends got no clear answer, so their clients could not know the outcome. The cluster stored {} of them, and no \
+        "{} sends got no definite answer, so their clients could not know the outcome. The cluster stored {} of them, and no \
          read saw the other {}. Both outcomes are correct.",
         count(sends),
         count(stored),
