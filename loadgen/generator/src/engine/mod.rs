@@ -185,8 +185,13 @@ impl Threads {
             let (pool, own) = &mut parts[nth % count];
             own.push(client.moved_to(pool));
         }
-        // This closes the connections of the set-up, whose open files the threads may need.
-        tokio::task::yield_now().await;
+        // The threads may need the open files of the set-up's connections. Their tasks close them, perhaps on another thread.
+        // So queue up behind these tasks, until a turn ends no more of them.
+        let (runtime, mut tasks) = (tokio::runtime::Handle::current().metrics(), usize::MAX);
+        while runtime.num_alive_tasks() < tasks {
+            tasks = runtime.num_alive_tasks();
+            let _ = tokio::spawn(tokio::task::yield_now()).await;
+        }
         let (connecting, mut all_connected) = mpsc::channel::<()>(1);
         let mut threads = Vec::new();
         for (nth, (pool, clients)) in parts.into_iter().enumerate() {
