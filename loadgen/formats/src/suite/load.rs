@@ -121,6 +121,10 @@ pub fn load_with_warmup(name: &str, overrides: &Overrides) -> Result<(Loaded, bo
     let may_ease = may_adapt && is_suite(&table) && overrides.workloads.is_none();
     let eased = may_ease.then(|| own_program::ease(&mut suite));
     overrides::apply(&mut suite, overrides)?;
+    if is_given(Setting::Reads) && is_workload(&table) {
+        // The description is that of the old mix.
+        suite.description.clear();
+    }
     let without_inboxes = may_adapt.then(|| own_program::replace_inboxes(&mut suite));
     let is_in_file = |key| source.directory.is_some() && table.get(key).is_some();
     let has_duration = overrides.duration.is_some() || is_in_file("duration");

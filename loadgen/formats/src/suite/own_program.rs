@@ -44,13 +44,15 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
         if !has_elections && sweep.has(Setting::Elections) {
             has_elections = true;
             sweep.retain(|it, _| ![Setting::ElectionTimeout, Setting::Heartbeat].contains(&it));
-            changes.insert("its own election timeout".to_owned());
+            changes.insert("Your program keeps its own election timeout.".to_owned());
         }
         ease_lists(sweep, &mut changes);
     }
     let mut slow_down = |rate: &mut f64| {
         let is_high = *rate > HIGHEST_KEPT_RATE;
-        changes.extend(is_high.then(|| format!("{RATE} a second in open loops (see --rate)")));
+        changes.extend(is_high.then(|| {
+            format!("Open loops send {RATE} operations a second, unless you give --rate.")
+        }));
         is_high.then(|| RATE / std::mem::replace(rate, RATE))
     };
     for part in &mut suite.also {
@@ -77,8 +79,9 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
     if workloads(suite).any(|it| !it.faults.is_empty()) {
         suite.duration = suite.duration.max(SHORTEST_WITH_FAULTS);
     }
-    let changes = Vec::from_iter(changes).join("; ");
-    let changes = (!changes.is_empty()).then(|| format!("by default, your program gets {changes}"));
+    let changes = Vec::from_iter(changes).join("\n  ");
+    let changes = (!changes.is_empty())
+        .then(|| format!("The suite is made easier for your program:\n  {changes}"));
     changes
         .into_iter()
         .chain(without_shares)
@@ -90,10 +93,13 @@ fn ease_lists(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
     sweep.retain(|setting, value| {
         let limit = match (setting, value) {
             (Setting::Clients, Value::Count(count)) if *count > MOST_CLIENTS => {
-                format!("sweeps up to {MOST_CLIENTS} clients")
+                format!("Sweeps have at most {MOST_CLIENTS} clients.")
             }
             (Setting::Rtt, Value::Time(rtt)) if *rtt > LONGEST_RTT => {
-                format!("round trips up to {} ms", LONGEST_RTT.as_millis())
+                format!(
+                    "Sweeps have round trips of at most {} ms.",
+                    LONGEST_RTT.as_millis()
+                )
             }
             (_, Value::Rate(rate)) => {
                 *rate = *rate * RATE / *lowest_rate.get_or_insert(*rate);
@@ -160,6 +166,6 @@ fn obstacle(suite: &Suite, part: &Part, system: System) -> Option<String> {
     };
     (!can_run(system)).then(|| {
         let why = OPTIONAL_PARTS.into_iter().find_map(with_part);
-        why.unwrap_or_else(|| format!("{system} cannot have their settings or workloads"))
+        why.unwrap_or_else(|| format!("{system} does not support their settings or workloads"))
     })
 }

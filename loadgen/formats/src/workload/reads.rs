@@ -54,6 +54,7 @@ impl Workload {
             join: plain(Kind::Join),
             create_room: plain(Kind::CreateRoom),
         };
+        self.description.clear();
         // No run could meet a goal for an operation that it never does.
         let kinds = self.kinds();
         for gone in Kind::ALL.iter().filter(|kind| !kinds.contains(kind)) {
