@@ -240,7 +240,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     )
 }
 
-/// Names `--resume` if `--out` has an earlier suite. People repeat the command that they have interrupted.
+/// Says how to go on after an interruption: with `--resume` once the suite is stored, and with the same command before that.
 fn with_advice(error: JobError, files: &str) -> Failure {
     match &error {
         JobError::Results(ResultsError::Io { path, source, .. })
@@ -251,6 +251,16 @@ fn with_advice(error: JobError, files: &str) -> Failure {
             Failure::failed(format!(
                 "{error}. Give another --out. If an interrupted `bench` has left it, continue with: telegraft bench --resume {place}{files}"
             ))
+        }
+        JobError::Resume { directory, .. }
+            if directory.is_dir() && !directory.join("suite.toml").exists() =>
+        {
+            Failure::failed(format!(
+                "{error}. If `bench` ended during its pilot runs, nothing was measured: run the same command again, without --resume"
+            ))
+        }
+        _ if error.is_interruption() => {
+            Failure::Interrupted("Nothing was measured: run the same command again.".to_owned())
         }
         _ => error.into(),
     }

@@ -131,6 +131,7 @@ impl Failure {
                 | JobError::Search(_)
                 | JobError::Record { .. },
             ) => Exit::Usage,
+            Failure::Job(error) if error.is_violation() => Exit::Inconsistent,
             Failure::Job(error) | Failure::Stress(StressError::Job(error))
                 if error.is_interruption() =>
             {

@@ -247,6 +247,51 @@ async fn a_pilot_run_lengthens_the_warm_up_and_a_resume_keeps_it() {
 
 #[tokio::test]
 #[ignore = "slow: the gate runs it"]
+async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers_there_count() {
+    // Only pilot runs get wrong answers.
+    let edit = (
+        r#""seq": len(room), "index""#,
+        r#""seq": 1 if os.path.exists("wrong") and "pilot" in str(self.log.name) else len(room), "index""#,
+    );
+    let Some(project) = Project::single(&[edit]) else {
+        return;
+    };
+    let _slot = slot().await;
+    let bench = BENCH.replace("--warmup 0s", "--client-rtt 10ms");
+    let is_loaded = async || {
+        let mut entries = fs::read_dir(project.path().join("results")).ok()?.flatten();
+        entries.find(|it| it.file_name().to_string_lossy().starts_with(".unrecorded"))
+    };
+    let running = project.start(&bench);
+    until("the pilot run has begun", is_loaded).await;
+    running.signal(Signal::INT);
+    running
+        .ended()
+        .await
+        .exits_with(105)
+        .says(&["same command again"]);
+
+    let running = project.start(&bench);
+    until("the pilot run has begun again", is_loaded).await;
+    running.signal(Signal::KILL);
+    let is_gone = async || processes_in(project.path()).is_empty().then_some(());
+    until("no process is left", is_gone).await;
+    let ended = project.run("bench --resume results").await;
+    ended.exits_with(1).says(&["same command again"]);
+
+    file(project.path(), "results/data/mine", "");
+    project.run(&bench).await.exits_with(1).says(&["not empty"]);
+    fs::rename(
+        project.path().join("results/data/mine"),
+        project.path().join("wrong"),
+    )
+    .expect("the user's file stays");
+    let ended = project.run(&bench).await;
+    ended.exits_with(3).says(&["pilot run got wrong answers"]);
+}
+
+#[tokio::test]
+#[ignore = "slow: the gate runs it"]
 async fn results_have_the_file_and_never_start_it() {
     let Some(project) = Project::single(&[]) else {
         return;

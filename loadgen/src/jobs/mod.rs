@@ -40,6 +40,8 @@ const RESULTS: &str = "results";
 /// The directory for the replicas' data, inside the result directory. That one is on a real file
 /// system more often than the directory for temporary files is.
 pub(crate) const DATA: &str = "data";
+/// How the directory of a load without results begins its name, inside the result directory.
+const SCRATCH: &str = ".unrecorded-";
 
 /// Creates the result directory of a job: `out`, or `results/<UTC yyyymmddThhmmssZ>-<name>`.
 ///
@@ -47,7 +49,7 @@ pub(crate) const DATA: &str = "data";
 /// When it cannot be created.
 pub(crate) fn result_dir(out: Option<&Path>, name: &str) -> Result<ResultDir, ResultsError> {
     match out {
-        Some(path) => ResultDir::create_at(path),
+        Some(path) => pilot::clear_leftovers(path).and_then(|()| ResultDir::create_at(path)),
         None => ResultDir::create(Path::new(RESULTS), name, SystemTime::now()),
     }
 }

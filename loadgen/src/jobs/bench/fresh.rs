@@ -242,8 +242,12 @@ impl Bench {
     }
 
     /// Makes the pilot of a run. See [`pilot::outcome`].
-    pub(crate) async fn pilot(&self, planned: &Planned, may_be_cold: bool) -> Option<Settling> {
-        let (place, data_dir) = (&self.place, self.place.data_dir.join("pilot"));
+    pub(crate) async fn pilot(
+        &self,
+        planned: &Planned,
+        may_be_cold: bool,
+    ) -> Result<Option<Settling>, JobError> {
+        let (place, data_dir) = (&self.place, self.place.data_dir.join(pilot::DIRECTORY));
         let piloting = async {
             let run = self.describe(planned, &planned.scenario()?);
             let started = place
@@ -265,12 +269,14 @@ impl Bench {
                     may_be_cold,
                 )
                 .await;
-            cluster.kill_all().await?;
-            found
+            let stopped = cluster.kill_all().await;
+            let found = found?;
+            stopped?;
+            Ok(found)
         };
         let found = piloting.await;
         let _ = fs::remove_dir_all(&data_dir);
-        pilot::outcome(found, &place.stop)
+        pilot::outcome(found, &planned.id, &place.stop)
     }
 
     /// Starts the run's cluster.

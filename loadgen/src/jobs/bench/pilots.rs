@@ -1,7 +1,5 @@
 //! Makes the pilot runs of a suite, and fits its times to them.
 
-use std::fs;
-
 use telegraft_cluster::say;
 use telegraft_formats::suite::{Conditions, Suite, SuiteError};
 use telegraft_generator::driver::Installed;
@@ -53,14 +51,11 @@ pub(super) async fn fit(
             );
         }
         let may_be_cold = run.system.file().is_some() && !warm.contains(&run.system);
-        if let Some(settling) = bench.pilot(run, may_be_cold).await {
+        if let Some(settling) = bench.pilot(run, may_be_cold).await? {
             warm.extend((is_flat_out(run) && !settling.was_cold()).then_some(run.system));
             found.push((run.configuration.as_str(), settling));
         }
         if place.stop.is_stopped() {
-            // Nothing can be resumed yet. Leave the directory empty, so that the same command works again.
-            let _ = fs::remove_dir(&place.data_dir);
-            let _ = fs::remove_dir(place.results.path().join("latency"));
             return Err(JobError::in_run(&run.id)(RunError::Interrupted));
         }
     }

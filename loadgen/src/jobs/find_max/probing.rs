@@ -113,7 +113,7 @@ impl Prober {
         let found = match &mut self.on {
             On::Fresh(bench) if self.system.file().is_some() => {
                 planned.workload = as_closed_loop(&planned.workload);
-                let found = bench.pilot(&planned, true).await;
+                let found = bench.pilot(&planned, true).await?;
                 bench.preheat = found
                     .filter(|it| it.was_cold())
                     .map(|it| at_least(Duration::ZERO, it.warmup()));
@@ -122,7 +122,7 @@ impl Prober {
                 }
                 found
             }
-            On::Fresh(bench) => bench.pilot(&planned, false).await,
+            On::Fresh(bench) => bench.pilot(&planned, false).await?,
             On::Target { cluster, .. } => {
                 let run = run_on(
                     cluster,
@@ -134,8 +134,9 @@ impl Prober {
                 let context = context_on(cluster, &self.results, &self.stop);
                 pilot::outcome(
                     run.pilot(planned.workload, &context, None, false).await,
+                    &run.id,
                     &self.stop,
-                )
+                )?
             }
         };
         if let Some(mut found) = found {

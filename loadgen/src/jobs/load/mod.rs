@@ -211,7 +211,7 @@ async fn load(job: Job, stop: Stop) -> Result<(Outcome, GoalOutcome), JobError> 
         let found = run
             .pilot(scenario.workload().clone(), &context, None, false)
             .await;
-        if let Some(found) = pilot::outcome(found, &stop) {
+        if let Some(found) = pilot::outcome(found, &id, &stop)? {
             given.lengthen_single(&mut suite, found, job.quiet);
             (lengths.warmup, lengths.duration) = (suite.warmup, suite.duration);
         }

@@ -2,6 +2,7 @@
 //!
 //! `ramp.rs` decides when a pilot run has shown enough, and `times.rs` puts what it has found into the suite.
 
+mod leftovers;
 mod ramp;
 mod times;
 
@@ -13,21 +14,28 @@ use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
-use super::Lengths;
 use super::run::{Run, RunContext, RunError};
+use super::{JobError, Lengths};
 use crate::launch::Launcher;
+pub(crate) use leftovers::{DIRECTORY, clear_leftovers};
 use ramp::{LONGEST_PILOT, Ramp, usual_response};
 pub(crate) use ramp::{Settling, at_least};
 pub(crate) use times::Given;
 
-/// Returns what a pilot run has found. Its failure ends no job: the real runs may succeed, and report their own errors in full.
-pub(crate) fn outcome(found: Result<Option<Settling>, RunError>, stop: &Stop) -> Option<Settling> {
-    if let Err(error) = &found
-        && !stop.is_stopped()
-    {
-        say!("warning: a pilot run failed, so the times may be too short: {error}");
+/// Returns what a pilot run has found. Only wrong answers end the job, because they may not come again. After another failure,
+/// the real runs may succeed, and report their own errors in full.
+pub(crate) fn outcome(
+    found: Result<Option<Settling>, RunError>,
+    id: &str,
+    stop: &Stop,
+) -> Result<Option<Settling>, JobError> {
+    match found {
+        Ok(found) => return Ok(found),
+        Err(wrong @ RunError::WrongInPilot(_)) => return Err(JobError::in_run(id)(wrong)),
+        Err(_) if stop.is_stopped() => {}
+        Err(error) => say!("warning: a pilot run failed, so the times may be too short: {error}"),
     }
-    found.ok().flatten()
+    Ok(None)
 }
 
 impl Run {
@@ -65,14 +73,10 @@ impl Run {
         let measured = self
             .load_unrecorded(&scenario, context, clients, LONGEST_PILOT, look)
             .await?;
-        if let wrong @ audit::Verdict::Violated(_) =
+        if let audit::Verdict::Violated(wrong) =
             self.without_audit(&measured, audit::Verdict::Skipped)
         {
-            say!(
-                "warning: the pilot run of {} got wrong answers: {}",
-                self.id,
-                wrong.text()
-            );
+            return Err(RunError::WrongInPilot(wrong));
         }
         if context.stop.is_stopped() {
             return Err(RunError::Interrupted);

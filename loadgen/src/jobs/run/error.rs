@@ -9,6 +9,7 @@ use telegraft_generator::driver::SetUpError;
 use telegraft_generator::driver::telegraft::routes::RoutesError;
 use telegraft_generator::driver::telegraft::target::TargetError;
 use telegraft_generator::engine::LoadError;
+use telegraft_generator::engine::findings::Findings;
 use telegraft_generator::engine::listeners::ListenError;
 use telegraft_generator::plan::ScenarioError;
 
@@ -35,6 +36,14 @@ pub enum RunError {
     /// The user ended the job before it had a result directory.
     #[error("interrupted before the load began")]
     Interrupted,
+    /// Answers in a pilot run broke a consistency guarantee.
+    #[doc(hidden)]
+    #[error(
+        "the pilot run got wrong answers, {} in all:\n  {}\nNothing was measured. To measure without pilot runs, give --warmup.",
+        .0.count(),
+        .0.examples().join("\n  ")
+    )]
+    WrongInPilot(Findings),
     /// A fault could not be carried out.
     #[error(transparent)]
     Fault(#[from] FaultError),

@@ -11,6 +11,7 @@ use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
 use super::{LEAD, Measured, Run, RunContext, RunError};
+use crate::jobs::SCRATCH;
 
 /// Returns a closed loop with the operations and the first connections of `workload`. It keeps a system busy, and leaves no backlog.
 pub(crate) fn as_closed_loop(workload: &Workload) -> Workload {
@@ -56,8 +57,8 @@ impl Run {
             ..self.clone()
         };
         let parent = context.results.path();
-        let scratch =
-            tempfile::tempdir_in(parent).map_err(ResultsError::io("write into", parent))?;
+        let scratch = tempfile::TempDir::with_prefix_in(SCRATCH, parent)
+            .map_err(ResultsError::io("write into", parent))?;
         let own = RunContext {
             scraped: false,
             results: &ResultDir::create_at(scratch.path())?,
