@@ -114,6 +114,11 @@ pub(crate) fn plain(value: f64) -> String {
     Number::setting(value).to_string()
 }
 
+/// Returns seconds to the millisecond, because a count of operations may end a run at any time.
+pub(crate) fn plain_seconds(seconds: f64) -> String {
+    plain((seconds * 1e3).round() / 1e3)
+}
+
 /// Rounds to tenths, or from 10 on to a whole number.
 fn short(value: f64) -> Number {
     let decimals = i32::from(value.abs() < 9.95);

@@ -123,7 +123,8 @@ fn has_verdicts(path: &Path) -> bool {
     exists(path, SITUATIONS) || exists(path, VERDICTS) && !has_files(&path.join(VERDICTS))
 }
 
-fn has_results(path: &Path) -> bool {
+/// Whether the directory has runs or verdicts.
+pub(crate) fn has_results(path: &Path) -> bool {
     exists(path, RunRow::FILE) || has_verdicts(path)
 }
 

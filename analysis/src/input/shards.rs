@@ -27,7 +27,15 @@ pub(crate) fn merge(data: &mut Data) {
     let mut places: HashMap<ShareKey, usize> = HashMap::new();
     let suites = data.sources.iter().map(|source| source.suite.as_ref());
     let nonces: Vec<Option<String>> = suites.map(|suite| nonce(suite?)).collect();
+    // A lone file has no nonce. Its runs give way to those of a directory, which have histograms.
+    let with_nonce = data.runs.iter().filter(|run| nonces[run.source].is_some());
+    let mut known = BTreeSet::from_iter(with_nonce.map(fingerprint));
+    let mut copies = Vec::new();
     for run in std::mem::take(&mut data.runs) {
+        if nonces[run.source].is_none() && !known.insert(fingerprint(&run)) {
+            copies.push(run);
+            continue;
+        }
         let place = nonces[run.source].as_ref().map(|nonce| {
             let place = places.entry(key(nonce, &run));
             *place.or_insert(groups.len())
@@ -37,27 +45,26 @@ pub(crate) fn merge(data: &mut Data) {
             None => groups.push(vec![run]),
         }
     }
-    let mut copies = 0;
     for runs in groups {
         let (alone, shares): (Vec<Run>, Vec<Run>) =
             runs.into_iter().partition(|run| run.any().shard.is_whole());
         let mut alone = alone.into_iter();
         data.runs.extend(alone.next());
-        for copy in alone {
-            let reason = format!(
-                "{} is the same run as another directory's: it counts once",
-                copy.name
-            );
-            add_problem(data, &copy, reason);
-            copies += 1;
-        }
+        copies.extend(alone);
         if !shares.is_empty() {
             let run = merge_shares(data, shares);
             data.runs.push(run);
         }
     }
-    let note = || format!("Left out as copies: {}.", counted(copies, "run"));
-    data.unused.extend((copies > 0).then(note));
+    for copy in &copies {
+        let reason = format!(
+            "{} is the same run as another directory's: it counts once",
+            copy.name
+        );
+        add_problem(data, copy, reason);
+    }
+    let note = || format!("Left out as copies: {}.", counted(copies.len(), "run"));
+    data.unused.extend((!copies.is_empty()).then(note));
 }
 
 /// What is equal in all shares of a run: the suite's nonce, the run's name, the configuration, the
@@ -68,6 +75,16 @@ fn key(nonce: &str, run: &Run) -> ShareKey {
     let row = run.any();
     let (id, hash) = (row.run_id.clone(), row.config_hash.clone());
     (nonce.to_owned(), id, hash, row.trial, row.seed)
+}
+
+/// Tells runs apart by their rows alone. The start takes the place of the nonce.
+fn fingerprint(run: &Run) -> (ShareKey, String, u64) {
+    let (row, attempts) = (run.any(), run::sum(run.rows.iter().map(|it| it.attempts)));
+    (
+        key(&row.started_at, run),
+        row.shard.as_str().to_owned(),
+        attempts,
+    )
 }
 
 /// Returns the nonce in a `suite.toml`, which is above the first table.
@@ -84,6 +101,7 @@ pub(crate) fn nonce(suite: &str) -> Option<String> {
 fn add_problem(data: &mut Data, run: &Run, reason: String) {
     let file = match data.sources.len() {
         1 => RunRow::FILE.to_owned(),
+        _ if data.sources[run.source].path.is_file() => data.source_of(run).to_owned(),
         _ => format!("{}/{}", data.source_of(run), RunRow::FILE),
     };
     data.problems.push(Problem::of_file(file, reason));

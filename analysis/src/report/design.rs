@@ -15,7 +15,7 @@ use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
 use crate::input::system::with_replicas;
-use crate::number::{plain, sig3};
+use crate::number::{plain_seconds, sig3};
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
@@ -51,7 +51,9 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         ];
         cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
         let durations = group.runs.iter().map(|run| run.any().duration_s);
-        cells.push(Cell::Text(span(durations, plain).unwrap_or_default()));
+        cells.push(Cell::Text(
+            span(durations, plain_seconds).unwrap_or_default(),
+        ));
         cells.push(Cell::text(group.runs.len().to_string()));
         table.row(cells);
     }
@@ -173,7 +175,7 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
             counted(context.groups.len(), "configuration"),
             counted(workloads.len(), "workload"),
             workloads.join(", "),
-            plain(seconds),
+            plain_seconds(seconds),
         ))
     })
 }

@@ -6,7 +6,10 @@ use super::phrases::counted;
 use crate::groups::group::Group;
 
 /// How the note on configurations without a row begins.
-pub(super) const WITHOUT_ROW: &str = "The summary's table leaves out";
+const WITHOUT_ROW: &str = "The summary's table leaves out";
+
+/// How that note ends.
+const ELSEWHERE: &str = "The other tables of report.md have them all.";
 
 /// The most configurations that the note names.
 const MOST_NAMED: usize = 3;
@@ -27,12 +30,20 @@ pub(super) fn notes(context: &Context<'_>, shown: &[&Group<'_>]) -> Vec<String> 
         };
         let reasons = distinct(hidden.iter().flat_map(|it| differences(it, shown)));
         notes.push(format!(
-            "{WITHOUT_ROW} {}{names}, because of differences in {}. The other tables of report.md have them all.",
+            "{WITHOUT_ROW} {}{names}, because of differences in {}. {ELSEWHERE}",
             counted(hidden.len(), "configuration"),
             listed(&reasons, "and")
         ));
     }
     notes
+}
+
+/// Words the note on configurations without a row for the author of a paper. Returns `None` for any other note.
+pub(super) fn for_paper(note: &str) -> Option<String> {
+    let which = note.strip_prefix(WITHOUT_ROW)?.strip_suffix(ELSEWHERE)?;
+    Some(format!(
+        "The paper may leave out{which}The report, without --paper, has them all."
+    ))
 }
 
 /// Names what tells a group from the most similar row, besides the number of replicas.

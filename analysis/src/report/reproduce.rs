@@ -8,7 +8,7 @@ use super::text::{Text, one_line};
 use crate::input::data::Source;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::number::plain;
+use crate::number::plain_seconds;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
 pub(super) fn section(context: &Context<'_>) -> Section {
@@ -21,7 +21,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(
         "This takes {} s of load in {}, plus the time to start and audit each cluster.",
-        plain(seconds),
+        plain_seconds(seconds),
         counted(data.runs.len(), "run")
     )));
     let mut stressed: Vec<String> = Vec::new();

@@ -12,6 +12,9 @@ pub const CONFIDENCE: f64 = 0.95;
 /// be too wide to say anything.
 pub const MIN_TRIALS: usize = 3;
 
+/// If an interval of ratios reaches from below 1 to above this, the digits of its upper end say nothing.
+const VAGUE: f64 = 11.0;
+
 /// A range of values; both ends belong to it.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Interval {
@@ -25,6 +28,9 @@ impl Interval {
     /// Writes an interval of ratios as changes: `−9 to +10 %`.
     pub(crate) fn as_changes(self) -> String {
         let [low, high] = [self.low, self.high].map(signed_percent);
+        if self.low < 1.0 && self.high > VAGUE {
+            return format!("{low} to over {} %", signed_percent(VAGUE));
+        }
         format!("{low} to {high} %")
     }
 }
@@ -69,6 +75,13 @@ pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_vague_range_is_cut_short() {
+        let text = |low, high| Interval { low, high }.as_changes();
+        assert_eq!(text(0.001, 4_401.0), "−99.9 to over +1,000 %");
+        assert_eq!(text(20.0, 30.0), "+1,900 to +2,900 %");
+    }
 
     #[test]
     fn a_typical_trial_is_the_geometric_mean() {

@@ -131,6 +131,31 @@ fn a_file_of_runs_has_a_report_with_or_without_its_directory() {
 }
 
 #[test]
+fn a_copied_file_of_runs_counts_once_in_either_order() {
+    let (whole, dir) = (committed("well"), tempfile::tempdir().unwrap());
+    let file = dir.path().join("runs.csv");
+    fs::copy(whole.join("runs.csv"), &file).unwrap();
+    for found in [summary(&[&whole, &file]), summary(&[&file, &whole])] {
+        assert_eq!(found.rows, summary(&[&whole]).rows);
+        assert_eq!(
+            number_after("as copies: ", &remarks(&found)),
+            run_count(&whole)
+        );
+    }
+}
+
+#[test]
+fn a_users_table_does_not_replace_the_report_of_results() {
+    let (results, own) = (copy("open"), tempfile::tempdir().unwrap());
+    let file = own.path().join("runs.csv");
+    fs::write(&file, "nodes,tps\n3,7\n").unwrap();
+    let table = report::TableReport::read(&file, &"".parse().unwrap()).unwrap();
+    let error = table.write(results.path()).unwrap_err().to_string();
+    assert!(error.contains("it holds results"), "{error}");
+    table.write(own.path()).unwrap();
+}
+
+#[test]
 fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
     let (first, second) = (copy("well"), copy("well"));
     edit(&second.path().join("runs.csv"), |text| {

@@ -37,8 +37,9 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Gives the response times of a load.
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let label = format!("{}, {}", group.any().workload, mix(context, group));
-    of_load(context, group, &label)
+    let mut label = vec![group.any().workload.clone(), mix(context, group)];
+    label.dedup();
+    of_load(context, group, &label.join(", "))
 }
 
 /// Has a row for each operation of each load. The delayed runs of a user's program follow, because no table of floors has them.

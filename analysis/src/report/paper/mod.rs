@@ -127,8 +127,8 @@ pub fn write_paper_with(
         is_open && part.switch.is_none() && part.command(&data.subject).is_some()
     });
     // A configuration of a later directory may fit into no table.
-    let mut unshown = summary.notes.clone();
-    unshown.retain(|it| data.sources.len() > 1 && it.starts_with(super::left_out::WITHOUT_ROW));
+    let notes = summary.notes.iter().filter(|_| data.sources.len() > 1);
+    let unshown = Vec::from_iter(notes.filter_map(|it| super::left_out::for_paper(it)));
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),

@@ -29,7 +29,7 @@ waited for a connection. Percentiles over all trials together.";
 
 const INTERVALS_CAPTION: &str = "\
 Percentiles over all trials together. The 95 % intervals come from the trials' own percentiles. If no trial has its \
-histogram, the geometric mean of these stands in.";
+histogram, each percentile is the median trial's.";
 
 const OPEN_CAPTION: &str = "\
 Operations arrive at a given rate, whether earlier ones are answered or not. The difference \

@@ -72,12 +72,12 @@ fn intervals(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Says which limit ended the runs that have a count of operations.
 fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
-    let (mut by_count, mut by_time) = (0, 0);
+    let (mut by_count, mut by_time, mut which) = (0, 0, "");
     for run in groups.iter().flat_map(|group| &group.counted) {
         match Setting::Operations.of(run.any()).zip(run.row(ALL)) {
             Some((SettingValue::Number(count), all)) if all.due() < count => by_time += 1,
             Some(_) => by_count += 1,
-            None => {}
+            None => which = " that had one",
         }
     }
     if by_time > 0 {
@@ -86,7 +86,7 @@ fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
             "The time ended {runs} before the count was reached."
         ));
     }
-    (by_count > 0).then(|| "The count ended each run.".to_owned())
+    (by_count > 0).then(|| format!("The count ended each run{which}."))
 }
 
 /// For example `64 clients, 128-byte messages, synced by a majority.`
@@ -139,23 +139,26 @@ fn exceptions(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting])
     // The rate of an open loop is in its row.
     let said = [columns, &[Setting::Rate]].concat();
     let of = |group: &Group<'_>| phrases::settings(context, group, &said);
-    let all = distinct(groups.iter().map(|group| &group.any().workload));
-    let with = |phrase: &String| {
-        let with = groups.iter().filter(|group| of(group).contains(phrase));
-        distinct(with.map(|group| group.any().workload.clone()))
-    };
+    let workload = |at: &usize| groups[*at].any().workload.clone();
+    let all = groups.len();
+    let with =
+        |phrase: &String| Vec::from_iter((0..all).filter(|at| of(groups[*at]).contains(phrase)));
     let phrases = distinct(groups.iter().flat_map(|group| of(group)));
-    let sentences = distinct(phrases.iter().map(with))
-        .into_iter()
-        .map(|workloads| {
-            let mut own = phrases.clone();
-            own.retain(|phrase| with(phrase) == workloads);
-            let subject = match workloads.as_slice() {
-                _ if workloads.len() == all.len() => "All rows have".to_owned(),
-                [one] => format!("The workload {one} has"),
-                several => format!("The workloads {} have", listed(several, "and")),
-            };
-            format!("{subject} {}.", listed(&own, "and"))
-        });
+    let sentences = distinct(phrases.iter().map(with)).into_iter().map(|rows| {
+        let mut own = phrases.clone();
+        own.retain(|phrase| with(phrase) == rows);
+        let workloads = distinct(rows.iter().map(workload));
+        let similar = (0..all).filter(|at| workloads.contains(&workload(at)));
+        let subject = match workloads.as_slice() {
+            _ if rows.len() == all => "All rows have".to_owned(),
+            _ if rows.len() < similar.count() => match rows.len() {
+                1 => format!("One row of {} has", workloads[0]),
+                some => format!("{some} rows of {} have", listed(&workloads, "and")),
+            },
+            [one] => format!("The workload {one} has"),
+            several => format!("The workloads {} have", listed(several, "and")),
+        };
+        format!("{subject} {}.", listed(&own, "and"))
+    });
     sentences.collect()
 }

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use curves::{columns, estimate, head};
-use telegraft_formats::results::SCHEMA_VERSION;
+use telegraft_formats::results::{Row as _, RunRow, SCHEMA_VERSION};
 use telegraft_formats::run_table::{Choices, Meaning, RunTable};
 
 use super::document::{Block, Document, Section};
@@ -15,7 +15,7 @@ use super::phrases::counted;
 use super::table::{Cell, Column, Table, interned};
 use super::text::{Text, shortened};
 use super::{cells, files, markdown, summary};
-use crate::input::locate::unreadable;
+use crate::input::locate::{has_results, is_user_table, unreadable};
 use crate::lists::{distinct, grouped_by};
 use crate::{AnalysisError, io_failure};
 
@@ -62,6 +62,11 @@ impl TableReport {
         if tables.is_ok_and(|it| self.input.starts_with(it)) {
             let reason = "the report could replace it: choose another directory with --out";
             return Err(unreadable(&self.input, reason.to_owned()).into());
+        }
+        // A user's own table may have the name `runs.csv`.
+        if has_results(out) && !is_user_table(&out.join(RunRow::FILE)) {
+            let reason = "it holds results, whose report would be replaced: choose another directory with --out";
+            return Err(unreadable(out, reason.to_owned()).into());
         }
         files::write(&self.document, &markdown::markdown(&self.document), "", out)
     }
