@@ -28,11 +28,12 @@ pub(crate) fn merge(data: &mut Data) {
     let suites = data.sources.iter().map(|source| source.suite.as_ref());
     let nonces: Vec<Option<String>> = suites.map(|suite| nonce(suite?)).collect();
     // A lone file has no nonce. Its runs give way to those of a directory, which have histograms.
-    let with_nonce = data.runs.iter().filter(|run| nonces[run.source].is_some());
-    let mut known = BTreeSet::from_iter(with_nonce.map(fingerprint));
+    let is_file = Vec::from_iter(data.sources.iter().map(|it| it.path.is_file()));
+    let of_directories = data.runs.iter().filter(|run| !is_file[run.source]);
+    let mut known = BTreeSet::from_iter(of_directories.map(fingerprint));
     let mut copies = Vec::new();
     for run in std::mem::take(&mut data.runs) {
-        if nonces[run.source].is_none() && !known.insert(fingerprint(&run)) {
+        if is_file[run.source] && !known.insert(fingerprint(&run)) {
             copies.push(run);
             continue;
         }

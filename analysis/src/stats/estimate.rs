@@ -13,7 +13,7 @@ pub const CONFIDENCE: f64 = 0.95;
 pub const MIN_TRIALS: usize = 3;
 
 /// If an interval of ratios reaches from below 1 to above this, the digits of its upper end say nothing.
-const VAGUE: f64 = 11.0;
+const VAGUE: f64 = 101.0;
 
 /// A range of values; both ends belong to it.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -79,8 +79,8 @@ mod tests {
     #[test]
     fn only_a_vague_range_is_cut_short() {
         let text = |low, high| Interval { low, high }.as_changes();
-        assert_eq!(text(0.001, 4_401.0), "−99.9 to over +1,000 %");
-        assert_eq!(text(20.0, 30.0), "+1,900 to +2,900 %");
+        assert_eq!(text(0.001, 4_401.0), "−99.9 to over +10,000 %");
+        assert_eq!(text(200.0, 300.0), "+19,900 to +29,900 %");
     }
 
     #[test]

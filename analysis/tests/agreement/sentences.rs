@@ -93,6 +93,7 @@ fn check_unseen(sentence: &str) {
             let percent: f64 = end
                 .replace('−', "-")
                 .replace(',', "")
+                .trim_start_matches("over ")
                 .parse()
                 .expect(sentence);
             1.0 + percent / 100.0
