@@ -190,7 +190,10 @@ impl Setting {
         let context = self.context();
         let measured = runtime().block_on(async {
             let clients = self.clients(&run).await;
-            let clients = run.connect(&self.scenario, clients, None).await.unwrap();
+            let clients = run
+                .connect(&self.scenario, &context, clients, None)
+                .await
+                .unwrap();
             let start = Instant::now();
             run.load(&self.scenario, &context, clients, start, None, |_, _| {})
                 .await

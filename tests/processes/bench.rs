@@ -228,7 +228,7 @@ async fn a_missed_slo_has_its_own_exit_code_and_is_reported_with_its_margin() {
     for part in [
         "send: response_p99 ",
         ", bound 1",
-        " times",
+        "off by a factor of ",
         "send: ok_per_s ",
     ] {
         assert!(slo.contains(part), "{slo}");

@@ -20,8 +20,9 @@ async fn bench(dir: &Path, tables: &str, options: &str) -> (Ended, Results) {
 fn column(results: &Results, run: &str, name: &str) -> Vec<String> {
     let text = results.text(&format!("samples/{run}.csv"));
     let mut rows = text.lines().map(|line| line.split(','));
-    let at = rows.next().unwrap().position(|it| it == name).unwrap();
-    rows.map(|mut row| row.nth(at).unwrap().to_owned())
+    let mut header = rows.next().expect("a header");
+    let at = header.position(|it| it == name).expect("a column");
+    rows.map(|mut row| row.nth(at).expect("a cell").to_owned())
         .collect()
 }
 

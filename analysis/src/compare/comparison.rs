@@ -215,7 +215,7 @@ impl Comparison {
                             .extend(shortfall.is_unfinished.then(|| shortfall.text.clone()));
                         self.warnings.push(shortfall.text);
                     }
-                    self.take_problems(letter, data);
+                    self.take_problems(letter, *data);
                 }
                 Side::Foreign(output) => {
                     self.warnings.extend(output.warnings);

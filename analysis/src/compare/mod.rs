@@ -149,7 +149,7 @@ pub fn by(
     }
     comparison.take_pairs(found.pairs);
     comparison.take_unpaired(A_AND_B[0], found.unpaired);
-    comparison.take_notes([(A_AND_B[0], Side::Results(data))]);
+    comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }
 
@@ -167,6 +167,6 @@ pub fn halves(directories: &[PathBuf], noise: f64) -> Result<Comparison, Analysi
 
     comparison.take_pairs(pairs);
     comparison.take_unpaired(A_AND_B[0], unpaired);
-    comparison.take_notes([(A_AND_B[0], Side::Results(data))]);
+    comparison.take_notes([(A_AND_B[0], Side::Results(Box::new(data)))]);
     Ok(comparison)
 }

@@ -9,7 +9,7 @@ use crate::input::data::Data;
 
 /// The measurements of one side.
 pub(super) enum Side {
-    Results(Data),
+    Results(Box<Data>),
     Foreign(foreign::Output),
 }
 
@@ -19,7 +19,7 @@ impl Side {
             .iter()
             .partition(|path| path.exists() && !path.is_dir());
         match (files.as_slice(), others.as_slice()) {
-            ([], _) => Ok(Side::Results(Data::read(paths)?)),
+            ([], _) => Ok(Side::Results(Box::new(Data::read(paths)?))),
             (files, []) => Ok(Side::Foreign(foreign::Output::read(files)?)),
             ([file, ..], _) => Err(unreadable(file, None, "it is a file among directories")),
         }

@@ -252,7 +252,7 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
 /// Adds warnings about each side, and about differences between neighbouring sides that may invalidate a step.
 fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let data = |at: usize| match &measured[at].side {
-        Side::Results(data) => Some(data),
+        Side::Results(data) => Some(&**data),
         Side::Foreign(_) => None,
     };
     for at in 0..measured.len() {

@@ -72,14 +72,15 @@ const METHOD: [&str; 3] = [
      answered, so the two are equal. In an open loop, operations are due at their own times, however long \
      others take, so a stall shows in all operations that were due meanwhile.",
     "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
-     percentile is that of all response times. Slow trials count like the others. The 95 % intervals come from the \
+     percentile is that of all response times. Operations without success count as the slowest (`>timeout`). \
+     Slow trials count like the others. The 95 % intervals come from the \
      logarithms of the trials' figures, by Student's t, and need three trials. A run without faults or a planned overload has *stalled* if an \
      operation waited at least 100 ms, and 20 times the best median. A percentile's interval is wider the further \
      slow trials move the percentile. Numbers have three digits.",
     "Two configurations are compared in pairs of trials that ran close together, so a slow moment of the machine hits both. \
      Trials without a partner are left out; if there are no pairs at all, the interval is Welch's. One stall can move a percentile \
      far, so percentiles are compared for a *typical trial*, which is the geometric mean of the trials. Where a ratio therefore \
-     differs from the quotient of the tables, its own two figures stand beside it. A sentence names a difference exactly if the \
+     differs from the quotient of the tables, its own two figures stand beside it. A difference counts as clear exactly if the \
      95 % interval of the ratio excludes 1 and does not lie wholly within 2 % of it. So one in 20 ratios of equal \
      configurations shows a difference by chance.",
 ];

@@ -134,11 +134,11 @@ pub(super) fn environment(data: &Data) -> Table {
     let is_external = data.runs.iter().any(Run::is_external);
     let caption = Text::parse(if is_external {
         "The machine of the load generator. The result files do not describe the machines of a cluster \
-         that was already running. fdatasync was measured before the first run, on the idle machine."
+         that was already running. fdatasync was measured before the first run."
     } else if data.sources.iter().any(|source| source.testbed.is_some()) {
-        "The machine of the load generator. fdatasync was measured before the first run, on the idle machine."
+        "The machine of the load generator. fdatasync was measured before the first run."
     } else {
-        "fdatasync was measured before the first run, on the idle machine."
+        "fdatasync was measured before the first run."
     });
     let mut table = Table::new("environment", caption, &columns);
     for (name, value) in ENVIRONMENT {

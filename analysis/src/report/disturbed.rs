@@ -88,7 +88,7 @@ fn sentences(context: &Context<'_>, groups: &[&Group<'_>], reader: Reader) -> Ve
             Reader::Examiner => "the length of the run",
         };
         found.push(format!(
-            "{} of {total} runs did not reach a steady state, so their figures depend on {times}: {}{}.",
+            "At least {} of {total} runs did not reach a steady state, so their figures depend on {times}. In one, {}{}.",
             unsteady.len(),
             first.any().steady,
             reader.reference(&first.name)

@@ -147,10 +147,13 @@ fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
             words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
         };
         assert!(!text().contains("two rules"));
-        // The third column from the end is `overloaded`, which only the current rule fills.
+        // Only the current rule fills the column `overloaded`. It and all later columns are empty here.
         let path = current[0].join("runs.csv");
         let rows = fs::read_to_string(&path).unwrap();
-        fs::write(path, rows.replace(",,,\n", ",0,,\n")).unwrap();
+        let mut from_end = rows.lines().next().unwrap().rsplit(',');
+        let later = ",".repeat(from_end.position(|it| it == "overloaded").unwrap());
+        let filled = rows.replace(&format!(",{later}\n"), &format!(",0{later}\n"));
+        fs::write(path, filled).unwrap();
         assert_eq!(
             [text(), text()].map(|it| it.contains("two rules")),
             [is_named; 2]

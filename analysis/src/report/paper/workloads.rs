@@ -17,7 +17,8 @@ use crate::report::text::Text;
 const CAPTION: &str = "\
 A number of clients means a *closed loop*: each client waits for an answer before it goes on. A rate means an *open loop*: \
 operations are due at their own times. A *read* asks for the messages of a room, and an *inbox read* for those of all rooms of \
-a user. Reads are linearizable unless the text says otherwise. A size with “about” is a median.";
+a user. Reads are linearizable unless the text says otherwise. A size with “about” is a median. The shares of a stress run \
+count only its successful operations.";
 
 /// A load with a smaller share of sends has many more reads than writes.
 const MOSTLY_READS: f64 = 0.25;

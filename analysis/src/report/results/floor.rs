@@ -21,7 +21,7 @@ use crate::report::{english, phrases, trials};
 
 const CAPTION: &str = "\
 *Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
-own time is that of an fdatasync that overwrites, as the log's do, on the idle machine. With several clients, a send also waits for those of others.";
+own time is that of an fdatasync that overwrites, as the log's do, before the first run. With several clients, a send also waits for those of others.";
 
 const ON_HOSTS: &str =
     " On hosts, the floor includes the measured round trips, as if the best-placed replica led.";

@@ -63,8 +63,10 @@ impl fmt::Display for Miss {
             return write!(f, "{operation}: {measured}");
         }
         write!(f, "{operation}: {what} {measured}, bound {bound}")?;
-        match factor {
-            Some(factor) if *factor >= 10.0 => write!(f, " (off by a factor of {factor:.0})"),
+        // A rate misses its bound from below.
+        let factor = factor.map(|it| it.max(it.recip()));
+        match factor.filter(|it| it.is_finite()) {
+            Some(factor) if factor >= 10.0 => write!(f, " (off by a factor of {factor:.0})"),
             Some(factor) => write!(f, " (off by a factor of {factor:.2})"),
             None => Ok(()),
         }

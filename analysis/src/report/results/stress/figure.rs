@@ -54,7 +54,7 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
                 "Each replica has three rows. The first shows its role and term once a second, with a gap where it did \
                  not answer. The second shows its faults.{letters} The third shows how many entries it is behind the \
                  foremost replica, on the logarithmic scale at the right. Dark bars count the entries that its log \
-                 lacks, and light bars those that it has stored but not yet applied.{lanes}"
+                 lacks, and light bars all that it has not applied. Both leave out entries that no replica has applied yet.{lanes}"
             ),
         };
         Figure::from_plot(faults::draw(&input), &what)
