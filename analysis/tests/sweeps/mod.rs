@@ -221,7 +221,10 @@ fn unsteady_trials_count_and_are_named_if_they_are_long_or_the_majority() {
         let warnings = draft.summary().warnings.concat();
         let expected = format!("{unsteady} of 3 runs did not reach a steady state");
         assert_eq!(warnings.contains(&expected), is_named, "{warnings}");
-        assert_eq!(warnings.contains("--duration: the rate fell"), is_named);
+        assert_eq!(
+            warnings.contains("--duration. In one, the rate fell"),
+            is_named
+        );
     }
 }
 
