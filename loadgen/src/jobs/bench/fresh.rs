@@ -193,9 +193,8 @@ impl Bench {
             audited: true,
             writes_samples: self.writes_samples,
         };
-        let audited = run
-            .measure(&scenario, &context, Some(&mut *cluster), steps, progress)
-            .await;
+        let audited =
+            Box::pin(run.measure(&scenario, &context, Some(&mut *cluster), steps, progress)).await;
         progress.stage("stopping the cluster");
         let is_data_wanted =
             matches!(&audited, Ok(Some(audited)) if !is_fine(&audited.facts.audit));

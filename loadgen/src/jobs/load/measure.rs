@@ -74,7 +74,7 @@ pub(crate) async fn measure(
     progress: &mut Progress,
     steps: Steps<'_>,
 ) -> Result<Option<Done>, RunError> {
-    let measuring = run.measure(scenario, context, None, steps, progress);
+    let measuring = Box::pin(run.measure(scenario, context, None, steps, progress));
     let Some(audited) = measuring.await? else {
         return Ok(None);
     };

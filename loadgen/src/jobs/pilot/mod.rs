@@ -70,9 +70,9 @@ impl Run {
             );
             ramp.is_over(planned)
         };
-        let measured = self
-            .load_unrecorded(&scenario, context, clients, LONGEST_PILOT, look)
-            .await?;
+        let measured =
+            Box::pin(self.load_unrecorded(&scenario, context, clients, LONGEST_PILOT, look))
+                .await?;
         if let audit::Verdict::Violated(wrong) =
             self.without_audit(&measured, audit::Verdict::Skipped)
         {

@@ -56,6 +56,8 @@ pub(crate) struct Audited {
 impl Run {
     /// Sets the run up, loads the cluster and audits it. With a `launcher`, it also carries out the workload's faults.
     /// Returns `None` if the run was interrupted before the load.
+    ///
+    /// The future is large, so callers box it. Otherwise its copies in their frames overflow a stack of 2 MiB.
     pub(crate) async fn measure(
         &self,
         scenario: &Scenario,

@@ -36,7 +36,8 @@ impl Run {
         // Without listeners, this load does not fix the window in which deliveries are measured.
         workload.listening = None;
         let scenario = Scenario::new(workload, self.seed, None)?;
-        let loading = self.load_unrecorded(&scenario, context, clients, length, |_| false);
+        let loading =
+            Box::pin(self.load_unrecorded(&scenario, context, clients, length, |_| false));
         Ok(loading.await?.clients)
     }
 
