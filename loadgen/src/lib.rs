@@ -25,7 +25,7 @@
 //! | `launch` | the processes of a cluster, and their links |
 //! | `hosts` | clusters on other machines, through an agent on each |
 //! | `scrape` | the replicas' metrics during a load |
-//! | `check` | a system file's interface, the sync check and steadiness |
+//! | `check` | a system file's interface, and the sync check |
 //! | `faults` | schedules of faults, and the injector |
 //! | `jobs` | the lifecycle of a run; `bench`, `load`, `find-max` and `stress` |
 
