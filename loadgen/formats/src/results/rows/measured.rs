@@ -1,7 +1,7 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new column needs a variant of [`MeasuredColumn`], its place in `column.rs`, the code that sets it, and a line in
-//! `docs/files.md`.
+//! [`MeasuredColumn`] is released, so a new column needs a type that can grow. It also needs its place in `column.rs`, the code
+//! that sets it, and a line in `docs/files.md`.
 
 use std::collections::BTreeMap;
 
