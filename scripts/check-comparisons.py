@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np  # type: ignore[import-not-found, unused-ignore]
 from scipy import stats  # type: ignore[import-not-found, import-untyped, unused-ignore]
 
-EXAM = Path(__file__).parent.parent / "results/20261229T190302Z-exam"
+EXAM = Path(__file__).parent.parent / "results/exam"
 # The number of replicas of each side, and the trials that get a stall.
 SIDES = {"1": [2], "3": [1, 2, 3, 5, 8, 9]}
 STALL_US = 900_000

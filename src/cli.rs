@@ -42,8 +42,8 @@ Examples:
     telegraft cluster --page --replicas 5
 
   Measure all questions of a report, and write a paper in LaTeX:
-    telegraft bench exam --out results/exam
-    telegraft report results/exam --paper paper
+    telegraft bench exam --out results/my-exam
+    telegraft report results/my-exam --paper paper
 
   Kill replicas and cut their links for a minute, and check every answer:
     telegraft stress";

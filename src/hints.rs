@@ -14,7 +14,7 @@ fn tip(word: &str) -> Option<String> {
     let bench = format!("bench {word}");
     let (arguments, effect) = match word {
         "paper" => (
-            "report results/exam --paper paper",
+            "report results/my-exam --paper paper",
             "writes a paper from the results of `bench exam`",
         ),
         "page" | "demo" => ("cluster --page", "shows a running cluster in a browser"),
@@ -72,7 +72,7 @@ mod tests {
         for (word, expected) in [
             ("exam", "telegraft bench exam"),
             ("chat", "telegraft bench chat"),
-            ("paper", "telegraft report results/exam --paper paper"),
+            ("paper", "telegraft report results/my-exam --paper paper"),
             ("page", "telegraft cluster --page"),
             ("demo", "telegraft cluster --page"),
             ("status", "telegraft admin status"),

@@ -27,8 +27,8 @@ Examples:
     telegraft report results --out all
 
   Measure all five questions, and make a PDF of them:
-    telegraft bench exam --out results/exam
-    telegraft report results/exam --paper paper
+    telegraft bench exam --out results/my-exam
+    telegraft report results/my-exam --paper paper
     cd paper && pdflatex main && pdflatex main
 
   Read the numbers with another program:

@@ -104,7 +104,7 @@ fn is_of(kind: &str, value: &str) -> bool {
 
 #[test]
 fn the_page_has_the_columns_of_the_csv_files() {
-    let peers = "results/20261229T193100Z-peers";
+    let peers = "results/peers";
     let search = "analysis/tests/data/search";
     check_columns::<RunLine>(&[peers, search]);
     check_columns::<IntervalRow>(&[peers]);
@@ -183,7 +183,7 @@ fn check_fields(heading: &str, written: &BTreeMap<String, BTreeSet<&'static str>
 
 #[test]
 fn the_page_has_the_fields_of_the_environment() {
-    let text = read("results/20261229T231216Z-conditions/environment.json");
+    let text = read("results/conditions/environment.json");
     let environment: Environment = serde_json::from_str(&text).unwrap();
     check_fields("## `environment.json`", &fields(&environment));
 

@@ -125,9 +125,7 @@ fn golden(path: &Path, text: &str) {
 
 /// Compares a run in `results/` with its committed report and the pictures that this shows.
 fn check_committed(name: &str) {
-    let committed = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../results")
-        .join(name);
+    let committed = committed(name);
     let dir = tempfile::tempdir().unwrap();
     let copy = dir.path().join(name);
     fs::create_dir(&copy).unwrap();
@@ -154,10 +152,9 @@ fn committed_names() -> impl Iterator<Item = &'static str> {
 
 /// Returns the committed run of a suite.
 fn committed(suite: &str) -> PathBuf {
-    let name = committed_names().find(|it| it.ends_with(&format!("-{suite}")));
     Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../results")
-        .join(name.unwrap())
+        .join(suite)
 }
 
 #[test]

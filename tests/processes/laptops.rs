@@ -183,10 +183,7 @@ async fn the_files_that_a_mac_adds_change_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_summary_names_a_damaged_file_and_uses_none_of_its_elections() {
     let dir = TempDir::new().expect("a directory");
-    let committed = Results::open(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/results/20261228T085536Z-elections"
-    ));
+    let committed = Results::open(concat!(env!("CARGO_MANIFEST_DIR"), "/results/elections"));
     file(dir.path(), "runs.csv", &committed.text("runs.csv"));
     let summary_with = async |elections: &str| {
         file(dir.path(), "elections.csv", elections);

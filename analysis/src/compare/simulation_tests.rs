@@ -18,7 +18,7 @@ const SEED: u64 = 20_260_302;
 /// Returns the closed loops with at least eight trials, and with sends and reads like the recipe's nine rows.
 fn real_configurations() -> Vec<Configuration> {
     let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
-    let runs = ["20261229T190302Z-exam", "20261229T193100Z-peers"].map(|it| results.join(it));
+    let runs = ["exam", "peers"].map(|it| results.join(it));
     let mut all = pairs::configurations(&Data::read(&runs).unwrap());
     for one in &mut all {
         one.trials

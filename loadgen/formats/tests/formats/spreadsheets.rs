@@ -13,7 +13,7 @@ fn committed(run: &str) -> PathBuf {
         .join(run)
 }
 
-const ELECTIONS: &str = "20261228T085536Z-elections";
+const ELECTIONS: &str = "elections";
 
 /// Returns the names and the rows of a file.
 fn table(path: &Path) -> (Vec<String>, Vec<Vec<String>>) {
@@ -62,7 +62,7 @@ fn for_each_file(saved: fn(&str) -> String, check: fn(usize, usize) -> bool) {
         changed_and_refused::<RunLine>(ELECTIONS, saved),
         changed_and_refused::<ElectionRow>(ELECTIONS, saved),
         changed_and_refused::<StageRow>(ELECTIONS, saved),
-        changed_and_refused::<EventRow>("20261229T193100Z-peers", saved),
+        changed_and_refused::<EventRow>("peers", saved),
         changed_and_refused::<ClusterRow>(ELECTIONS, saved),
     ];
     assert!(
