@@ -45,12 +45,14 @@ fn documented_in(page: &str, heading: &str) -> Vec<Field> {
     lines
         .skip(2)
         .take_while(|line| line.starts_with('|'))
-        .map(|line| {
+        .flat_map(|line| {
             let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-            Field {
-                name: cells[1].replace('`', ""),
-                kind: cells[2].to_owned(),
-            }
+            let (names, kind) = (cells[1], cells[2]);
+            // Fields of one type may share a row.
+            names.split(", ").map(move |name| Field {
+                name: name.replace('`', ""),
+                kind: kind.to_owned(),
+            })
         })
         .collect()
 }
@@ -115,14 +117,12 @@ fn the_page_has_the_columns_of_the_csv_files() {
     assert_eq!(names(&elections), ElectionRow::columns());
     check_columns::<ProbeRow>(&[search]);
 
-    let page = read("docs/files.md").replace('\n', " ");
+    let page = read("docs/upgrade.md");
     for column in [
         RunRow::optional_columns()[0],
         IntervalRow::optional_columns()[0],
     ] {
-        assert!(page.contains(&format!(
-            "versions lack `{column}` and the columns below it"
-        )));
+        assert!(page.contains(&format!("may lack `{column}` and the columns below it")));
     }
 }
 
