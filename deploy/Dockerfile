@@ -1,6 +1,7 @@
 # Build it in the repository's root: docker build -f deploy/Dockerfile -t telegraft .
 FROM rust:1-trixie AS build
 WORKDIR /source
+# The copy includes `.git`, from which the build takes the revision for its reports. The final image has only the program.
 COPY . .
 RUN cargo install --locked --path . --root /installed
 
