@@ -1,7 +1,9 @@
-//! Removes repetitions from lists and groups their items, without changing their order.
+//! Lists without repetitions, in groups, and as text. The items keep their order.
 
 use std::collections::HashMap;
 use std::hash::Hash;
+
+use crate::number::spread;
 
 /// Returns the items without repetitions, in the order of their first appearance.
 pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
@@ -44,4 +46,28 @@ pub(crate) fn grouped_by_fit<T>(
         }
     }
     groups
+}
+
+/// Splits items into the fewest parts of similar size with at most `most` items.
+pub(crate) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> {
+    let parts = items.len().div_ceil(most).max(1);
+    items.chunks(items.len().div_ceil(parts).max(1))
+}
+
+/// For example `a, b and c`.
+pub(crate) fn listed(items: &[String], and: &str) -> String {
+    match items {
+        [] => String::new(),
+        [one] => one.clone(),
+        [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
+    }
+}
+
+/// Returns `1.20 to 3.40`, or one number if the least and the greatest value read the same. `None` without values.
+pub(crate) fn span(
+    values: impl IntoIterator<Item = f64>,
+    digits: fn(f64) -> String,
+) -> Option<String> {
+    let found = spread(values)?;
+    Some(distinct([found.min, found.max].map(digits)).join(" to "))
 }

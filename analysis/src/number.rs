@@ -110,30 +110,30 @@ pub(crate) fn sig3(value: f64) -> String {
 }
 
 /// Returns a setting without trailing zeros: `10`, `0.5`.
-pub(crate) fn plain(value: f64) -> String {
+pub(crate) fn all_digits(value: f64) -> String {
     Number::setting(value).to_string()
 }
 
 /// Returns seconds to the millisecond, because a count of operations may end a run at any time.
-pub(crate) fn plain_seconds(seconds: f64) -> String {
-    plain((seconds * 1e3).round() / 1e3)
+pub(crate) fn rounded_seconds(seconds: f64) -> String {
+    all_digits((seconds * 1e3).round() / 1e3)
 }
 
 /// Rounds to tenths, or from 10 on to a whole number.
-fn short(value: f64) -> Number {
+fn tenths_or_whole(value: f64) -> Number {
     let decimals = i32::from(value.abs() < 9.95);
     Number { value, decimals }
 }
 
 /// Returns a factor: `1.5`, `12`.
 pub(crate) fn times(ratio: f64) -> String {
-    plain(short(ratio).apart_from(1.0).rounded())
+    all_digits(tenths_or_whole(ratio).apart_from(1.0).rounded())
 }
 
 /// Returns by how many percent a ratio differs from 1, without a sign: `4.8`, `12`. Rounding gives neither 0 nor 100.
 pub(crate) fn percent_off(ratio: f64) -> String {
-    let percent = short((ratio - 1.0).abs() * 100.0);
-    plain(percent.apart_from(0.0).apart_from(100.0).rounded())
+    let percent = tenths_or_whole((ratio - 1.0).abs() * 100.0);
+    all_digits(percent.apart_from(0.0).apart_from(100.0).rounded())
 }
 
 /// Returns the same with its sign: `+4.8`, `−12`.
@@ -192,11 +192,11 @@ mod tests {
         ] {
             assert_eq!(sig3(value), text);
         }
-        assert_eq!(plain(10.0), "10");
-        assert_eq!(plain(0.5), "0.5");
-        assert_eq!(plain(100.0), "100");
-        assert_eq!(plain(12_340.0), "12,340");
-        assert_eq!(plain(0.1 + 0.2), "0.3");
+        assert_eq!(all_digits(10.0), "10");
+        assert_eq!(all_digits(0.5), "0.5");
+        assert_eq!(all_digits(100.0), "100");
+        assert_eq!(all_digits(12_340.0), "12,340");
+        assert_eq!(all_digits(0.1 + 0.2), "0.3");
         assert_eq!(count(1_000), "1,000");
         assert_eq!(count(999), "999");
     }

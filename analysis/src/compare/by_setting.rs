@@ -12,8 +12,8 @@ use crate::groups::group::as_planned;
 use crate::input::data::Data;
 use crate::input::system::{asked_for_same_reads, is_baseline, with_replicas};
 use crate::lists::distinct;
-use crate::number::plain;
-use crate::report::english;
+use crate::number::all_digits;
+use crate::report::wording::english;
 
 /// The pairs of configurations that differ in one setting, and the configurations that have no partner.
 pub(super) struct Matches {
@@ -167,8 +167,8 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &str) -> N
             (format!("with {value}"), as_given)
         }
         _ => (
-            english::with(&english::setting(setting, to)),
-            english::with(&english::again(setting, from)),
+            english::with_or_without(&english::setting(setting, to)),
+            english::with_or_without(&english::second_value(setting, from)),
         ),
     };
     Names {
@@ -211,7 +211,7 @@ fn differ_in(one: &Configuration, other: &Configuration, setting: Setting) -> bo
         let connections = (setting != Setting::Clients).then_some(row.connections);
         // Measured durations differ in their last digits, so they are compared as printed. With a count, they are a result.
         let is_timed = !Setting::Operations.is_unusual(row);
-        let times = (row.warmup_s, is_timed.then(|| plain(row.duration_s)));
+        let times = (row.warmup_s, is_timed.then(|| all_digits(row.duration_s)));
         (load, connections, times)
     };
     Setting::ALL.into_iter().all(same) && rest(a) == rest(b)

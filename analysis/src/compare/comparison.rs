@@ -16,7 +16,7 @@ use crate::input::data::Data;
 use crate::input::run::{Run, unusual_values};
 use crate::input::situations::Standing;
 use crate::lists::distinct;
-use crate::report::precision::shortfalls;
+use crate::report::sections::precision::shortfalls;
 
 /// What the two sides of a comparison are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -15,8 +15,8 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
-use crate::number::{plain, spread};
-use crate::report::text::shortened;
+use crate::number::{all_digits, spread};
+use crate::report::document::text::shortened;
 
 /// A configuration and its trials. A configuration without a valid trial is kept too, so that the comparison can name it.
 #[derive(Clone, Debug)]
@@ -201,7 +201,7 @@ impl Configuration {
     /// Describes how long its trials are: `4 s after a warm-up of 1 s`.
     fn length(&self) -> Option<String> {
         let row = self.row.as_ref()?;
-        let (duration, warmup) = (plain(row.duration_s), plain(row.warmup_s));
+        let (duration, warmup) = (all_digits(row.duration_s), all_digits(row.warmup_s));
         if let Some(count) = Setting::Operations.of(row) {
             return Some(format!("{count} operations after a warm-up of {warmup} s"));
         }
@@ -470,7 +470,7 @@ fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String 
     let all = |row: &RunLine| {
         let all = settings(row).into_iter();
         let mut all: Vec<_> = all.map(|(it, value)| (it.name(), value)).collect();
-        all.push(("duration (s)", plain(row.duration_s)));
+        all.push(("duration (s)", all_digits(row.duration_s)));
         all
     };
     let mut differ: Vec<String> = all(row)

@@ -58,8 +58,8 @@ impl LogTag {
     pub fn file_name(&self, log: &Path, names: &mut FileNames) -> String {
         let stem = log.file_stem().unwrap_or_default().to_string_lossy();
         names.add(match self.tag.as_str() {
-            "" => plain(&stem),
-            tag => format!("{}.{}", plain(&stem), plain(tag)),
+            "" => safe_name(&stem),
+            tag => format!("{}.{}", safe_name(&stem), safe_name(tag)),
         })
     }
 }
@@ -99,7 +99,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     let (mut names, mut files) = (FileNames::default(), Vec::new());
     let mut write = |directory: &str, name: &str, tag: &str, text: String| {
         // Different names may become equal when special characters are replaced.
-        let stem = format!("{}.{}", plain(name), plain(tag));
+        let stem = format!("{}.{}", safe_name(name), safe_name(tag));
         let path = out.join(names.add(format!("{directory}/{stem}")));
         fs::create_dir_all(out.join(directory)).map_err(io_failure("make", &path))?;
         fs::write(&path, text).map_err(io_failure("write", &path))?;
@@ -181,7 +181,7 @@ fn missing(runs: &[&Run], tag: &str) -> u64 {
 }
 
 /// Returns a name of letters, digits, `.`, `_` and `-`, which does not start with `.`.
-fn plain(name: &str) -> String {
+fn safe_name(name: &str) -> String {
     let mut plain = String::new();
     for c in name.chars().take(NAME_LETTERS) {
         match c {
@@ -206,12 +206,12 @@ mod tests {
     #[test]
     fn special_characters_in_names_are_replaced() {
         assert_eq!(
-            plain("chat-telegraft ×3, durability none"),
+            safe_name("chat-telegraft ×3, durability none"),
             "chat-telegraft-x3-durability-none"
         );
-        assert_eq!(plain("../../etc"), "-.-..-etc");
-        assert_eq!(plain(".hidden"), "-hidden");
-        assert_eq!(plain(""), "-");
+        assert_eq!(safe_name("../../etc"), "-.-..-etc");
+        assert_eq!(safe_name(".hidden"), "-hidden");
+        assert_eq!(safe_name(""), "-");
     }
 
     #[test]

@@ -6,7 +6,7 @@ use telegraft_formats::results::{ArrivalModel, NOTHING, RunLine};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::AS_NEEDED;
 
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// Something that describes a configuration, besides its workload, system and replicas. It is displayed as its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Aspect {
             Aspect::Of(setting) => setting.text(row),
             Aspect::Connections if row.connections == AS_NEEDED => NOTHING.to_owned(),
             Aspect::Connections => row.connections.to_string(),
-            Aspect::WarmUp => plain(row.warmup_s),
+            Aspect::WarmUp => all_digits(row.warmup_s),
         }
     }
 

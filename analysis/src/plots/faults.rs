@@ -11,7 +11,7 @@ use super::style::{Marker, Paint, Role, looks};
 use super::text::{fit, float, list, sane, three_digits, width};
 use super::time::{COARSE, FINE, describe_rates, extent, rate};
 use super::{Colour, Heading, Plot};
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// The height of the lane for one kind of fault, in pixels.
 const LANE: f64 = 22.0;
@@ -158,7 +158,7 @@ fn caption(input: &Faults, length: f64) -> Vec<String> {
     if length > 1.0 && !fine {
         caption.push(format!(
             "A point stands for {} seconds, of which it is the mean.",
-            plain(length)
+            all_digits(length)
         ));
     }
     if input.leaders_s.iter().any(|at_s| sane(*at_s).is_some()) {

@@ -9,7 +9,7 @@ use super::style::looks;
 use super::text::{list, not_drawn, sane, three_digits};
 use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// The data for the plot of lag over time.
 #[derive(Clone, Debug, Default)]
@@ -108,7 +108,7 @@ fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
         ));
     }
     if length > 1.0 {
-        let length = plain(length);
+        let length = all_digits(length);
         caption.push(format!("A point is the worst of {length} seconds."));
     }
     caption.extend(marks.caption());
@@ -125,7 +125,7 @@ fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> Strin
             format!(" ({} ms)", three_digits(most * 1000.0 / rate))
         });
         let mean = three_digits(mean(&values));
-        let most = plain(most);
+        let most = all_digits(most);
         let entries = if most == "1" { "entry" } else { "entries" };
         format!("{name} at most {most} {entries}{ms}, mean {mean}")
     };

@@ -6,7 +6,7 @@ use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{fit, float, sane, three_digits, width};
 use super::{Mark, MarkKind};
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
 const MOST_POINTS: f64 = 280.0;
@@ -202,7 +202,7 @@ impl<'a> Marks<'a> {
 
     /// Describes the marks in the alternative text; empty without marks.
     pub(super) fn alt(&self) -> String {
-        let describe = |mark: &&Mark| format!("{} at {} s", mark.label, plain(mark.at_s));
+        let describe = |mark: &&Mark| format!("{} at {} s", mark.label, all_digits(mark.at_s));
         let described: Vec<String> = self.marks.iter().map(describe).collect();
         if described.is_empty() {
             String::new()

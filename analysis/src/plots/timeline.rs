@@ -8,7 +8,7 @@ use super::style::{Marker, Paint, looks};
 use super::text::{float, list, not_drawn, sane, three_digits};
 use super::time::{COARSE, FINE, Marks, describe_rates, extent, greatest, in_buckets, rate};
 use super::{Colour, Heading, Latency, Mark, Plot};
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]
@@ -104,7 +104,7 @@ fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Ve
         format!(
             "A point stands for {} seconds: of throughput their mean, of p99 the worst of their \
              seconds.",
-            plain(length)
+            all_digits(length)
         )
     } else if fine {
         "A point of the p99 stands for one second.".to_owned()

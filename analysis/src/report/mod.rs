@@ -1,86 +1,36 @@
 //! Writes reports of result directories: `report.md`, `report.html`, their tables and plots, and a
 //! shorter text for the terminal.
 //!
-//! A report is a document of sections, tables and figures, which is independent of the output
-//! formats:
+//! Each layer uses only the layers that this table lists before it:
 //!
-//! | file | contents |
+//! | layer | contents |
 //! |---|---|
-//! | `compose.rs` | puts the parts of a report together |
-//! | `topics.rs` | the questions in their order, each with its answers and its section |
-//! | `varied.rs` | which settings were varied, which decides what a report begins with |
-//! | `design.rs`, `results/`, `original.rs`, `threats.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
-//! | `left_out.rs` | results that the summary does not show |
-//! | `warnings.rs`, `disturbed.rs` | why a figure may be wrong, and which disturbances need only a note |
-//! | `phrases.rs`, `english.rs`, `site.rs` | the words that the parts share |
-//! | `document.rs`, `table/`, `text.rs` | what the parts consist of |
-//! | `markdown.rs`, `terminal.rs`, `html.rs`, `json.rs` | the output formats |
-//! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
-//! | `user_table/` | the report of a table that Telegraft has not written |
-//! | `paper/` | a LaTeX project with a part of the report |
+//! | `document/` | sections, tables, figures and text, independent of the output formats |
+//! | `wording/` | the words, cells and colours that the sections share |
+//! | `sections/` | what a report says |
+//! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
+//! | `paper/`, `user_table/` | a LaTeX project with a part of the report; the report of a table that Telegraft has not written |
 
-mod audit;
-mod caveats;
-mod cells;
-mod colours;
-mod compose;
-mod conditions;
-mod context;
-mod design;
-mod disturbed;
 pub(crate) mod document;
-mod earlier;
-pub(crate) mod english;
-mod facets;
-mod figures;
-mod files;
-mod hosts;
-mod html;
-mod json;
-mod left_out;
-pub(crate) mod lists;
-pub(crate) mod markdown;
-mod not_counted;
-mod original;
-mod over_time;
-pub(crate) mod own_files;
+pub(crate) mod output;
 mod paper;
-mod phrases;
-pub(crate) mod precision;
-mod reader;
-mod reproduce;
-mod results;
-mod runs;
-mod site;
-mod summary;
-mod sweep_figures;
-pub(crate) mod table;
-mod terminal;
-pub(crate) mod text;
-mod threats;
-mod topics;
-mod trials;
+pub(crate) mod sections;
 mod user_table;
-mod values;
-mod varied;
-mod warnings;
+pub(crate) mod wording;
 
 use std::path::{Path, PathBuf};
 
-pub use audit::Audit;
-use compose::compose;
-use context::Context;
-use document::Document;
 #[doc(hidden)]
-pub use html::COLOURS;
+pub use output::html::COLOURS;
 #[doc(hidden)]
 pub use paper::{Paper, write_paper, write_paper_with};
+pub use sections::answers::{Answer, Question};
 #[doc(hidden)]
-pub use precision::precision_reached;
-use summary::Layout;
-pub use summary::{Answer, Question, Row, Summary};
+pub use sections::precision::precision_reached;
+pub use sections::summary::{Row, Summary};
 #[doc(hidden)]
 pub use user_table::TableReport;
+pub use wording::audit::Audit;
 
 use telegraft_formats::results::Percentile;
 
@@ -88,6 +38,11 @@ use crate::AnalysisError;
 use crate::input::data::Data;
 #[doc(hidden)]
 pub use crate::input::locate::{default_out, is_user_table};
+use document::Document;
+use output::{earlier, files, json, markdown, terminal, values};
+use sections::compose::compose;
+use sections::summary::Layout;
+use wording::context::Context;
 
 /// A report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -191,7 +146,7 @@ impl Draft {
     /// If a `runs.csv` is not empty but has no readable run.
     pub fn json(&self) -> Result<String, AnalysisError> {
         self.data.readable()?;
-        Ok(json::everything(&self.data, &self.document, &self.summary))
+        Ok(json::report_json(&self.data, &self.document, &self.summary))
     }
 
     /// Writes the report's files into `out`, which is created if necessary. Removes tables and

@@ -2,9 +2,10 @@
 
 use super::error::Problem;
 use super::markers::MarkerKind;
-use crate::report::document::{Block, Document, Figure, Section};
-use crate::report::table::{Cell, ColumnKind, MARK, Table};
-use crate::report::text::{Text, escape, first_sentence};
+use crate::report::document::text::{escape, first_sentence};
+use crate::report::document::{
+    Block, Cell, ColumnKind, Document, Figure, MARK, Section, Table, Text,
+};
 
 /// Returns the link target of the figure with the given name.
 pub(super) type Link<'a> = dyn Fn(&str) -> Result<String, Problem> + 'a;

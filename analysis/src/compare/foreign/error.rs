@@ -1,7 +1,7 @@
 //! Errors in a tool's output.
 
 use super::tool::Tool;
-use crate::number::plain;
+use crate::number::all_digits;
 
 /// What `compare` can read, for error messages.
 const READ: &str = "compare reads result directories, and the text output of YCSB, hey, oha and \
@@ -34,7 +34,7 @@ pub(super) enum Reason {
     #[error(
         "the rate and the time of this summary amount to {} requests, but it lists {} responses \
          and errors: it is cut off or edited",
-        plain(stated.round()), plain(*listed)
+        all_digits(stated.round()), all_digits(*listed)
     )]
     WrongCount { stated: f64, listed: f64 },
     #[error(

@@ -1,6 +1,6 @@
 //! Warnings about a tool's output that could be read.
 
-use crate::number::{plain, sig3};
+use crate::number::{all_digits, sig3};
 use crate::stats::NOISE;
 
 /// Something that the reader of a comparison should know about a run or a file.
@@ -15,7 +15,7 @@ pub(super) enum Warning {
     #[error(
         "hey's percentiles and statuses cover only the first million of {} responses; the others \
          are assumed to be alike",
-        plain(.0.round())
+        all_digits(.0.round())
     )]
     FirstMillion(f64),
     #[error("its {0} runs count as trials, which is right only if they had the same options")]
@@ -28,7 +28,7 @@ pub(super) enum Warning {
     NoCounts,
     #[error(
         "it lists {} operations, but its throughput covers only {}; some may be parts of others",
-        plain(*listed), plain(stated.round())
+        all_digits(*listed), all_digits(stated.round())
     )]
     Surplus { stated: f64, listed: f64 },
     #[error(transparent)]
@@ -44,7 +44,7 @@ pub(super) enum Gap {
     P99 { op: String, hint: &'static str },
     #[error("it has no `{0}` operations, which other trials have")]
     Operation(String),
-    #[error("it lists only {} of its {} operations", plain(*listed), plain(stated.round()))]
+    #[error("it lists only {} of its {} operations", all_digits(*listed), all_digits(stated.round()))]
     Unlisted { stated: f64, listed: f64 },
     #[error("line {0} has a figure that belongs to no run that could be read")]
     StrayFigure(u64),

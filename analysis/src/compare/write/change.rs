@@ -2,7 +2,7 @@
 
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
-use crate::number::{TIMES, percent_off, plain, times};
+use crate::number::{TIMES, all_digits, percent_off, times};
 use crate::stats::{Interval, Verdict};
 
 /// How much larger a value is than another.
@@ -42,7 +42,7 @@ pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
     };
     match (found.verdict(), found.unseen_range()) {
         (Verdict::WithinNoise, _) => {
-            format!("same within {} %", plain((found.noise * 100.0).ceil()))
+            format!("same within {} %", all_digits((found.noise * 100.0).ceil()))
         }
         (verdict, Some(range)) => format!("{verdict} ({range})"),
         (_, None) => change(row),

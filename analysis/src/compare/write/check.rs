@@ -7,14 +7,14 @@ use crate::compare::control::MachineChange;
 use crate::compare::judgement::{Judgement, Regressions};
 use crate::compare::pairs::Subject;
 use crate::compare::rows::MetricRow;
-use crate::number::{percent_off, plain};
-use crate::report::lists::listed;
+use crate::lists::listed;
+use crate::number::{all_digits, percent_off};
 use crate::stats::Better;
 
 impl Comparison {
     /// Returns the sentence that matches the judgement.
     pub(super) fn sentence_of_check(&self, found: &Regressions) -> String {
-        let (limit, baseline) = (plain(found.limit * 100.0), &self.baseline);
+        let (limit, baseline) = (all_digits(found.limit * 100.0), &self.baseline);
         match found.judgement() {
             Judgement::Regressed => {
                 let rank = |row: &MetricRow| (row.is_main, weight_of(row));

@@ -9,8 +9,8 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
-use crate::number::{Number, plain, signed_percent};
-use crate::report::table::Cell;
+use crate::number::{Number, all_digits, signed_percent};
+use crate::report::document::Cell;
 use crate::stats::{CONFIDENCE, confidence};
 
 /// One measure of one operation on all sides, of which a trend has more than two.
@@ -41,7 +41,9 @@ impl Line<'_> {
 
 /// States the number and the length of the trials: `5 trials of 10 s`.
 pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
-    let seconds = sample.seconds.map(|it| plain(Number::sig3(it).rounded()));
+    let seconds = sample
+        .seconds
+        .map(|it| all_digits(Number::sig3(it).rounded()));
     let length = seconds.map_or(String::new(), |seconds| format!(" of {seconds} s"));
     match sample.count() {
         1 => format!("1 trial{length}"),
@@ -151,7 +153,7 @@ impl Comparison {
                 value: share * 100.0,
                 decimals: 1,
             };
-            plain(number.apart_from(100.0).rounded())
+            all_digits(number.apart_from(100.0).rounded())
         };
         let each = format!(
             "The range of a change has {} % confidence",

@@ -8,12 +8,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::lines::{Line, trials};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::rows::MetricRow;
-use crate::number::{Number, plain, signed_percent};
-use crate::report::document::{Block, Document, Figure, Section};
-use crate::report::markdown::page;
-use crate::report::own_files::is_plot;
-use crate::report::table::{Cell, Column, MARK, Table};
-use crate::report::text::Text;
+use crate::number::{Number, all_digits, signed_percent};
+use crate::report::document::{Block, Cell, Column, Document, Figure, MARK, Section, Table, Text};
+use crate::report::output::markdown::page;
+use crate::report::output::own_files::is_plot;
 use crate::stats::{ALPHA, MIN_TRIALS};
 use crate::{AnalysisError, io_failure};
 
@@ -89,7 +87,7 @@ impl Comparison {
             if lines.is_empty() {
                 lines.push("none".to_owned());
             }
-            let limit = plain(regressions.limit * 100.0);
+            let limit = all_digits(regressions.limit * 100.0);
             add(&format!("Regressions of more than {limit} %"), lines);
         }
         add("What is not in the table", self.left_out(usize::MAX));
@@ -112,7 +110,7 @@ impl Comparison {
             "A figure covers all trials that count. Δ is the change from {a} to {b}, in the trials that both share. A difference \
              is seen if its range excludes 0 and does not lie wholly within {} %. The range excludes 0 exactly if p is below {ALPHA}. \
              A range needs {MIN_TRIALS} trials on each side. Rates are compared only for closed loops.",
-            plain(self.noise * 100.0),
+            all_digits(self.noise * 100.0),
         );
         let mut table = Table::new("comparison", Text::plain(caption), &columns);
         table.notes = self.explanations().into_iter().map(Text::plain).collect();
@@ -159,7 +157,7 @@ fn p_value(p: f64) -> String {
         return format!("<{LEAST_P}");
     }
     let decimals = if p < 0.01 { 4 } else { 3 };
-    plain(Number { value: p, decimals }.apart_from(ALPHA).rounded())
+    all_digits(Number { value: p, decimals }.apart_from(ALPHA).rounded())
 }
 
 /// Returns the path of the plot next to a page.

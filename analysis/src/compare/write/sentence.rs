@@ -12,8 +12,8 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
+use crate::lists::listed;
 use crate::number::percent_off;
-use crate::report::lists::listed;
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more than

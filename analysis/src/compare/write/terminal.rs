@@ -6,8 +6,8 @@ use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::{MetricRow, Sample};
 use crate::compare::trend_rows::step_towards;
-use crate::report::table::{Cell, Column, MARK, Table};
-use crate::report::text::{Text, WIDTH, shortened, wrap};
+use crate::report::document::text::{WIDTH, shortened, wrap};
+use crate::report::document::{Cell, Column, MARK, Table, Text};
 
 /// The most characters of an operation's name. Longer names are cut.
 const LONGEST_OP: usize = 12;

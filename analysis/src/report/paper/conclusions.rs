@@ -12,17 +12,18 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::system::Subject;
+use crate::lists::listed;
 use crate::number::{Number, percent_off, sig3};
-use crate::report::cells::{self, ms};
-use crate::report::context::Context;
-use crate::report::document::Document;
-use crate::report::lists::listed;
-use crate::report::phrases::{self, number, whole};
-use crate::report::results::speed::share_of_ceiling;
-use crate::report::results::{actors, failover, floor, replicas, sharing, stress, transports};
-use crate::report::summary::Summary;
-use crate::report::table::{Cell, Table};
-use crate::report::{caveats, site};
+use crate::report::document::{Cell, Document, Table};
+use crate::report::sections::results::speed::share_of_ceiling;
+use crate::report::sections::results::{
+    actors, failover, floor, replicas, sharing, stress, transports,
+};
+use crate::report::sections::summary::Summary;
+use crate::report::wording::cells::{self, ms};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, main_op, number};
+use crate::report::wording::{caveats, site};
 
 /// People do not notice a shorter wait.
 const IMMEDIATE_MS: f64 = 100.0;
@@ -50,7 +51,7 @@ impl Conclusion {
         Some(Conclusion {
             lesson,
             reasons: reasons.into_iter().flatten().collect(),
-            caveats: caveats::of(context, groups),
+            caveats: caveats::sentences(context, groups),
         })
     }
 }
@@ -81,7 +82,7 @@ pub(super) fn on_bets(context: &Context<'_>) -> Option<Conclusion> {
     let lesson = format!("Under overload, {}.", judgements.join("; "));
     let reasons = verdicts
         .into_iter()
-        .map(|it| it.reason.or(Some(phrases::sentence(&it.evidence))));
+        .map(|it| it.reason.or(Some(phrases::capitalised(&it.evidence))));
     Conclusion::new(context, &groups, lesson, reasons)
 }
 
@@ -113,7 +114,7 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
 }
 
 /// Says by how much something moves the throughput.
-fn moves(found: Difference) -> String {
+fn throughput_change(found: Difference) -> String {
     let percent = percent_off(found.ratio.value);
     match found.unseen_range() {
         Some(range) => format!("shows no clear effect on the throughput ({range})"),
@@ -124,7 +125,7 @@ fn moves(found: Difference) -> String {
 
 /// Says where, under which load and by how much a change moves the throughput of `group`.
 fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
-    let effect = moves(found);
+    let effect = throughput_change(found);
     let place = match group.any() {
         row if row.cpus().is_some() => {
             format!("With {} and", phrases::setting(Setting::Cpus, row))
@@ -135,7 +136,7 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
     format!(
         "{place} {} {} ({}), {change} {effect}{}{}.",
         clients(group),
-        transports::phrase(group),
+        phrases::over_transport(group),
         phrases::mix(context, group),
         phrases::basis(found),
         phrases::untested(found.ratio.trials)
@@ -145,31 +146,44 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
 /// Returns the usual cluster, with its share of the ceiling.
 fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
     let group = usual(context)?;
-    Some((group, share_of_ceiling(group, whole(group), context)?))
+    Some((group, share_of_ceiling(group, main_op(group), context)?))
 }
 
 /// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
     let (group, found) = beside_ceiling(context)?;
-    Some(in_short(context, group, "consensus with its log", found))
+    Some(effect_for_abstract(
+        context,
+        group,
+        "consensus with its log",
+        found,
+    ))
 }
 
 /// Gives the cost of the largest cluster, for the abstract.
-pub(super) fn replicas_in_short(context: &Context<'_>) -> Option<String> {
+pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
     let (change, found) = more_replicas(&sizes)?;
-    Some(in_short(context, sizes[0], &change, found))
+    Some(effect_for_abstract(context, sizes[0], &change, found))
 }
 
 /// Like [`effect`], with fewer numbers.
-fn in_short(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
+fn effect_for_abstract(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    change: &str,
+    found: Difference,
+) -> String {
     let load = [
         vec![mostly(context, group)],
         phrases::settings(context, group, &[]),
     ]
     .concat();
     let (load, untested) = (listed(&load, "and"), phrases::untested(found.ratio.trials));
-    format!("With {load}, {change} {}{untested}.", moves(found))
+    format!(
+        "With {load}, {change} {}{untested}.",
+        throughput_change(found)
+    )
 }
 
 /// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
@@ -182,7 +196,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     );
     let is_alone = |it: &&Group<'_>| it.any().replicas == 1 && same_but_replicas(it, group);
     let alone = context.groups.iter().find(is_alone);
-    let alone = alone.and_then(|it| share_of_ceiling(it, whole(it), context));
+    let alone = alone.and_then(|it| share_of_ceiling(it, main_op(it), context));
     let alone = alone
         .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
     let parts = alone.map(|it| {
@@ -208,8 +222,8 @@ fn other_losses<'c, 'a>(
     let mut others = transports::with_ceilings(context);
     others.retain(|it| !std::ptr::eq(*it, usual));
     let loss = |it: &&Group<'_>| {
-        let found = share_of_ceiling(it, whole(it), context)?;
-        let (mix, transport) = (phrases::mix(context, it), transports::phrase(it));
+        let found = share_of_ceiling(it, main_op(it), context)?;
+        let (mix, transport) = (phrases::mix(context, it), phrases::over_transport(it));
         let percent = percent_off(found.ratio.value);
         (found.is_seen() && found.ratio.value < 1.0)
             .then(|| format!("{percent} % with {mix} {transport}"))
@@ -229,7 +243,7 @@ fn on_latency(context: &Context<'_>, document: &Document) -> Option<Conclusion> 
         run if site::is_local(run) => "Over loopback",
         _ => "On this network",
     };
-    let notice = match cells::response(group, whole(group), 990) {
+    let notice = match cells::response(group, main_op(group), 990) {
         LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the wait for an answer",
         LatencyUs::None => return None,
         _ => "notice the slowest answers",
@@ -295,7 +309,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
 fn more_replicas(sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
     let (small, large) = (sizes.first()?, sizes.last()?);
-    let found = difference(large, small, whole(large), Metric::OkPerS)?;
+    let found = difference(large, small, main_op(large), Metric::OkPerS)?;
     let [from, to] = [small, large].map(|it| number(it.any().replicas));
     Some((format!("going from {from} to {to} replicas"), found))
 }
@@ -337,8 +351,8 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::table::Column;
-    use crate::report::text::Text;
+    use crate::report::document::Column;
+    use crate::report::document::Text;
 
     fn table(rows: &[[Option<f64>; 2]]) -> Table {
         let columns = ["floor_ms", "p50_ms"].map(|key| Column::number(key, "", ""));

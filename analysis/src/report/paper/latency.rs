@@ -4,12 +4,12 @@ use telegraft_formats::settings::Setting;
 
 use super::workloads::chat_first;
 use crate::groups::group::Group;
-use crate::report::cells;
-use crate::report::context::{Context, of_first_directory};
-use crate::report::phrases::mix;
-use crate::report::results::floor;
-use crate::report::results::latency::{generator_delay, of_load};
-use crate::report::table::{Cell, Column, Table};
+use crate::report::document::{Cell, Column, Table};
+use crate::report::sections::results::floor;
+use crate::report::sections::results::latency::{generator_delay, of_load};
+use crate::report::wording::cells;
+use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::phrases::mix;
 
 const CAPTION: &str = "Percentiles of the response time, over all trials together.";
 

@@ -1,7 +1,7 @@
 //! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below `generated/`.
 
+mod abstract_text;
 mod conclusions;
-mod in_short;
 mod latency;
 mod questions;
 mod replicas;
@@ -14,23 +14,21 @@ use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::Percentile;
 
-use super::cells::numbered;
-use super::compose::compose;
-use conclusions::Conclusion;
-use questions::{Part, present};
-
-use super::context::Context;
-use super::document::{Block, Document, Figure};
-use super::lists::{distinct, listed};
-use super::summary::Summary;
-use super::table::Table;
-use super::table::latex::escape;
-use super::text::Text;
-use super::warnings::Reader;
-use super::{own_files, threats, values, warnings};
 use crate::input::data::{Data, Source};
 use crate::input::system::Subject;
+use crate::lists::{distinct, listed};
+use crate::report::document::{Block, Document, Figure, Table, Text};
+use crate::report::output::table::latex::escape;
+use crate::report::output::{own_files, values};
+use crate::report::sections::compose::compose;
+use crate::report::sections::summary::Summary;
+use crate::report::sections::{left_out, threats, warnings};
+use crate::report::wording::cells::numbered;
+use crate::report::wording::context::Context;
+use crate::report::wording::reader::Reader;
 use crate::{AnalysisError, io_failure};
+use conclusions::Conclusion;
+use questions::{Part, present};
 
 const MAIN: &str = include_str!("main.tex");
 
@@ -98,7 +96,7 @@ pub fn write_paper_with(
             "values".to_owned(),
             values + &credit(&context) + &switches.collect::<String>(),
         ),
-        ("abstract".to_owned(), in_short(&context, &summary)),
+        ("abstract".to_owned(), latex_abstract(&context, &summary)),
         ("method".to_owned(), method(&context, &document)),
         ("threats".to_owned(), limits(&context)),
         (
@@ -128,7 +126,7 @@ pub fn write_paper_with(
     });
     // A configuration of a later directory may fit into no table.
     let notes = summary.notes.iter().filter(|_| data.sources.len() > 1);
-    let unshown = Vec::from_iter(notes.filter_map(|it| super::left_out::for_paper(it)));
+    let unshown = Vec::from_iter(notes.filter_map(|it| left_out::for_paper(it)));
     Ok(Paper {
         is_new: create_main(&out.join("main.tex"))?,
         origin: origin(&data),
@@ -170,11 +168,11 @@ fn create_main(path: &Path) -> Result<bool, AnalysisError> {
 }
 
 fn paragraph(text: &Text) -> String {
-    escape::text(text.spans()) + "\n\n"
+    escape::marked_up(text.spans()) + "\n\n"
 }
 
 fn list(items: &[Text]) -> String {
-    let item = |text: &Text| format!("\\item {}\n", escape::text(text.spans()));
+    let item = |text: &Text| format!("\\item {}\n", escape::marked_up(text.spans()));
     match items {
         [] => String::new(),
         items => format!(
@@ -188,7 +186,7 @@ fn lessons(conclusions: &[Conclusion]) -> String {
     let item = |it: &Conclusion| {
         let evidence = [&it.reasons[..], &it.caveats].concat().join(" ");
         let [lesson, evidence] =
-            [&it.lesson, &evidence].map(|it| escape::text(Text::plain(it).spans()));
+            [&it.lesson, &evidence].map(|it| escape::marked_up(Text::plain(it).spans()));
         format!("\\item \\textbf{{{lesson}}} {evidence}\n")
     };
     let items: String = conclusions.iter().map(item).collect();
@@ -246,8 +244,9 @@ fn define(name: &str, text: &str) -> String {
     format!("\\newcommand{{\\{name}}}{{{}}}\n", escape::escape(text))
 }
 
-fn in_short(context: &Context<'_>, summary: &Summary) -> String {
-    let texts = in_short::paragraphs(context, summary).map(|it| paragraph(&Text::plain(it.trim())));
+fn latex_abstract(context: &Context<'_>, summary: &Summary) -> String {
+    let texts =
+        abstract_text::paragraphs(context, summary).map(|it| paragraph(&Text::plain(it.trim())));
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
         texts.concat().trim_end()
@@ -347,6 +346,6 @@ fn float(name: &str, figure: &Figure) -> String {
          \\includegraphics[width={width}\\linewidth,height=0.58\\textheight,keepaspectratio]{{{GENERATED}/{name}.pdf}}\n\
          \\caption{{{}. {}}}\n\\label{{fig:{name}}}\n\\end{{figure}}\n",
         escape::escape(&figure.title),
-        escape::text(figure.caption.spans())
+        escape::marked_up(figure.caption.spans())
     )
 }

@@ -5,16 +5,16 @@ use telegraft_formats::places::Places;
 use super::{conclusions, latency, replicas, speed};
 use crate::groups::group::Group;
 use crate::input::system::Subject;
-use crate::report::context::Context;
-use crate::report::document::{Block, Document, Figure};
-use crate::report::lists::listed;
-use crate::report::results::{
+use crate::lists::listed;
+use crate::report::document::{Block, Cell, Document, Figure, Table, Text};
+use crate::report::sections::answers::Question;
+use crate::report::sections::results::{
     self, consistency, failover, floor, places, stress, systems, transports,
 };
-use crate::report::summary::{Question, Summary};
-use crate::report::table::{Cell, Table};
-use crate::report::text::Text;
-use crate::report::{english, site, sweep_figures};
+use crate::report::sections::summary::Summary;
+use crate::report::sections::sweep_figures;
+use crate::report::wording::context::Context;
+use crate::report::wording::{english, phrases, site};
 
 const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
     before it.";
@@ -106,7 +106,7 @@ pub(super) fn parts(
         joined(texts.map(Text::plain))
     };
     // The first sentence is a part of the summary's verdict.
-    let stressed = stress::short(context).into_iter().skip(1);
+    let stressed = stress::main_findings(context).into_iter().skip(1);
     let outage = stress::longest_outage(&context.data.stress);
     let outage = outage.map(|it| Text::plain(format!("Writes stopped for up to {it}.")));
     let order =
@@ -183,7 +183,7 @@ pub(super) fn parts(
                 joined([Text::plain(&summary.verdict)].into_iter().chain(order)),
                 joined(
                     stressed
-                        .chain(stress::unknown(&context.data.stress))
+                        .chain(stress::on_unknown_sends(&context.data.stress))
                         .chain(kinds)
                         .chain(outage)
                         .chain(consistency::findings(context)),
@@ -298,7 +298,7 @@ fn joined(texts: impl IntoIterator<Item = Text>) -> Vec<Text> {
 /// Names the transport of the overload.
 fn overload(context: &Context<'_>) -> Option<Text> {
     let group = context.groups.iter().find(|it| context.is_overload(it))?;
-    let rest = format!(", {}.", transports::phrase(group));
+    let rest = format!(", {}.", phrases::over_transport(group));
     let name = Text::code(&group.any().workload);
     Some(
         Text::plain("All these runs use the workload ")

@@ -7,15 +7,14 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::lists::grouped_by;
+use crate::lists::{grouped_by, listed};
 use crate::number::Number;
-use crate::report::cells;
-use crate::report::context::Context;
-use crate::report::lists::listed;
-use crate::report::phrases::{self, number, share_of_sends, whole};
-use crate::report::results::replicas::curves;
-use crate::report::results::sharing::leader_us;
-use crate::report::table::{Cell, Column, Table};
+use crate::report::document::{Cell, Column, Table};
+use crate::report::sections::results::replicas::curves;
+use crate::report::sections::results::sharing::leader_us;
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, main_op, number, share_of_sends};
 
 const CAPTION: &str = "\
 *Ratio*: the throughput divided by that of the row above, in the trials that both have.";
@@ -45,7 +44,8 @@ pub(super) fn flat_steps(context: &Context<'_>) -> Option<String> {
         "The"
     };
     let flat = sizes.windows(2).filter_map(|pair| {
-        let range = difference(pair[1], pair[0], whole(pair[1]), Metric::OkPerS)?.unseen_range()?;
+        let range =
+            difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?.unseen_range()?;
         let [from, to] = [pair[0], pair[1]].map(|it| number(it.any().replicas));
         Some(format!("from {from} to {to} ({range})"))
     });
@@ -67,7 +67,7 @@ pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
     let sentence = |curve: &Vec<&Group<'_>>| {
         let mut counted = curve.iter().filter(|it| !it.counted.is_empty());
         let ends = [*counted.next()?, *counted.next_back()?];
-        let load = phrases::with(&phrases::load(context, ends[0], &[]));
+        let load = phrases::with_clause(&phrases::load(context, ends[0], &[]));
         speed::change(ends, load.trim(), |it| Setting::Replicas.phrase(it.any()))
     };
     loads(context).iter().filter_map(sentence).collect()
@@ -84,7 +84,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table("replicas", &caption, &sizes, &COLUMNS);
     let has_shares = sizes.iter().any(|it| it.any().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
-        let (row, op) = (group.any(), whole(group));
+        let (row, op) = (group.any(), main_op(group));
         let step = sizes[..nth]
             .last()
             .filter(|smaller| same_but_replicas(group, smaller))

@@ -7,14 +7,14 @@ use crate::groups::group::{Group, ceiling};
 use crate::number::sig3;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
-use crate::report::cells::{self, estimate, heading};
-use crate::report::context::Context;
-use crate::report::document::Figure;
-use crate::report::phrases::{self, PER_SECOND, mix, replicas, whole};
-use crate::report::results::settings::twin_without_syncs;
-use crate::report::results::transports;
-use crate::report::table::{Cell, Column, Table};
-use crate::report::{sweep_figures, trials};
+use crate::report::document::{Cell, Column, Figure, Table};
+use crate::report::sections::results::settings::twin_without_syncs;
+use crate::report::sections::results::transports;
+use crate::report::sections::sweep_figures;
+use crate::report::wording::cells::{self, estimate, heading};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, PER_SECOND, main_op, mix, replicas};
+use crate::report::wording::trials;
 
 const CAPTION: &str = "Each client begins its next operation when the last one is answered.";
 
@@ -31,17 +31,17 @@ const COLUMNS: [Column; 8] = [
 
 /// Returns the throughput of a closed loop. That of an open one is given.
 fn closed_loop_rate(group: &Group<'_>) -> Option<f64> {
-    group.ok_per_s(whole(group)).filter(|_| !group.is_open())
+    group.ok_per_s(main_op(group)).filter(|_| !group.is_open())
 }
 
 /// Returns the throughput as the tables show it.
 fn rate(group: &Group<'_>) -> Option<String> {
-    Some(sig3(group.ok_per_s(whole(group))?))
+    Some(sig3(group.ok_per_s(main_op(group))?))
 }
 
 /// Returns the median response time as the tables show it: `4.82 ms`.
 fn median(group: &Group<'_>) -> Option<String> {
-    let ms = cells::response_ms(group, whole(group), 500)?;
+    let ms = cells::response_ms(group, main_op(group), 500)?;
     Some(format!("{} ms", sig3(ms)))
 }
 
@@ -50,7 +50,7 @@ pub(super) fn clients(group: &Group<'_>) -> String {
 }
 
 pub(super) fn transport(group: &Group<'_>) -> &'static str {
-    if transports::is_socket(group) {
+    if phrases::is_socket(group) {
         "WebSocket"
     } else {
         "HTTP"
@@ -88,7 +88,7 @@ pub(super) fn answer(context: &Context<'_>) -> Option<String> {
 }
 
 /// Gives the same rate with fewer numbers.
-pub(super) fn in_short(context: &Context<'_>) -> Option<String> {
+pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = usual(context)?;
     let rate = rate(group)? + PER_SECOND;
     Some(sentence(context, group, &rate, mostly(context, group)))
@@ -104,7 +104,7 @@ pub(super) fn peak(context: &Context<'_>) -> Option<String> {
 
 /// Gives a rate with its interval, its load and its median response time.
 fn handles(context: &Context<'_>, group: &Group<'_>, up_to: &str) -> Option<String> {
-    let interval = match estimate(group.throughput(whole(group))) {
+    let interval = match estimate(group.throughput(main_op(group))) {
         [_, Cell::Unknown] => String::new(),
         [_, interval] => format!(" (95 % interval {})", interval.shown()),
     };
@@ -120,11 +120,11 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
         "{} {rate} from {} {} ({}){}",
         phrases::with_verb(context, group, "handle"),
         clients(group),
-        transports::phrase(group),
+        phrases::over_transport(group),
         load.join(", "),
         median.unwrap_or_default()
     );
-    phrases::ended(context, &text, group, &Setting::ALL)
+    phrases::ended_with_load(context, &text, group, &Setting::ALL)
 }
 
 /// Says how throughput and response time change from the fewest clients to the most.
@@ -163,7 +163,7 @@ pub(super) fn table(context: &Context<'_>) -> Option<Table> {
     }
     let mut table = context.table("throughput", CAPTION, &groups, &COLUMNS);
     for group in groups {
-        let (row, op) = (group.any(), whole(group));
+        let (row, op) = (group.any(), main_op(group));
         let [rate, interval] = estimate(group.throughput(op));
         let pooled = group.latencies(op, "");
         table.row(vec![
@@ -191,7 +191,7 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         let first = size(usual.first()?);
         usual.retain(|group| size(group) == first);
     }
-    usual.sort_by_key(|group| transports::is_socket(group));
+    usual.sort_by_key(|group| phrases::is_socket(group));
     let mut series = vec![
         (replicas(context, usual.first()?), Colour::Hue(0)),
         ("without syncs".to_owned(), Colour::Hue(1)),
@@ -212,7 +212,7 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
                 }));
             }
         }
-        let mut title = phrases::sentence(transports::phrase(same[0]));
+        let mut title = phrases::capitalised(phrases::over_transport(same[0]));
         if same.iter().all(|it| clients(it) == clients(same[0])) {
             title += &format!(", {}", clients(same[0]));
         }
@@ -226,7 +226,7 @@ pub(super) fn by_workload(context: &Context<'_>) -> Option<Figure> {
         }
     };
     let transports =
-        usual.chunk_by(|one, other| transports::phrase(one) == transports::phrase(other));
+        usual.chunk_by(|one, other| phrases::over_transport(one) == phrases::over_transport(other));
     let quantities: Vec<Quantity> = transports.map(panel).collect();
     for (nth, (label, _)) in series.iter_mut().enumerate() {
         if quantities.iter().all(|it| it.points[nth].is_empty()) {

@@ -6,13 +6,11 @@ use telegraft_formats::workload::Sizes;
 use super::speed::transport;
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::lists::grouped_by;
-use crate::number::plain;
-use crate::report::context::Context;
-use crate::report::lists::{distinct, listed, span};
-use crate::report::phrases::{self, several, share_of, share_of_sends};
-use crate::report::table::{Cell, Column, Table};
-use crate::report::text::Text;
+use crate::lists::{distinct, grouped_by, listed, span};
+use crate::number::all_digits;
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, plural, share_of, share_of_sends};
 
 const CAPTION: &str = "\
 A number of clients means a *closed loop*: each client waits for an answer before it goes on. A rate means an *open loop*: \
@@ -90,7 +88,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 /// For example `0.25 to 2`. A stress run has no warm-up.
 pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
     let loads = groups.iter().filter(|it| !it.is_stress());
-    span(loads.map(|it| it.any().warmup_s), plain)
+    span(loads.map(|it| it.any().warmup_s), all_digits)
 }
 
 /// Describes a mix of operations, if possible without a number.
@@ -111,8 +109,11 @@ fn load(groups: &[&Group<'_>]) -> String {
     let mut amounts = distinct(groups.iter().map(amount));
     amounts.sort_by(f64::total_cmp);
     let amounts = match amounts[..] {
-        [least, _, .., most] => format!("{} to {}", plain(least), plain(most)),
-        _ => listed(&amounts.into_iter().map(plain).collect::<Vec<_>>(), "or"),
+        [least, _, .., most] => format!("{} to {}", all_digits(least), all_digits(most)),
+        _ => listed(
+            &amounts.into_iter().map(all_digits).collect::<Vec<_>>(),
+            "or",
+        ),
     };
     match (groups[0].is_open(), amounts.as_str()) {
         (true, _) if Setting::Rate.of(groups[0].any()).is_none() => "a changing rate".to_owned(),
@@ -126,13 +127,13 @@ fn load(groups: &[&Group<'_>]) -> String {
 fn mix(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let operations = group.operations();
     if let [only] = operations.as_slice() {
-        return Some(several(only));
+        return Some(plural(only));
     }
     group.ok_per_s(ALL).filter(|all| *all > 0.0)?;
     let shares = operations.into_iter().filter(|op| *op != ALL).map(|op| {
         match share_of(context, group, op) * 100.0 {
-            ..1.0 => format!("a few {}", several(op)),
-            share => format!("{share:.0} % {}", several(op)),
+            ..1.0 => format!("a few {}", plural(op)),
+            share => format!("{share:.0} % {}", plural(op)),
         }
     });
     Some(shares.collect::<Vec<_>>().join(", "))

@@ -2,15 +2,14 @@
 
 use telegraft_formats::run_table::{Column, Meaning, RunTable};
 
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, evenly, grouped_by};
 use crate::number::{sig3, signed_percent};
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
 use crate::plots::{Colour, MOST_LINES};
-use crate::report::cells::{heading, numbered};
 use crate::report::document::Figure;
-use crate::report::lists::evenly;
-use crate::report::phrases::counted;
-use crate::report::text::one_line;
+use crate::report::document::text::one_line;
+use crate::report::wording::cells::{heading, numbered};
+use crate::report::wording::phrases::counted;
 use crate::stats::{self, Estimate, Sample};
 
 /// The rows of each configuration that differs from the others in one setting only.

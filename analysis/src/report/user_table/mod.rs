@@ -6,18 +6,19 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use curves::{columns, estimate, head};
 use telegraft_formats::results::{Row as _, RunRow, SCHEMA_VERSION};
 use telegraft_formats::run_table::{Choices, Meaning, RunTable};
 
-use super::document::{Block, Document, Section};
-use super::phrases::counted;
-use super::table::{Cell, Column, Table, interned};
-use super::text::{Text, shortened};
-use super::{cells, files, markdown, summary};
 use crate::input::locate::{has_results, is_user_table, unreadable};
 use crate::lists::{distinct, grouped_by};
+use crate::report::document::text::shortened;
+use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text, interned};
+use crate::report::output::summary::styled_blocks;
+use crate::report::output::{files, markdown};
+use crate::report::wording::cells;
+use crate::report::wording::phrases::counted;
 use crate::{AnalysisError, io_failure};
+use curves::{columns, estimate, head};
 
 const SINGLE: &str = "Each configuration has one row. Intervals and tests need three.";
 
@@ -73,7 +74,7 @@ impl TableReport {
 
     /// Returns the summary for a terminal with 80 columns, with the escape sequences of its styles.
     pub fn terminal(&self) -> String {
-        summary::styled_blocks(&self.document.lead)
+        styled_blocks(&self.document.lead)
     }
 
     /// Returns the sentences of the summary and the tables as JSON, in one line.

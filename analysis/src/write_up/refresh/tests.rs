@@ -2,9 +2,7 @@
 
 use super::*;
 use crate::number::Number;
-use crate::report::document::{Document, Figure, Section};
-use crate::report::table::{Cell, Column, Table};
-use crate::report::text::Text;
+use crate::report::document::{Cell, Column, Document, Figure, Section, Table, Text};
 use crate::write_up::content::content;
 
 fn document() -> Document {

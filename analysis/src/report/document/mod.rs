@@ -1,0 +1,259 @@
+//! The structure of a report, independent of its output format.
+
+mod brief;
+mod table;
+pub(crate) mod text;
+mod titles;
+
+pub(crate) use table::{
+    BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, UNKNOWN, are_unknown, interned,
+};
+pub(crate) use text::{Span, Text};
+pub(crate) use titles::TITLES;
+
+use crate::plots::Plot;
+
+/// The maximum number of rows of a table that is not folded.
+const LONGEST_TABLE: usize = 15;
+
+/// A report.
+#[derive(Clone, Debug)]
+pub(crate) struct Document {
+    pub(crate) title: String,
+    /// The content before the first section.
+    pub(crate) lead: Vec<Block>,
+    pub(crate) sections: Vec<Section>,
+}
+
+/// A section. Empty sections are left out.
+#[derive(Clone, Debug)]
+pub(crate) struct Section {
+    /// The section's anchor in the HTML page, for example `speed`; unique within the document.
+    pub(crate) anchor: &'static str,
+    pub(crate) title: String,
+    pub(crate) blocks: Vec<Block>,
+    pub(crate) sections: Vec<Section>,
+}
+
+/// A part of a section.
+#[derive(Clone, Debug)]
+pub(crate) enum Block {
+    /// The answer to the question in the section's title.
+    Answer(Text),
+    Paragraph(Text),
+    List(Vec<Text>),
+    /// Findings that readers must not overlook.
+    Warnings(Vec<Text>),
+    Table(Table),
+    /// A table that only its files and JSON have. The report names the file.
+    Filed(Table),
+    Figure(Figure),
+    Picture(Picture),
+    /// Details that readers open if they want them.
+    Folded {
+        title: String,
+        blocks: Vec<Block>,
+    },
+    Code {
+        /// The language in Markdown's info string.
+        language: &'static str,
+        text: String,
+    },
+}
+
+/// A plot with its caption.
+#[derive(Clone, Debug)]
+pub(crate) struct Figure {
+    /// The name of the file in `plots/`, without its extension.
+    pub(crate) name: String,
+    pub(crate) title: String,
+    /// A description for readers who cannot see the plot.
+    pub(crate) alt: String,
+    pub(crate) caption: Text,
+    /// The picture.
+    pub(crate) svg: String,
+    /// The picture for papers.
+    pub(crate) pdf: Vec<u8>,
+}
+
+/// A picture from a result directory. Its content is not trusted.
+#[derive(Clone, Debug)]
+pub(crate) struct Picture {
+    /// The path within the result directory.
+    pub(crate) file: String,
+    /// A description for readers who cannot see the picture.
+    pub(crate) alt: String,
+    /// The content of the file.
+    pub(crate) svg: String,
+}
+
+impl Figure {
+    /// Creates the figure of a plot. The caption says `what` the plot shows, and how it is drawn.
+    pub(crate) fn from_plot(plot: Plot, what: &str) -> Figure {
+        Figure {
+            caption: Text::parse(format!("{what} {}", plot.caption).trim_end()),
+            name: plot.name,
+            title: plot.title,
+            alt: plot.alt,
+            svg: plot.svg,
+            pdf: plot.pdf,
+        }
+    }
+
+    /// Appends to the caption.
+    pub(crate) fn noting(mut self, note: Text) -> Figure {
+        self.caption = self.caption.then(note);
+        self
+    }
+}
+
+impl Section {
+    pub(crate) fn new(anchor: &'static str, title: impl Into<String>) -> Self {
+        Section {
+            anchor,
+            title: title.into(),
+            blocks: Vec::new(),
+            sections: Vec::new(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.blocks.is_empty() && self.sections.iter().all(Section::is_empty)
+    }
+
+    /// Returns the sentences of its answers, lists and warnings.
+    pub(crate) fn sentences(&self) -> impl Iterator<Item = &Text> {
+        self.blocks.iter().flat_map(|block| match block {
+            Block::Answer(answer) => std::slice::from_ref(answer),
+            Block::List(items) | Block::Warnings(items) => items.as_slice(),
+            _ => &[],
+        })
+    }
+
+    pub(crate) fn paragraph(&mut self, text: Text) {
+        if !text.is_empty() {
+            self.blocks.push(Block::Paragraph(text));
+        }
+    }
+
+    pub(crate) fn list(&mut self, items: Vec<Text>) {
+        if !items.is_empty() {
+            self.blocks.push(Block::List(items));
+        }
+    }
+
+    pub(crate) fn warnings(&mut self, items: Vec<Text>) {
+        if !items.is_empty() {
+            self.blocks.push(Block::Warnings(items));
+        }
+    }
+
+    /// Adds a table, unless it has no rows. Long tables are folded.
+    pub(crate) fn table(&mut self, table: Table) {
+        match table.brief().rows.len() {
+            0 => {}
+            1..=LONGEST_TABLE => self.blocks.push(Block::Table(table)),
+            rows => self.blocks.push(Block::Folded {
+                title: format!("{} ({rows} rows)", table.title()),
+                blocks: vec![Block::Table(table)],
+            }),
+        }
+    }
+
+    /// Adds a table that few readers need. If it is long, the report only names its file.
+    pub(crate) fn appendix(&mut self, table: Table) {
+        if table.brief().rows.len() > LONGEST_TABLE {
+            self.blocks.push(Block::Filed(table));
+        } else {
+            self.table(table);
+        }
+    }
+
+    /// Adds content that is folded, if there is any.
+    pub(crate) fn folded(&mut self, title: &str, blocks: Vec<Block>) {
+        if !blocks.is_empty() {
+            self.blocks.push(Block::Folded {
+                title: title.to_owned(),
+                blocks,
+            });
+        }
+    }
+
+    pub(crate) fn figures(&mut self, figures: impl IntoIterator<Item = Figure>) {
+        self.blocks.extend(figures.into_iter().map(Block::Figure));
+    }
+
+    pub(crate) fn code(&mut self, language: &'static str, text: impl Into<String>) {
+        self.blocks.push(Block::Code {
+            language,
+            text: text.into(),
+        });
+    }
+
+    pub(crate) fn section(&mut self, section: Section) {
+        if !section.is_empty() {
+            self.sections.push(section);
+        }
+    }
+}
+
+impl Document {
+    pub(crate) fn section(&mut self, section: Section) {
+        if !section.is_empty() {
+            self.sections.push(section);
+        }
+    }
+
+    /// Returns all tables, in order.
+    pub(crate) fn tables(&self) -> Vec<&Table> {
+        let tables = self.blocks().filter_map(|block| match block {
+            Block::Table(table) | Block::Filed(table) => Some(table),
+            _ => None,
+        });
+        tables.collect()
+    }
+
+    /// Returns the table with this name.
+    pub(crate) fn table(&self, name: &str) -> Option<&Table> {
+        self.tables().into_iter().find(|table| table.name == name)
+    }
+
+    /// Returns all figures, in order.
+    pub(crate) fn figures(&self) -> Vec<&Figure> {
+        let figures = self.blocks().filter_map(|block| match block {
+            Block::Figure(figure) => Some(figure),
+            _ => None,
+        });
+        figures.collect()
+    }
+
+    /// Returns the content before the first section as a section, for formats that look up findings
+    /// by their section.
+    pub(crate) fn summary(&self) -> Section {
+        Section {
+            blocks: self.lead.clone(),
+            ..Section::new("findings", "In short")
+        }
+    }
+
+    /// Returns the sections of all levels, in order.
+    pub(crate) fn all_sections(&self) -> impl Iterator<Item = &Section> {
+        fn with_inner(section: &Section) -> Vec<&Section> {
+            let inner = section.sections.iter().flat_map(with_inner);
+            [section].into_iter().chain(inner).collect()
+        }
+        self.sections.iter().flat_map(with_inner)
+    }
+
+    /// Returns all blocks in order, with the content of each folded block in its place.
+    fn blocks(&self) -> impl Iterator<Item = &Block> {
+        fn unfolded(block: &Block) -> Vec<&Block> {
+            match block {
+                Block::Folded { blocks, .. } => blocks.iter().flat_map(unfolded).collect(),
+                block => vec![block],
+            }
+        }
+        let of_sections = self.all_sections().flat_map(|section| &section.blocks);
+        self.lead.iter().chain(of_sections).flat_map(unfolded)
+    }
+}

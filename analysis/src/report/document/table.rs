@@ -1,0 +1,286 @@
+//! Tables, independent of their output format.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, PoisonError};
+
+use telegraft_formats::results::Percentile;
+
+use super::text::Text;
+use crate::number::Number;
+
+/// A table. Each row has one cell per column.
+#[derive(Clone, Debug)]
+pub(crate) struct Table {
+    /// The name of its files in `tables/`, and of its anchor in the HTML report.
+    pub(crate) name: &'static str,
+    /// Explains the columns. The title is not part of it.
+    pub(crate) caption: Text,
+    /// The conditions of the measurements. Only the table's own files name them, because a report
+    /// has them at its beginning.
+    pub(crate) conditions: String,
+    pub(crate) columns: Vec<Column>,
+    pub(crate) rows: Vec<Vec<Cell>>,
+    /// Explanations of marks in the table.
+    pub(crate) notes: Vec<Text>,
+    /// What limits the worth of its figures. A report has this in its findings and warnings, and a paper beside its answers.
+    pub(crate) caveats: Vec<String>,
+    /// The indexes of the rows that a write-up means if its key fits several. Otherwise it means the first.
+    pub(crate) usual_rows: Vec<usize>,
+    /// The indexes of the rows whose rate was set, so that its interval says nothing about the system.
+    pub(crate) set_rates: Vec<usize>,
+}
+
+/// A column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Column {
+    /// The name in CSV files, with the unit at its end, for example `p99_ms`.
+    pub(crate) key: &'static str,
+    pub(crate) head: &'static str,
+    /// The unit of the numbers; empty if they have none.
+    pub(crate) unit: &'static str,
+    pub(crate) kind: ColumnKind,
+    /// Whether terminals, which have little room, omit the column.
+    pub(crate) page_only: bool,
+    /// Whether the report omits the column too.
+    pub(crate) file_only: bool,
+    /// A second key, under which programs and write-ups find the same values.
+    pub(crate) alias: Option<&'static str>,
+}
+
+/// The kind of values in a column. Any cell may also be unknown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ColumnKind {
+    Text,
+    Number,
+    /// Two numbers.
+    Interval,
+}
+
+/// A cell.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Cell {
+    Text(String),
+    Number(Number),
+    /// The lower and the upper bound.
+    Interval(Number, Number),
+    /// A percentile that is unknown because too many operations have no answer.
+    BeyondTimeout,
+    /// An unknown value.
+    Unknown,
+    /// The name of a configuration, for example `telegraft ×3`, and its number of replicas; `None`
+    /// for systems without replicas.
+    System(String, Option<u64>),
+    /// The first number out of the second, for example `2/3`.
+    Of(u64, u64),
+    /// A cell with [`MARK`] before it.
+    Marked(Box<Cell>),
+}
+
+/// The text for unknown values.
+pub(crate) const UNKNOWN: &str = "–";
+
+/// The text for percentiles that are unknown because too many operations have no answer.
+pub(crate) const BEYOND_TIMEOUT: &str = ">timeout";
+
+/// The mark before warnings and before values that need an explanation.
+pub(crate) const MARK: &str = "⚠";
+
+/// Makes a text that is known only at run time fit for the key or head of a column. Each text is stored once, and is never freed.
+pub(crate) fn interned(text: String) -> &'static str {
+    static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let found = known.get(text.as_str()).copied();
+    let text = found.unwrap_or_else(|| text.leak());
+    known.insert(text);
+    text
+}
+
+impl Column {
+    const fn new(
+        key: &'static str,
+        head: &'static str,
+        unit: &'static str,
+        kind: ColumnKind,
+    ) -> Self {
+        Column {
+            key,
+            head,
+            unit,
+            kind,
+            page_only: false,
+            file_only: false,
+            alias: None,
+        }
+    }
+
+    pub(crate) const fn text(key: &'static str, head: &'static str) -> Self {
+        Column::new(key, head, "", ColumnKind::Text)
+    }
+
+    pub(crate) const fn number(key: &'static str, head: &'static str, unit: &'static str) -> Self {
+        Column::new(key, head, unit, ColumnKind::Number)
+    }
+
+    pub(crate) const fn interval(
+        key: &'static str,
+        head: &'static str,
+        unit: &'static str,
+    ) -> Self {
+        Column::new(key, head, unit, ColumnKind::Interval)
+    }
+
+    /// Returns the column of a percentile in milliseconds. `of` is empty, or a word with a space that begins the key and the head.
+    pub(crate) fn percentile(of: &str, at: Percentile) -> Self {
+        let key = format!("{}{}_ms", of.replace(' ', "_"), at.key());
+        Column::number(interned(key), interned(of.to_owned() + &at.name()), "ms")
+    }
+
+    /// Omits the column in terminals.
+    pub(crate) const fn page_only(self) -> Self {
+        Column {
+            page_only: true,
+            ..self
+        }
+    }
+
+    /// Omits the column in terminals and in the report.
+    pub(crate) const fn file_only(self) -> Self {
+        Column {
+            file_only: true,
+            ..self.page_only()
+        }
+    }
+
+    pub(crate) const fn also(self, key: &'static str) -> Self {
+        Column {
+            alias: Some(key),
+            ..self
+        }
+    }
+
+    /// Returns the head with the unit, for example `p99 (ms)`.
+    pub(crate) fn title(&self) -> String {
+        match self.unit {
+            "" => self.head.to_owned(),
+            unit => format!("{} ({unit})", self.head),
+        }
+    }
+}
+
+impl Cell {
+    pub(crate) fn text(text: impl Into<String>) -> Self {
+        Cell::Text(text.into())
+    }
+
+    /// A number with three significant digits.
+    pub(crate) fn number(value: Option<f64>) -> Self {
+        value.map_or(Cell::Unknown, |value| Cell::Number(Number::sig3(value)))
+    }
+
+    /// A whole number.
+    pub(crate) fn count(value: u64) -> Self {
+        Cell::Number(Number::count(value))
+    }
+
+    /// Puts [`MARK`] before the cell.
+    pub(crate) fn marked(self) -> Self {
+        Cell::Marked(Box::new(self))
+    }
+
+    /// Whether the cell contains [`MARK`].
+    pub(crate) fn is_marked(&self) -> bool {
+        match self {
+            Cell::Text(text) => text.contains(MARK),
+            cell => matches!(cell, Cell::Marked(_)),
+        }
+    }
+
+    /// Returns the text for readers.
+    pub(crate) fn shown(&self) -> String {
+        match self {
+            Cell::Text(text) => text.clone(),
+            Cell::Number(number) => number.to_string(),
+            Cell::Interval(low, high) => format!("{low}–{high}"),
+            Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
+            Cell::Unknown => UNKNOWN.to_owned(),
+            Cell::System(name, _) => name.clone(),
+            Cell::Of(count, all) => format!("{count}/{all}"),
+            Cell::Marked(cell) => format!("{MARK} {}", cell.shown()),
+        }
+    }
+}
+
+impl Table {
+    pub(crate) fn new(name: &'static str, caption: Text, columns: &[Column]) -> Self {
+        Table {
+            name,
+            caption,
+            conditions: String::new(),
+            columns: columns.to_vec(),
+            rows: Vec::new(),
+            notes: Vec::new(),
+            caveats: Vec::new(),
+            usual_rows: Vec::new(),
+            set_rates: Vec::new(),
+        }
+    }
+
+    /// Adds a row, which must have one cell per column.
+    pub(crate) fn row(&mut self, cells: Vec<Cell>) {
+        debug_assert_eq!(cells.len(), self.columns.len(), "in {}", self.name);
+        self.rows.push(cells);
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.rows.is_empty()
+    }
+
+    /// Returns the index of the column with this key.
+    pub(crate) fn position(&self, key: &str) -> Option<usize> {
+        self.columns.iter().position(|column| column.key == key)
+    }
+
+    /// Returns the table with a column of its own for each alias.
+    pub(crate) fn with_aliases(&self) -> Table {
+        let mut table = self.clone();
+        for (at, column) in self.columns.iter().enumerate().rev() {
+            let Some(key) = column.alias else { continue };
+            table.columns.insert(at, Column { key, ..*column });
+            for row in &mut table.rows {
+                row.insert(at, row[at].clone());
+            }
+        }
+        table
+    }
+
+    pub(crate) fn remove_column(&mut self, at: usize) {
+        self.columns.remove(at);
+        for row in &mut self.rows {
+            row.remove(at);
+        }
+    }
+
+    /// Removes the columns for which `is_unwanted` holds, given the column and its cells.
+    pub(crate) fn without_columns(
+        mut self,
+        is_unwanted: impl Fn(&Column, &[&Cell]) -> bool,
+    ) -> Self {
+        for at in (0..self.columns.len()).rev() {
+            let cells: Vec<&Cell> = self.rows.iter().map(|row| &row[at]).collect();
+            if is_unwanted(&self.columns[at], &cells) {
+                self.remove_column(at);
+            }
+        }
+        self
+    }
+
+    /// Removes the columns without any known value.
+    pub(crate) fn without_empty_columns(self) -> Self {
+        self.without_columns(|_, cells| are_unknown(cells))
+    }
+}
+
+pub(crate) fn are_unknown(cells: &[&Cell]) -> bool {
+    cells.iter().all(|cell| **cell == Cell::Unknown)
+}

@@ -1,0 +1,65 @@
+//! Keeps a new report from replacing one that has more runs.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use telegraft_formats::results::{Problem, Row as _, RunRow};
+
+use super::own_files;
+use crate::AnalysisError;
+use crate::input::data::Data;
+use crate::input::run::INCOMPLETE;
+use crate::report::document::MARK;
+
+/// The maximum number of runs that an error names.
+const MAX_NAMED: usize = 5;
+
+/// Checks that the report of `data` may replace the one in `out`, if there is one. Runs may
+/// be missing because the user selected others; they are lost if a `runs.csv` cannot be read
+/// completely.
+///
+/// # Errors
+/// If a `runs.csv` has no readable run, or the report in `out` has a complete run that would be
+/// lost.
+pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> {
+    data.readable()?;
+    let of_runs = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
+    let Some(problem) = data.problems.iter().find(of_runs) else {
+        return Ok(());
+    };
+    let whole = data.runs.iter().filter(|run| run.whole());
+    let whole: BTreeSet<&String> = whole.map(|run| &run.name).collect();
+    let mut lost = reported(out);
+    lost.retain(|run| !whole.contains(run));
+    if lost.is_empty() {
+        return Ok(());
+    }
+    let more = lost.len().saturating_sub(MAX_NAMED);
+    lost.truncate(MAX_NAMED);
+    if more > 0 {
+        lost.push(format!("{more} more"));
+    }
+    Err(AnalysisError::LosesRuns {
+        out: out.to_owned(),
+        runs: lost.join(", "),
+        problem: problem.clone(),
+    })
+}
+
+/// Returns the complete runs of the report in `out`.
+fn reported(out: &Path) -> Vec<String> {
+    let path = out.join("tables/every-run.csv");
+    if !own_files::is_table(&path) {
+        return Vec::new();
+    }
+    let Ok(mut reader) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {
+        return Vec::new();
+    };
+    // The first two columns are the run and its verdict.
+    let of_row = |row: csv::StringRecord| {
+        let (run, verdict) = (row.get(0)?, row.get(1)?);
+        let run = run.trim_start_matches(MARK).trim_start();
+        (!verdict.contains(INCOMPLETE)).then(|| run.to_owned())
+    };
+    reader.records().flatten().filter_map(of_row).collect()
+}

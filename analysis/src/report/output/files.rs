@@ -1,0 +1,287 @@
+//! Writes the files of a report.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+
+use super::html::html;
+use super::own_files;
+use super::table;
+use crate::report::document::{Document, TITLES};
+use crate::{AnalysisError, io_failure};
+
+/// The directory of the tables.
+const TABLES: &str = "tables";
+
+/// The directory of the plots.
+const PLOTS: &str = "plots";
+
+/// The name of the file with the summary's numbers as LaTeX macros.
+const VALUES: &str = "values";
+
+/// The extensions of a table's files.
+const TABLE_ENDINGS: [&str; 3] = ["md", "tex", "csv"];
+
+/// The report as Markdown.
+pub(super) const MARKDOWN: &str = "report.md";
+const PAGE: &str = "report.html";
+
+/// Writes `report.md`, `report.html`, `tables/` and `plots/` into `out`, which is created if
+/// necessary. Existing files change only after all new files are written. Then the new files
+/// replace the old ones, and tables and plots that only an earlier report had are removed. Files
+/// that are not from a report stay.
+///
+/// # Errors
+/// If a file that is not from a report has one of these names, a directory cannot be created, or a
+/// file cannot be written or removed.
+pub(crate) fn write(
+    document: &Document,
+    markdown: &str,
+    values: &str,
+    out: &Path,
+) -> Result<(), AnalysisError> {
+    let mut files = files(document, markdown);
+    if !values.is_empty() {
+        files.push((
+            format!("{TABLES}/{VALUES}.tex"),
+            Cow::Borrowed(values.as_bytes()),
+        ));
+    }
+    for (name, _) in &files {
+        let path = out.join(name);
+        let ours = match name.as_str() {
+            MARKDOWN => own_files::is_markdown(&path),
+            PAGE => own_files::is_page(&path),
+            _ if name.starts_with(PLOTS) => own_files::is_plot(&path),
+            _ => own_files::is_table(&path),
+        };
+        if !ours && fs::symlink_metadata(&path).is_ok() {
+            return Err(AnalysisError::Foreign { path });
+        }
+    }
+    fs::create_dir_all(out).map_err(io_failure("make", out))?;
+    let new = tempfile::Builder::new().prefix(".report-").tempdir_in(out);
+    let new = new.map_err(io_failure("write into", out))?;
+    for directory in [TABLES, PLOTS] {
+        let path = new.path().join(directory);
+        fs::create_dir(&path).map_err(io_failure("make", &path))?;
+    }
+    for (name, content) in &files {
+        let write = || {
+            let mut file = File::create(new.path().join(name))?;
+            file.write_all(content)?;
+            file.sync_all()
+        };
+        write().map_err(io_failure("write", &out.join(name)))?;
+    }
+    for (name, _) in &files {
+        let path = out.join(name);
+        let directory = path.parent().unwrap_or(out);
+        fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
+        fs::rename(new.path().join(name), &path).map_err(io_failure("write", &path))?;
+    }
+    let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
+    let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
+    remove_others(out, TABLES, &written, is_table)?;
+    remove_others(out, PLOTS, &written, own_files::is_plot)
+}
+
+/// Returns the name and content of each file.
+fn files<'a>(document: &'a Document, markdown: &'a str) -> Vec<(String, Cow<'a, [u8]>)> {
+    let mut files = vec![
+        (MARKDOWN.to_owned(), Cow::Borrowed(markdown.as_bytes())),
+        (PAGE.to_owned(), Cow::Owned(html(document).into_bytes())),
+    ];
+    for figure in document.figures() {
+        let name = |ending| format!("{PLOTS}/{}.{ending}", figure.name);
+        files.push((name("svg"), Cow::Borrowed(figure.svg.as_bytes())));
+        files.push((name("pdf"), Cow::Borrowed(&figure.pdf)));
+    }
+    for table in document.tables() {
+        debug_assert!(!table.title().is_empty(), "{} has no title", table.name);
+        for (name, text) in table::files(table) {
+            files.push((format!("{TABLES}/{name}"), Cow::Owned(text.into_bytes())));
+        }
+    }
+    files
+}
+
+/// Removes the files of earlier reports in `directory` below `out`, except those that were just
+/// `written`.
+fn remove_others(
+    out: &Path,
+    directory: &str,
+    written: &BTreeSet<&str>,
+    is_ours: impl Fn(&Path) -> bool,
+) -> Result<(), AnalysisError> {
+    // The directory may not exist.
+    let Ok(entries) = fs::read_dir(out.join(directory)) else {
+        return Ok(());
+    };
+    let old = entries.flatten().filter(|entry| {
+        let file = entry.file_type().is_ok_and(|kind| kind.is_file());
+        let name = format!("{directory}/{}", entry.file_name().to_string_lossy());
+        file && !written.contains(name.as_str()) && is_ours(&entry.path())
+    });
+    // Find all files before removing one: a table's LaTeX file identifies its other files, too.
+    for path in old.map(|entry| entry.path()).collect::<Vec<_>>() {
+        fs::remove_file(&path).map_err(io_failure("remove an earlier report's", &path))?;
+    }
+    Ok(())
+}
+
+/// Whether a report can have a table with this name.
+fn has_table_name(path: &Path) -> bool {
+    let part =
+        |part: Option<&std::ffi::OsStr>| part.and_then(|part| part.to_str()).map(str::to_owned);
+    let (stem, ending) = (part(path.file_stem()), part(path.extension()));
+    stem.is_some_and(|stem| stem == VALUES || TITLES.iter().any(|(name, _)| *name == stem))
+        && ending.is_some_and(|ending| TABLE_ENDINGS.contains(&ending.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use std::path::PathBuf;
+
+    use super::*;
+    use crate::plots::{Heading, sweep};
+    use crate::report::document::Text;
+    use crate::report::document::{Cell, Column, Table};
+    use crate::report::document::{Figure, Section};
+    use crate::report::output::markdown::markdown;
+
+    fn document(table: &'static str, name: &str) -> Document {
+        let mut section = Section::new("results", "Results");
+        let mut of = Table::new(table, Text::default(), &[Column::text("a", "a")]);
+        of.row(vec![Cell::text("b")]);
+        section.table(of);
+        let plot = sweep::draw(&sweep::Sweep {
+            heading: Heading {
+                name: name.to_owned(),
+                title: String::new(),
+            },
+            ..Default::default()
+        });
+        section.figures(vec![Figure {
+            name: name.to_owned(),
+            title: plot.title,
+            alt: plot.alt,
+            caption: Text::default(),
+            svg: plot.svg,
+            pdf: plot.pdf,
+        }]);
+        Document {
+            title: String::new(),
+            lead: Vec::new(),
+            sections: vec![section],
+        }
+    }
+
+    fn names(directory: &Path) -> Vec<String> {
+        let entries = fs::read_dir(directory).expect("it is there");
+        let name = |entry: io::Result<fs::DirEntry>| {
+            let entry = entry.expect("it can be read");
+            entry.file_name().to_string_lossy().into_owned()
+        };
+        let mut names: Vec<String> = entries.map(name).collect();
+        names.sort();
+        names
+    }
+
+    fn report(table: &'static str, plot: &str, out: &Path) -> Result<(), AnalysisError> {
+        let document = document(table, plot);
+        write(&document, &markdown(&document), "", out)
+    }
+
+    #[test]
+    fn only_files_of_earlier_reports_are_removed() {
+        let out = tempfile::tempdir().expect("there is a directory");
+        let (tables, plots) = (out.path().join(TABLES), out.path().join(PLOTS));
+        report("slos", "old", out.path()).expect("it can be written");
+        assert_eq!(names(&tables), ["slos.csv", "slos.md", "slos.tex"]);
+        assert_eq!(names(&plots), ["old.pdf", "old.svg"]);
+        for foreign in ["slos.txt", "mine.csv", "latency.md.orig"] {
+            fs::write(tables.join(foreign), "mine").expect("it can be written");
+        }
+        for foreign in ["mine.svg", "old.png"] {
+            fs::write(plots.join(foreign), "<svg class=\"mine\"/>").expect("it can be written");
+        }
+        let other = "%PDF-1.5\n1 0 obj\n<< /Producer (pdfTeX) >>\nendobj\n";
+        fs::write(plots.join("mine.pdf"), other).expect("it can be written");
+        fs::create_dir(tables.join("stages.csv")).expect("it can be made");
+        report("latency", "new", out.path()).expect("it can be written");
+        let expected = [
+            "latency.csv",
+            "latency.md",
+            "latency.md.orig",
+            "latency.tex",
+            "mine.csv",
+            "slos.txt",
+            "stages.csv",
+        ];
+        assert_eq!(names(&tables), expected);
+        assert_eq!(
+            names(&plots),
+            ["mine.pdf", "mine.svg", "new.pdf", "new.svg", "old.png"]
+        );
+    }
+    /// Returns each file below `directory` with its content.
+    fn all(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+        let mut found = Vec::new();
+        for entry in fs::read_dir(directory).expect("it is there") {
+            let path = entry.expect("it can be read").path();
+            if path.is_dir() {
+                found.append(&mut all(&path));
+            } else {
+                let content = fs::read(&path).expect("it can be read");
+                found.push((path, content));
+            }
+        }
+        found.sort();
+        found
+    }
+
+    #[test]
+    fn files_that_are_not_from_a_report_are_never_replaced() {
+        for name in [
+            "report.md",
+            "report.html",
+            "tables/slos.csv",
+            "tables/slos.md",
+            "plots/new.svg",
+            "plots/new.pdf",
+        ] {
+            for content in [
+                "",
+                "# Telegraft in our thesis\n\n## Findings of others\n",
+                "a,b\n",
+                "%PDF-1.5\n1 0 obj\n<< /Producer (pdfTeX) >>\nendobj\n",
+            ] {
+                let out = tempfile::tempdir().expect("there is a directory");
+                let path = out.path().join(name);
+                fs::create_dir_all(path.parent().expect("it has one")).expect("it can be made");
+                fs::write(&path, content).expect("it can be written");
+                let before = all(out.path());
+                let error = report("slos", "new", out.path()).expect_err("it is not ours");
+                assert!(
+                    matches!(&error, AnalysisError::Foreign { path: foreign } if *foreign == path)
+                );
+                assert_eq!(all(out.path()), before, "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_incomplete_report_changes_nothing() {
+        let out = tempfile::tempdir().expect("there is a directory");
+        report("slos", "old", out.path()).expect("it can be written");
+        let before = all(out.path());
+        // No file system allows names of this length.
+        report("latency", &"n".repeat(300), out.path()).expect_err("the name is too long");
+        assert_eq!(all(out.path()), before);
+    }
+}

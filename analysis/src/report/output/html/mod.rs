@@ -1,0 +1,216 @@
+//! Writes reports as HTML pages that load no other files.
+//!
+//! The page is complete without its script, which only makes tables sortable. Text from files is
+//! escaped; plots are embedded as they are.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `escape.rs` | text and attributes |
+//! | `table.rs` | tables |
+//! | `colours.css`, `style.css`, `script.js` | embedded in the page |
+
+mod escape;
+mod table;
+#[cfg(test)]
+mod tests;
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::own_files::PAGE_MARK;
+use crate::report::document::{Block, Document, Figure, Picture, Section, Text};
+use escape::{attribute, escaped_line, lines, mark, marked_up};
+
+/// The colours of reports, as variables of a style sheet.
+pub const COLOURS: &str = include_str!("colours.css");
+const STYLE: &str = include_str!("style.css");
+const SCRIPT: &str = include_str!("script.js");
+
+/// The SHA-256 hash of the script. The Content-Security-Policy allows no other script.
+const SCRIPT_SHA256: &str = "sha256-eThZht5d4pL30nXVVt4Ro5yfkHrpXYx9YU+rBD5Vz74=";
+
+/// The Content-Security-Policy: the page may run its script and use embedded styles, which plots
+/// have too. It may load nothing.
+fn policy() -> String {
+    format!(
+        "default-src 'none'; script-src '{SCRIPT_SHA256}'; style-src 'unsafe-inline'; \
+         img-src data:; base-uri 'none'; form-action 'none'"
+    )
+}
+
+/// The characters that are escaped in a data URL.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'/')
+    .remove(b':');
+
+/// The deepest level of headings in HTML.
+const DEEPEST: usize = 6;
+
+/// Returns the page.
+pub(crate) fn html(document: &Document) -> String {
+    let mut page = format!(
+        "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{}\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <meta name=\"color-scheme\" content=\"light dark\">\n\
+         {PAGE_MARK}\n<title>{}</title>\n<style>\n{COLOURS}{STYLE}</style>\n</head>\n",
+        attribute(&policy()),
+        attribute(&document.title),
+    );
+    page += &body(document);
+    page += &format!("<script>\n{SCRIPT}</script>\n</body>\n</html>\n");
+    page
+}
+
+fn body(document: &Document) -> String {
+    let mut body = format!(
+        "<body>\n<a class=\"skip\" href=\"#report\">Skip the contents</a>\n\
+         <header>\n<h1>{}</h1>\n</header>\n",
+        escaped_line(&document.title)
+    );
+    let sections: Vec<&Section> = with_content(&document.sections).collect();
+    if !sections.is_empty() {
+        body += &format!(
+            "<nav aria-labelledby=\"heading-contents\">\n<h2 id=\"heading-contents\">Contents</h2>\n\
+             <div class=\"scroll\" role=\"group\" tabindex=\"0\" aria-labelledby=\"heading-contents\">\n\
+             {}</div>\n</nav>\n",
+            contents(&document.sections)
+        );
+    }
+    body += "<main id=\"report\" tabindex=\"-1\">\n";
+    if !document.lead.is_empty() {
+        body += &format!("<div class=\"lead\">\n{}</div>\n", blocks(&document.lead));
+    }
+    for part in sections {
+        body += &section(part, 2);
+    }
+    body + "</main>\n"
+}
+
+/// The sections with content.
+fn with_content(sections: &[Section]) -> impl Iterator<Item = &Section> {
+    sections.iter().filter(|section| !section.is_empty())
+}
+
+fn contents(sections: &[Section]) -> String {
+    let mut list = "<ol>\n".to_owned();
+    for section in with_content(sections) {
+        list += &format!(
+            "<li><a href=\"#{}\">{}</a>",
+            attribute(section.anchor),
+            escaped_line(&section.title)
+        );
+        if with_content(&section.sections).next().is_some() {
+            list += "\n";
+            list += &contents(&section.sections);
+        }
+        list += "</li>\n";
+    }
+    list + "</ol>\n"
+}
+
+fn section(part: &Section, level: usize) -> String {
+    let anchor = attribute(part.anchor);
+    let mut html = format!(
+        "<section id=\"{anchor}\" aria-labelledby=\"heading-{anchor}\">\n\
+         <h{level} id=\"heading-{anchor}\"><a href=\"#{anchor}\">{}</a></h{level}>\n{}",
+        escaped_line(&part.title),
+        blocks(&part.blocks)
+    );
+    for inner in with_content(&part.sections) {
+        html += &section(inner, (level + 1).min(DEEPEST));
+    }
+    html + "</section>\n"
+}
+
+fn blocks(all: &[Block]) -> String {
+    let block = |block: &Block| match block {
+        Block::Answer(answer) => format!("<p class=\"answer\">{}</p>\n", marked_up(answer)),
+        Block::Paragraph(paragraph) => format!("<p>{}</p>\n", marked_up(paragraph)),
+        Block::List(items) => list(items, ""),
+        Block::Warnings(items) => format!(
+            "<div class=\"warnings\" role=\"note\" aria-label=\"Warnings\">\n{}</div>\n",
+            list(items, &mark())
+        ),
+        Block::Table(table) => table::table(&table.brief()),
+        Block::Filed(table) => format!("<p>{}</p>\n", marked_up(&table.reference())),
+        Block::Figure(figure) => picture(figure),
+        Block::Picture(picture) => foreign(picture),
+        Block::Folded {
+            title,
+            blocks: inside,
+        } => format!(
+            "<details>\n<summary>{}</summary>\n{}</details>\n",
+            escaped_line(title),
+            blocks(inside)
+        ),
+        Block::Code { language, text } => format!(
+            "<pre><code class=\"language-{}\">{}</code></pre>\n",
+            attribute(language),
+            lines(text)
+        ),
+    };
+    all.iter().map(block).collect()
+}
+
+/// Returns a list with `sign` before each item that does not start with it.
+fn list(items: &[Text], sign: &str) -> String {
+    let item = |item: &Text| {
+        let item = marked_up(item);
+        if sign.is_empty() || item.starts_with(sign) {
+            format!("<li>{item}</li>\n")
+        } else {
+            format!("<li>{sign} {item}</li>\n")
+        }
+    };
+    let items: String = items.iter().map(item).collect();
+    format!("<ul>\n{items}</ul>\n")
+}
+
+/// Embeds a picture from a file as an image, so that browsers neither run its scripts nor load
+/// anything for it.
+fn foreign(picture: &Picture) -> String {
+    let data = utf8_percent_encode(&picture.svg, ESCAPED);
+    format!(
+        "<figure>\n<img src=\"data:image/svg+xml,{data}\" alt=\"{}\">\n\
+         <figcaption>{}</figcaption>\n</figure>\n",
+        attribute(&picture.alt),
+        escaped_line(&picture.file)
+    )
+}
+
+/// Embeds a plot. Plots have a role, a title and a description; for other pictures, the figure's
+/// text is added.
+fn picture(figure: &Figure) -> String {
+    // HTML does not allow the XML declaration before the root element.
+    let svg = figure.svg.find("<svg").map_or("", |at| &figure.svg[at..]);
+    let svg = svg.trim_end();
+    let named = svg
+        .split_once('>')
+        .is_some_and(|(root, _)| root.contains("role=\"img\"") && root.contains("aria-label"));
+    let svg = if named {
+        svg.to_owned()
+    } else {
+        format!(
+            "<div role=\"img\" aria-label=\"{}\">{svg}</div>",
+            attribute(&figure.alt)
+        )
+    };
+    let title = escaped_line(&figure.title);
+    let caption = if figure.caption.is_empty() {
+        format!("<strong>{title}</strong>")
+    } else {
+        let is_ended = title.ends_with(['.', '?', '!']);
+        let stop = if is_ended { "" } else { "." };
+        format!(
+            "<strong>{title}{stop}</strong> {}",
+            marked_up(&figure.caption)
+        )
+    };
+    format!(
+        "<figure id=\"figure-{}\">\n{svg}\n<figcaption>{caption}</figcaption>\n</figure>\n",
+        attribute(&figure.name)
+    )
+}

@@ -1,0 +1,168 @@
+//! Writes tables for the HTML page.
+
+use super::escape::{attribute, escaped_line, marked_up};
+use crate::report::document::{Cell, Column, ColumnKind, MARK, Table};
+
+/// The width from which on a table is wider than a phone, in characters.
+const WIDE: usize = 42;
+
+/// The width from which on a table is wider than a printed page, in characters.
+const VERY_WIDE: usize = 96;
+
+/// The width from which on cells wrap, in characters.
+const LONG: usize = 34;
+
+/// The maximum number of rows of a table that stays on one printed page.
+const SHORT: usize = 24;
+
+/// The minimum number of rows of a sortable table.
+const SORTABLE: usize = 3;
+
+/// The space between two columns, in characters.
+const GAP: usize = 3;
+
+/// Returns the table in a scrollable box, with its caption above and its notes below.
+pub(super) fn table(table: &Table) -> String {
+    let id = format!("table-{}", attribute(table.name));
+    let long: Vec<bool> = (0..table.columns.len())
+        .map(|at| longest(table, at) > LONG)
+        .collect();
+    let title = match table.title() {
+        "" => String::new(),
+        title => format!("<strong>{}.</strong> ", escaped_line(title)),
+    };
+    let caption = if title.is_empty() && table.caption.is_empty() {
+        attribute(table.name)
+    } else {
+        title + &marked_up(&table.caption)
+    };
+    let (mut noted, mut notes) = (String::new(), String::new());
+    if !table.notes.is_empty() {
+        noted = format!(" aria-describedby=\"{id}-notes\"");
+        let line = |note| format!("<p>{}</p>\n", marked_up(note));
+        let lines: String = table.notes.iter().map(line).collect();
+        notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
+    }
+    let heads: String = table.columns.iter().map(head).collect();
+    let rows = table.rows.iter().map(|cells| row(table, cells, &long));
+    let rows: String = rows.collect();
+    format!(
+        "<div class=\"{}\" id=\"{id}\">\n\
+         <div class=\"scroll\" role=\"group\" tabindex=\"0\" aria-labelledby=\"{id}-caption\">\n\
+         <table{}{noted}>\n<caption id=\"{id}-caption\"><span>{caption}</span></caption>\n\
+         <thead>\n<tr>\n{heads}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
+         <p class=\"hint\" aria-hidden=\"true\">Scroll sideways to see all of it.</p>\n\
+         {notes}</div>\n",
+        classes(table),
+        if sortable(table) {
+            " class=\"sortable\""
+        } else {
+            ""
+        },
+    )
+}
+
+fn sortable(table: &Table) -> bool {
+    let is_number = |column: &Column| column.kind != ColumnKind::Text;
+    table.columns.iter().any(is_number) && table.rows.len() >= SORTABLE
+}
+
+fn classes(table: &Table) -> String {
+    let widths = (0..table.columns.len()).map(|at| longest(table, at).min(LONG) + GAP);
+    let mut classes = match widths.sum::<usize>() {
+        VERY_WIDE.. => "table wide very-wide",
+        WIDE.. => "table wide",
+        _ => "table",
+    }
+    .to_owned();
+    if table.rows.len() <= SHORT {
+        classes += " short";
+    }
+    classes
+}
+
+/// The width of a column's longest cell or longest word of the head, in characters.
+fn longest(table: &Table, at: usize) -> usize {
+    let words = table.columns.get(at).map(|column| column.title());
+    let words = words.iter().flat_map(|title| title.split(' '));
+    let cells = table.rows.iter().filter_map(|row| row.get(at));
+    let cells = cells.map(|cell| cell.shown().chars().count());
+    let head = words.map(|word| word.chars().count());
+    cells.chain(head).max().unwrap_or(0)
+}
+
+fn head(column: &Column) -> String {
+    let unit = match column.unit {
+        "" => String::new(),
+        unit => format!(" <span class=\"unit\">({})</span>", escaped_line(unit)),
+    };
+    let class = match column.kind {
+        ColumnKind::Text => "",
+        ColumnKind::Number | ColumnKind::Interval => " class=\"number\"",
+    };
+    format!(
+        "<th scope=\"col\"{class}>{}{unit}</th>\n",
+        escaped_line(column.head)
+    )
+}
+
+fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
+    let mut row = if cells.iter().any(Cell::is_marked) {
+        "<tr class=\"marked\">".to_owned()
+    } else {
+        "<tr>".to_owned()
+    };
+    for (at, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
+        let mut classes = Vec::new();
+        if column.kind != ColumnKind::Text {
+            classes.push("number");
+        }
+        if long.get(at) == Some(&true) {
+            classes.push("long");
+        }
+        if *cell == Cell::Unknown {
+            classes.push("unknown");
+        }
+        // The first cell names the row.
+        let (tag, mut attributes) = if at == 0 && column.kind == ColumnKind::Text {
+            ("th", " scope=\"row\"".to_owned())
+        } else {
+            ("td", String::new())
+        };
+        if !classes.is_empty() {
+            attributes += &format!(" class=\"{}\"", classes.join(" "));
+        }
+        if let Some(key) = key(cell, column.kind) {
+            attributes += &format!(" data-value=\"{}\"", attribute(&key));
+        }
+        row += &format!("<{tag}{attributes}>{}</{tag}>", escaped_line(&cell.shown()));
+    }
+    row + "</tr>\n"
+}
+
+/// Returns the value by which a cell is sorted, if that is not its text.
+fn key(cell: &Cell, kind: ColumnKind) -> Option<String> {
+    let number = |value: f64| match value {
+        f64::INFINITY => Some("Infinity".to_owned()),
+        f64::NEG_INFINITY => Some("-Infinity".to_owned()),
+        value if value.is_nan() => None,
+        value => Some(value.to_string()),
+    };
+    match cell {
+        Cell::Number(value) => number(value.value),
+        Cell::Interval(low, _) => number(low.value),
+        Cell::BeyondTimeout => number(f64::INFINITY),
+        Cell::Unknown => None,
+        Cell::Marked(cell) if kind != ColumnKind::Text => key(cell, kind),
+        cell => {
+            let text = cell.shown();
+            let bare = text.trim_start_matches(MARK).trim();
+            match kind {
+                ColumnKind::Text => (bare != text).then(|| bare.to_owned()),
+                ColumnKind::Number | ColumnKind::Interval => {
+                    bare.replace(',', "").parse().ok().and_then(number)
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! Writes the whole report as one JSON document.
+
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+use telegraft_formats::results::{Percentile, RunLine, RunRow, SERVICE_SUFFIX};
+use telegraft_formats::settings::Setting;
+
+use super::table::json::TableJson;
+use crate::groups::group::{Group, groups};
+use crate::groups::settings::Aspect;
+use crate::input::data::Data;
+use crate::input::op::Op;
+use crate::input::run::{PER_MILLE, Run};
+use crate::report::document::{Document, Table, Text};
+use crate::report::sections::summary::{Milliseconds, Summary};
+
+/// The version of the format.
+const SCHEMA_VERSION: u32 = 1;
+
+#[derive(Debug, Serialize)]
+struct Everything<'a> {
+    schema_version: u32,
+    title: &'a str,
+    directories: Vec<DirectoryJson<'a>>,
+    runs: Vec<RunJson<'a>>,
+    configurations: Vec<ConfigurationJson<'a>>,
+    summary: &'a Summary,
+    findings: Named<Vec<String>>,
+    tables: Named<TableJson<'a>>,
+    figures: Vec<FigureJson<'a>>,
+    problems: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct DirectoryJson<'a> {
+    name: &'a str,
+    runs: usize,
+    environment: Option<Value>,
+}
+
+#[derive(Debug, Serialize)]
+struct RunJson<'a> {
+    name: &'a str,
+    directory: &'a str,
+    valid: bool,
+    verdict: String,
+    /// The rows of runs.csv; empty fields are null.
+    operations: Vec<Value>,
+}
+
+#[derive(Debug, Serialize)]
+struct ConfigurationJson<'a> {
+    workload: &'a str,
+    system: String,
+    replicas: usize,
+    config_hash: &'a str,
+    settings: Named<String>,
+    runs: Vec<&'a str>,
+    valid_runs: usize,
+    operations: Vec<OperationJson<'a>>,
+}
+
+#[derive(Debug, Serialize)]
+struct OperationJson<'a> {
+    op: &'a str,
+    /// The number of latencies in the valid runs that have histograms.
+    latencies: Option<u64>,
+    response_ms: Option<Named<Milliseconds>>,
+    service_ms: Option<Named<Milliseconds>>,
+}
+
+#[derive(Debug, Serialize)]
+struct FigureJson<'a> {
+    name: &'a str,
+    title: &'a str,
+    alt: &'a str,
+    caption: String,
+}
+
+/// A JSON object that keeps its order.
+#[derive(Debug)]
+struct Named<T>(Vec<(String, T)>);
+
+impl<T: Serialize> Serialize for Named<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter().map(|(name, value)| (name, value)))
+    }
+}
+
+/// Returns the whole report of `data` as JSON.
+pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -> String {
+    let groups = groups(data);
+    let sources = data.sources.iter().map(|source| DirectoryJson {
+        name: &source.name,
+        runs: source.runs,
+        environment: source.environment.as_ref().map(row_json),
+    });
+    let table = |table: &'_ Table| table.name.to_owned();
+    let tables = document.tables().into_iter();
+    let tables: Vec<Table> = tables.map(Table::with_aliases).collect();
+    let figures = document.figures();
+    let figures = figures.iter().map(|figure| FigureJson {
+        name: &figure.name,
+        title: &figure.title,
+        alt: &figure.alt,
+        caption: figure.caption.terminal(),
+    });
+    let lead = document.summary();
+    let sections = [&lead].into_iter().chain(document.all_sections());
+    let findings = sections.filter_map(|section| {
+        let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
+        (!sentences.is_empty()).then(|| (section.anchor.to_owned(), sentences))
+    });
+    let all = Everything {
+        schema_version: SCHEMA_VERSION,
+        title: &document.title,
+        directories: sources.collect(),
+        runs: data.runs.iter().map(|run| of_run(data, run)).collect(),
+        configurations: groups.iter().map(configuration).collect(),
+        summary,
+        findings: Named(findings.collect()),
+        tables: Named(tables.iter().map(|t| (table(t), t.json())).collect()),
+        figures: figures.collect(),
+        problems: data.problems.iter().map(ToString::to_string).collect(),
+    };
+    let text = serde_json::to_string_pretty(&all);
+    text.expect("its keys are strings, and nothing in it fails") + "\n"
+}
+
+fn of_run<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
+    RunJson {
+        name: &run.name,
+        directory: data.source_of(run),
+        valid: run.valid(),
+        verdict: run.verdict(),
+        operations: run.rows.iter().map(run_line_json).collect(),
+    }
+}
+
+/// Converts a line of `runs.csv` with all its columns.
+fn run_line_json(line: &RunLine) -> Value {
+    let mut object = row_json::<RunRow>(line);
+    for (column, text) in line.added_cells() {
+        object[column] = text.into();
+    }
+    for (column, value) in line.measures.cells() {
+        object[column] = value.into();
+    }
+    object
+}
+
+/// Converts a row as it is written to its file, with null for empty fields.
+fn row_json<T: Serialize>(row: &T) -> Value {
+    let mut value = serde_json::to_value(row).unwrap_or(Value::Null);
+    if let Value::Object(fields) = &mut value {
+        for field in fields.values_mut() {
+            if field.as_str() == Some("") {
+                *field = Value::Null;
+            }
+        }
+    }
+    value
+}
+
+fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
+    let row = group.any();
+    let operation = |op: &'a Op| OperationJson {
+        op: op.as_str(),
+        latencies: group.latencies(op, "").map(|found| found.operations()),
+        response_ms: percentiles(group, op, ""),
+        service_ms: percentiles(group, op, SERVICE_SUFFIX),
+    };
+    // An added setting is listed only if it does not have its default.
+    let is_left_out = |setting: Setting| setting.is_added() && !setting.is_unusual(row);
+    let settings = group.settings.iter().filter(|(it, _)| !it.is(is_left_out));
+    let settings = settings.map(|(name, value)| match name {
+        // Programs read these as numbers, also where a table has a dash.
+        Aspect::Connections => (name.to_string(), row.connections.to_string()),
+        Aspect::Of(Setting::Clients) => (name.to_string(), row.clients.to_string()),
+        _ => (name.to_string(), value.clone()),
+    });
+    ConfigurationJson {
+        workload: &row.workload,
+        system: group.system(),
+        replicas: row.replicas,
+        config_hash: &row.config_hash,
+        settings: Named(settings.collect()),
+        runs: group.runs.iter().map(|run| run.name.as_str()).collect(),
+        valid_runs: group.runs.iter().filter(|run| run.valid()).count(),
+        operations: group.operations().into_iter().map(operation).collect(),
+    }
+}
+
+/// Returns the percentiles as `p50`, `p99_9`, …, `max`.
+fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Milliseconds>> {
+    let found = group.latencies(op, suffix)?;
+    let of = |per_mille: u64| {
+        let name = Percentile::per_mille(per_mille).name().replace('.', "_");
+        (name, Milliseconds(found.at(per_mille)))
+    };
+    Some(Named(PER_MILLE.map(of).into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report;
+    use crate::report::document::Section;
+    use crate::report::document::{Cell, Column};
+
+    #[test]
+    fn the_document_has_all_parts_by_name() {
+        let directory =
+            std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/troubled");
+        let draft = report::draft(std::slice::from_ref(&directory)).expect("it is committed");
+        let data = Data::read(&[directory]).expect("it is committed");
+        let mut table = Table::new("t", Text::default(), &[Column::number("n_ms", "n", "ms")]);
+        table.row(vec![Cell::number(Some(1.5))]);
+        let mut section = Section::new("speed", "Speed");
+        section.list(vec![Text::parse("It is `fast`.")]);
+        section.warnings(vec![Text::plain("⚠ Once.")]);
+        section.table(table);
+        let document = Document {
+            title: "T".to_owned(),
+            lead: Vec::new(),
+            sections: vec![section],
+        };
+        let json: Value = serde_json::from_str(&report_json(&data, &document, draft.summary()))
+            .expect("it is JSON");
+        assert_eq!(json["schema_version"], 1);
+        assert_eq!(json["tables"]["t"]["rows"][0]["n_ms"], 1.5);
+        let findings = serde_json::json!(["It is fast.", "⚠ Once."]);
+        assert_eq!(json["findings"]["speed"], findings);
+        let runs = json["runs"].as_array().expect("there are runs");
+        assert_eq!(runs.len(), data.runs.len());
+        assert_eq!(runs[0]["operations"][0]["ok"], 4500);
+        assert_eq!(runs[0]["operations"][0]["target_rate_per_s"], Value::Null);
+        assert!(runs.iter().any(|run| run["valid"] == false));
+        let configurations = json["configurations"].as_array().expect("there are some");
+        let of_workload = configurations
+            .iter()
+            .find(|c| c["workload"] == "write-heavy");
+        let p50 = &of_workload.expect("it is there")["operations"][0]["response_ms"]["p50"];
+        assert!(
+            p50.as_f64().is_some_and(|ms| ms > 0.0 && ms < 100.0),
+            "{p50}"
+        );
+        assert!(!json["problems"].as_array().expect("a list").is_empty());
+    }
+}

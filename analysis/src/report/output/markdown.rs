@@ -1,0 +1,90 @@
+//! Writes reports as Markdown.
+
+use super::own_files::MARKDOWN_MARK;
+use crate::report::document::text::{escape, first_sentence};
+use crate::report::document::{Block, Document, Figure, Section, Text};
+
+/// Returns the contents of `report.md`, with links to `plots/NAME.svg`.
+pub(crate) fn markdown(document: &Document) -> String {
+    page(document, &format!("\n{MARKDOWN_MARK}\n"), "plots/")
+}
+
+/// Returns a document with `mark` below its title. The links to its plots begin with `plots`.
+pub(crate) fn page(document: &Document, mark: &str, plots: &str) -> String {
+    let mut text = format!("# {}\n{mark}", escape(&document.title));
+    for block in &document.lead {
+        text += &format!("\n{}", write_block(block, plots));
+    }
+    for section in &document.sections {
+        write_section(section, 2, plots, &mut text);
+    }
+    text
+}
+
+fn write_section(section: &Section, level: usize, plots: &str, text: &mut String) {
+    let marks = "#".repeat(level);
+    *text += &format!("\n{marks} {}\n", escape(&section.title));
+    for block in &section.blocks {
+        *text += &format!("\n{}", write_block(block, plots));
+    }
+    for inner in &section.sections {
+        write_section(inner, level + 1, plots, text);
+    }
+}
+
+fn write_block(block: &Block, plots: &str) -> String {
+    match block {
+        Block::Answer(text) => format!("**{}**\n", text.markdown()),
+        Block::Paragraph(text) => format!("{}\n", text.markdown()),
+        Block::List(items) | Block::Warnings(items) => items.iter().map(item).collect(),
+        Block::Table(table) => table.brief().markdown_with_caption(),
+        Block::Filed(table) => format!("{}\n", table.reference().markdown()),
+        Block::Figure(figure) => write_figure(figure, &figure.caption, plots),
+        Block::Picture(picture) => {
+            let text = Text::parse("As a picture: ").then(Text::code(&picture.file));
+            format!("{}\n", text.markdown())
+        }
+        // Markdown inside of an HTML element needs empty lines around it.
+        Block::Folded { title, blocks } => {
+            let write = |(at, block): (usize, &Block)| match (blocks[..at].last(), block) {
+                // Figures in a row share their caption.
+                (Some(Block::Figure(last)), Block::Figure(it)) if last.caption == it.caption => {
+                    write_figure(it, &Text::plain("As above."), plots)
+                }
+                _ => write_block(block, plots),
+            };
+            let blocks: Vec<String> = blocks.iter().enumerate().map(write).collect();
+            format!(
+                "<details>\n<summary>{}</summary>\n\n{}\n</details>\n",
+                escape(title),
+                blocks.join("\n")
+            )
+        }
+        Block::Code { language, text } => {
+            // Use a fence that is longer than any in the text.
+            let mut fence = "```".to_owned();
+            while text.contains(&fence) {
+                fence.push('`');
+            }
+            format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
+        }
+    }
+}
+
+fn item(text: &Text) -> String {
+    format!("- {}\n", text.markdown())
+}
+
+fn write_figure(figure: &Figure, caption: &Text, plots: &str) -> String {
+    // A bracket would end the text.
+    let alt = first_sentence(&figure.alt)
+        .replace('[', "(")
+        .replace(']', ")");
+    format!(
+        "![{}]({plots}{}.svg)\n\n*{}:* {}\n",
+        escape(&alt),
+        figure.name,
+        escape(&figure.title),
+        caption.markdown()
+    )
+}

@@ -1,0 +1,19 @@
+//! The output formats of a report, and its files.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `markdown.rs`, `html/`, `json.rs` | the whole report |
+//! | `summary.rs`, `terminal.rs` | the summary and the main tables, for a terminal |
+//! | `table/`, `values.rs` | single tables in each format, and numbers as LaTeX macros |
+//! | `files.rs`, `own_files.rs`, `earlier.rs` | writing the files, and which files a report may replace |
+
+pub(crate) mod earlier;
+pub(crate) mod files;
+pub(crate) mod html;
+pub(crate) mod json;
+pub(crate) mod markdown;
+pub(crate) mod own_files;
+pub(crate) mod summary;
+pub(crate) mod table;
+pub(crate) mod terminal;
+pub(crate) mod values;

@@ -1,0 +1,77 @@
+//! Recognises the files of earlier reports, which are the only ones that a report may replace.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::Path;
+
+use crate::plots::{PDF_PRODUCER, SVG_CLASS};
+
+/// The mark in `report.md`, below the title.
+pub(super) const MARKDOWN_MARK: &str =
+    "<!-- Written by `telegraft report`, which replaces this file. -->";
+
+/// The mark in the head of `report.html`.
+pub(super) const PAGE_MARK: &str = "<meta name=\"generator\" content=\"telegraft report\">";
+
+/// The beginning of each table's LaTeX file.
+pub(super) const TEX_BEGINNING: &str = "% Needs \\usepackage{";
+
+/// The number of bytes at the beginning of a file that are searched for marks.
+const HEAD_BYTES: u64 = 16 << 10;
+
+/// Sections that each `report.md` had before the mark was introduced.
+const OLDER_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
+
+pub(crate) fn head(path: &Path) -> Option<String> {
+    let mut head = Vec::new();
+    // Reading a pipe could block forever.
+    let file = path.is_file().then(|| File::open(path).ok())??;
+    file.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    Some(String::from_utf8_lossy(&head).into_owned())
+}
+
+/// Whether the file is the `report.md` of a report.
+pub(super) fn is_markdown(path: &Path) -> bool {
+    head(path).is_some_and(|head| {
+        // An editor may have changed the line breaks.
+        let head = head.replace('\r', "");
+        let title = head
+            .lines()
+            .next()
+            .and_then(|it| it.strip_prefix("# Telegraft"));
+        let has_title = title.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', ',']));
+        head.contains(MARKDOWN_MARK)
+            || has_title && OLDER_SECTIONS.iter().any(|section| head.contains(section))
+    })
+}
+
+/// Whether the file is the `report.html` of a report.
+pub(super) fn is_page(path: &Path) -> bool {
+    head(path).is_some_and(|head| {
+        let older = head.contains("<title>Telegraft")
+            && head.contains("<meta http-equiv=\"Content-Security-Policy\"");
+        head.contains(PAGE_MARK) || older
+    })
+}
+
+/// Whether the file is a plot of a report: the first element of an SVG has the plots' class, and
+/// the first object of a PDF names their producer.
+pub(crate) fn is_plot(path: &Path) -> bool {
+    let ending = path.extension().and_then(|ending| ending.to_str());
+    let begins_with = |start: &str, mark: String, end: &str| {
+        let head = head(path).unwrap_or_default();
+        let first = head.split(end).next().unwrap_or_default();
+        first.starts_with(start) && first.contains(&mark)
+    };
+    match ending {
+        Some("svg") => begins_with("<svg ", format!("class=\"{SVG_CLASS}\""), ">"),
+        Some("pdf") => begins_with("%PDF-", format!("/Producer ({PDF_PRODUCER})"), "endobj"),
+        _ => false,
+    }
+}
+
+/// Whether the file belongs to a table of a report. `NAME.tex`, which is always written with the
+/// other files, has a typical first line.
+pub(super) fn is_table(path: &Path) -> bool {
+    head(&path.with_extension("tex")).is_some_and(|head| head.starts_with(TEX_BEGINNING))
+}

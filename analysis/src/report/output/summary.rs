@@ -1,0 +1,263 @@
+//! Writes a summary for a terminal.
+
+use anstyle::{AnsiColor, Style};
+use telegraft_formats::results::LatencyUs;
+use telegraft_formats::systems::System;
+
+use crate::report::document::text::{WIDTH, shortened, wrap};
+use crate::report::document::{Block, Cell, Column, MARK, Table, Text, UNKNOWN, interned};
+use crate::report::sections::answers::Question;
+use crate::report::sections::summary::{CEILING, Layout, Row, Summary};
+use crate::report::wording::audit::Audit;
+use crate::report::wording::cells::{estimate, latency, percent_of_ceiling};
+
+/// The maximum width of a name from the user.
+const NAME: usize = 16;
+
+/// The most columns that name a row. With more, the settings share one.
+const MOST_NAMES: usize = 4;
+
+/// The usual width of the column with the questions.
+const QUESTION: usize = 10;
+
+const HEAD: Style = Style::new().bold();
+const GOOD: Style = AnsiColor::Green.on_default().bold();
+const BAD: Style = AnsiColor::Red.on_default().bold();
+const WARNING: Style = AnsiColor::Yellow.on_default();
+const LABEL: Style = AnsiColor::Cyan.on_default().bold();
+const NOTE: Style = Style::new().dimmed();
+
+impl Summary {
+    /// Returns the summary as text with 80 columns, without colours.
+    /// [`Draft::styled_summary`](crate::report::Draft::styled_summary) also has the tables behind the answers.
+    ///
+    /// `end` has the last lines, for example the path of the report's page.
+    pub fn terminal(&self, end: &str) -> String {
+        anstream::adapter::strip_str(&self.styled(&Layout::default(), end)).to_string()
+    }
+
+    /// Returns the summary with the escape sequences of its styles.
+    pub(in crate::report) fn styled(&self, layout: &Layout, end: &str) -> String {
+        let style = match self.consistent {
+            Some(false) => BAD,
+            _ if self.verdict.starts_with(MARK) => WARNING.bold(),
+            Some(true) => GOOD,
+            None => HEAD,
+        };
+        let [above, below] = layout.split(&self.warnings).map(|texts| {
+            String::from_iter(texts.iter().map(|text| painted(WARNING, &wrap(text, "  "))))
+        });
+        let table = table(&self.rows);
+        let mut notes = self.notes.clone();
+        notes.retain(|note| note != CEILING || table.position("ceiling").is_some());
+        let parts = [
+            painted(style, &wrap(&self.verdict, "")) + &above,
+            with_heads(&table),
+            self.answers_with_tables(layout),
+            below + &note(&notes.join(" ")),
+            end.to_owned(),
+        ];
+        let parts = parts.iter().map(|part| part.trim_end());
+        Vec::from_iter(parts.filter(|part| !part.is_empty())).join("\n\n") + "\n"
+    }
+
+    /// Returns all answers. The last answer to a question is followed by the question's tables.
+    fn answers_with_tables(&self, layout: &Layout) -> String {
+        let questions = self.answers.iter().map(|it| label(it.question).len() + 1);
+        let width = questions.fold(QUESTION, usize::max);
+        let mut text = String::new();
+        for (at, answer) in self.answers.iter().enumerate() {
+            let label = label(answer.question);
+            let lines = wrap(
+                &format!("{label:width$}{}", answer.text),
+                &" ".repeat(width),
+            );
+            text += &format!(
+                "{LABEL}{label}{LABEL:#}{}\n",
+                &lines.join("\n")[label.len()..]
+            );
+            let mut later = self.answers[at + 1..].iter();
+            if later.any(|it| it.question == answer.question) {
+                continue;
+            }
+            for (_, table) in layout.tables.iter().filter(|it| it.0 == answer.question) {
+                let notes = Vec::from_iter(table.notes.iter().map(Text::terminal)).join(" ");
+                let (title, rows) = (table.title(), with_heads(table));
+                text = format!("{}\n\n{title}:\n{rows}{}\n", text.trim_end(), note(&notes));
+            }
+        }
+        text
+    }
+}
+
+/// Returns the texts and tables among `blocks` in the styles of a summary, each followed by an empty line.
+pub(in crate::report) fn styled_blocks(blocks: &[Block]) -> String {
+    let wrapped =
+        |texts: &[Text]| Vec::from_iter(texts.iter().flat_map(|it| wrap(&it.terminal(), "  ")));
+    let parts = blocks.iter().filter_map(|block| match block {
+        Block::Answer(text) => Some(painted(HEAD, &wrap(&text.terminal(), ""))),
+        Block::Warnings(texts) => Some(painted(WARNING, &wrapped(texts))),
+        Block::List(texts) => Some(painted(Style::new(), &wrapped(texts))),
+        Block::Table(table) => Some(with_heads(table) + &note(&table.caption.terminal())),
+        _ => None,
+    });
+    parts.map(|part| part + "\n").collect()
+}
+
+fn label(question: Question) -> String {
+    match question {
+        Question::Sweep => "Settings".to_owned(),
+        question => question.to_string(),
+    }
+}
+
+/// Gives each line its own escape sequences, because pagers reset the style at the end of a line.
+fn painted(style: Style, lines: &[String]) -> String {
+    let lines = lines.iter().filter(|line| !line.is_empty());
+    String::from_iter(lines.map(|line| format!("{style}{line}{style:#}\n")))
+}
+
+fn note(text: &str) -> String {
+    painted(NOTE, &wrap(text, ""))
+}
+
+fn with_heads(table: &Table) -> String {
+    let parts = table.narrow_parts().into_iter();
+    let parts = parts.map(|[heads, rows]| painted(HEAD, &heads) + &painted(Style::new(), &rows));
+    Vec::from_iter(parts).join("\n")
+}
+
+/// A column with a cell for each row.
+struct TextColumn {
+    column: Column,
+    cells: Vec<String>,
+}
+
+impl TextColumn {
+    fn names(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+        let (column, cells) = (Column::text(head, head), rows.iter().map(cell).collect());
+        TextColumn { column, cells }
+    }
+
+    fn figures(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+        let (column, cells) = (
+            Column::number(head, head, ""),
+            rows.iter().map(cell).collect(),
+        );
+        TextColumn { column, cells }
+    }
+}
+
+/// Returns the main table, with shorter heads and fewer columns than on the page.
+fn table(rows: &[Row]) -> Table {
+    let all = Vec::from_iter(names(rows).into_iter().chain(results(rows)));
+    let columns = Vec::from_iter(all.iter().map(|it| it.column));
+    let mut table = Table::new("summary", Text::default(), &columns);
+    for at in 0..rows.len() {
+        table.row(all.iter().map(|it| Cell::text(&it.cells[at])).collect());
+    }
+    let is_alarming = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
+    let audit = (!rows.iter().any(is_alarming)).then_some("audit");
+    // The verdict covers the audits that passed, and no answer quotes the ceiling.
+    for key in audit.into_iter().chain(["ceiling"]) {
+        let is_wide = table.unwrapped_width() > WIDTH;
+        table = table.without_columns(|column, _| is_wide && column.key == key);
+    }
+    table
+}
+
+/// Returns the columns that say which configuration a row is.
+fn names(rows: &[Row]) -> Vec<TextColumn> {
+    let mut workloads = TextColumn::names("workload", rows, |row| cut_name(&row.workload));
+    for (at, pair) in rows.windows(2).enumerate() {
+        if pair[0].workload == pair[1].workload {
+            workloads.cells[at + 1].clear();
+        }
+    }
+    let mut columns = vec![workloads];
+    let by_system = rows
+        .iter()
+        .any(|row| row.system != System::default().to_string());
+    // Systems of the same size need no number.
+    let same_size = rows.iter().all(|row| row.replicas == rows[0].replicas);
+    let head = if by_system { "system" } else { "replicas" };
+    columns.push(TextColumn::names(head, rows, |row| match row.replicas {
+        replicas if !by_system => replicas.to_string(),
+        replicas if replicas == 0 || same_size => cut_name(&row.system),
+        replicas => format!("{} ×{replicas}", cut_name(&row.system)),
+    }));
+    for (at, first) in rows
+        .iter()
+        .take(1)
+        .flat_map(|row| &row.settings)
+        .enumerate()
+    {
+        let mut all = rows.iter().map(|row| &row.settings[at]);
+        if all.any(|it| it.is_named || it.value != first.value) {
+            columns.push(TextColumn::names(
+                first.setting.names().short,
+                rows,
+                |row| {
+                    let value = row.settings[at].value.as_ref();
+                    value.map_or(UNKNOWN.to_owned(), |value| cut_name(&value.to_string()))
+                },
+            ));
+        }
+    }
+    if columns.len() > MOST_NAMES {
+        columns.truncate(2);
+        columns.push(TextColumn::names("settings", rows, |row| {
+            let named = row.settings.iter().filter(|it| it.is_named);
+            Vec::from_iter(named.map(|it| it.phrase.as_str())).join(", ")
+        }));
+    }
+    columns
+}
+
+/// Returns the columns with the results.
+fn results(rows: &[Row]) -> Vec<TextColumn> {
+    let mut columns = Vec::new();
+    if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
+        let seen = |row: &Row| latency(row.seen_p50).shown();
+        columns.push(TextColumn::figures("seen p50 ms", rows, seen));
+    }
+    columns.push(TextColumn::figures("operations/s", rows, rate));
+    if rows.iter().any(|row| row.of_ceiling.is_some()) {
+        columns.push(TextColumn::figures("ceiling", rows, |row| {
+            let share = row.of_ceiling;
+            share.map_or(UNKNOWN.to_owned(), |share| {
+                format!("{} %", percent_of_ceiling(share))
+            })
+        }));
+    }
+    for (nth, (at, _)) in rows
+        .iter()
+        .take(1)
+        .flat_map(|it| &it.percentiles)
+        .enumerate()
+    {
+        let cell = |row: &Row| {
+            latency(row.percentiles.get(nth).map_or(LatencyUs::None, |it| it.1)).shown()
+        };
+        columns.push(TextColumn::figures(interned(at.name() + " ms"), rows, cell));
+    }
+    columns.push(TextColumn::names("audit", rows, |row| {
+        row.audit.cell().shown()
+    }));
+    columns
+}
+
+/// For example `18,800 (16,700–21,000)`. A rate that was set gets no interval.
+fn rate(row: &Row) -> String {
+    match estimate(row.ops_per_s) {
+        [rate, Cell::Interval(low, high)] if !row.open_loop => {
+            format!("{} ({low}–{high})", rate.shown())
+        }
+        [rate, _] => rate.shown(),
+    }
+}
+
+/// Returns a name that is cut if it is too long.
+fn cut_name(text: &str) -> String {
+    shortened(text, NAME)
+}

@@ -1,0 +1,323 @@
+//! Writes tables as CSV (RFC 4180, but with line feeds, as in our other files).
+//!
+//! - The heads are the keys of the columns. An interval has two columns, whose names contain `low`
+//!   and `high` before the unit: `p99_95_ms` becomes `p99_95_low_ms` and `p99_95_high_ms`, and
+//!   `of_null_95` becomes `of_null_95_low` and `of_null_95_high`.
+//! - Numbers have all measured digits, nine at most, and no separators. Unknown values are empty; a
+//!   percentile beyond the time-out is `>timeout`.
+//! - Spreadsheets read each value with its type. `2/3` becomes 2 in its own column, and 3 in
+//!   another one whose name ends in `_of`. Text that looks like a formula or a date has an
+//!   apostrophe before it.
+//! - The last columns hold what readers see in other ways: `replicas`, which is part of a system's
+//!   name, and `marked`, which lists the keys of the cells with ⚠.
+
+use crate::number::Number;
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
+
+/// The units at the end of keys. Longer ones come before their own endings.
+const UNITS: [&str; 14] = [
+    "_per_cpu_s",
+    "_mib_per_s",
+    "_per_s",
+    "_cores",
+    "_percent",
+    "_mib",
+    "_kib",
+    "_bytes",
+    "_min",
+    "_ms",
+    "_us",
+    "_ns",
+    "_s",
+    "_b",
+];
+
+/// The number of significant digits.
+const DIGITS: usize = 9;
+
+impl Table {
+    /// Returns the table without caption and notes.
+    pub(crate) fn csv(&self) -> String {
+        let mut writer = csv::Writer::from_writer(Vec::new());
+        let mut put = |record: Vec<String>| {
+            let spreadsheet_text = writer.write_record(record);
+            spreadsheet_text
+                .expect("rows have a cell for each column, and memory takes all of them");
+        };
+        let more = self.more_columns();
+        let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
+        head.extend(more.iter().map(|(key, _)| key.clone()));
+        put(head);
+        for row in &self.rows {
+            let cells = self.columns.iter().zip(row);
+            let mut record: Vec<String> = cells
+                .flat_map(|(column, cell)| fields(column, cell))
+                .collect();
+            record.extend(more.iter().map(|(_, more)| match more {
+                More::Number(at) => {
+                    second_number(&row[*at]).map_or(String::new(), |n| n.to_string())
+                }
+                More::Marked => self.marked(row),
+            }));
+            put(record);
+        }
+        let bytes = writer.into_inner().expect("memory takes all of them");
+        String::from_utf8(bytes).expect("it is made of text")
+    }
+
+    /// Returns the additional columns that have values, with their keys.
+    fn more_columns(&self) -> Vec<(String, More)> {
+        let mut more = Vec::new();
+        for (at, column) in self.columns.iter().enumerate() {
+            let mut cells = self.rows.iter().map(|row| unmarked(&row[at]));
+            let Some(cell) = cells.find(|cell| second_number(cell).is_some()) else {
+                continue;
+            };
+            let key = match (cell, column.key) {
+                (Cell::System(..), "system") => "replicas".to_owned(),
+                (Cell::System(..), key) => format!("{key}_replicas"),
+                (_, key) => format!("{key}_of"),
+            };
+            if !self.columns.iter().any(|column| column.key == key) {
+                more.push((key, More::Number(at)));
+            }
+        }
+        if self.rows.iter().flatten().any(Cell::is_marked) {
+            more.push(("marked".to_owned(), More::Marked));
+        }
+        more
+    }
+
+    /// Returns the keys of the marked cells in a row.
+    fn marked(&self, row: &[Cell]) -> String {
+        let cells = self.columns.iter().zip(row);
+        let marked = cells.filter(|(_, cell)| cell.is_marked());
+        let keys: Vec<&str> = marked.map(|(column, _)| column.key).collect();
+        keys.join(" ")
+    }
+}
+
+/// An additional column at the end.
+enum More {
+    /// The second number of the cells in the column with this index.
+    Number(usize),
+    /// The keys of the marked cells.
+    Marked,
+}
+
+/// Returns the number that a cell has in addition to its own field.
+fn second_number(cell: &Cell) -> Option<u64> {
+    match unmarked(cell) {
+        Cell::System(_, replicas) => *replicas,
+        Cell::Of(_, all) => Some(*all),
+        _ => None,
+    }
+}
+
+fn unmarked(cell: &Cell) -> &Cell {
+    match cell {
+        Cell::Marked(cell) => unmarked(cell),
+        cell => cell,
+    }
+}
+
+/// Returns the column's name, or two names for an interval.
+fn heads(column: &Column) -> Vec<String> {
+    match column.kind {
+        ColumnKind::Text | ColumnKind::Number => vec![column.key.to_owned()],
+        ColumnKind::Interval => vec![bound_key(column.key, "low"), bound_key(column.key, "high")],
+    }
+}
+
+/// Inserts `low` or `high` before the unit of a key.
+fn bound_key(key: &str, bound: &str) -> String {
+    let unit = UNITS.iter().find(|unit| key.ends_with(*unit));
+    let unit = unit.copied().unwrap_or("");
+    format!("{}_{bound}{unit}", key.strip_suffix(unit).unwrap_or(key))
+}
+
+/// Returns one field for each head of the column.
+fn fields(column: &Column, cell: &Cell) -> Vec<String> {
+    let cell = unmarked(cell);
+    let field = |cell: &Cell| match cell {
+        Cell::Text(text) | Cell::System(text, _) => spreadsheet_text(text),
+        Cell::Of(count, _) => count.to_string(),
+        Cell::Number(number) => decimal_digits(*number),
+        Cell::Interval(low, high) => format!("{}–{}", decimal_digits(*low), decimal_digits(*high)),
+        Cell::BeyondTimeout => BEYOND_TIMEOUT.to_owned(),
+        Cell::Unknown | Cell::Marked(_) => String::new(),
+    };
+    match (column.kind, cell) {
+        (ColumnKind::Interval, Cell::Interval(low, high)) => {
+            vec![decimal_digits(*low), decimal_digits(*high)]
+        }
+        // Both bounds have the same text.
+        (ColumnKind::Interval, cell) => vec![field(cell), field(cell)],
+        (ColumnKind::Text | ColumnKind::Number, cell) => vec![field(cell)],
+    }
+}
+
+/// Returns text without marks, in a form that spreadsheets keep as text.
+fn spreadsheet_text(text: &str) -> String {
+    let text = text.strip_prefix(MARK).map_or(text, str::trim_start);
+    let text = text.replace(MARK, "");
+    if text == UNKNOWN {
+        String::new()
+    } else if is_formula(&text) || is_date(&text) {
+        format!("'{text}")
+    } else {
+        text
+    }
+}
+
+/// Whether a spreadsheet would evaluate the text. Numbers and lone signs are harmless.
+fn is_formula(text: &str) -> bool {
+    text.starts_with(['=', '+', '-', '@', '\t', '\r'])
+        && text.len() > 1
+        && text.parse::<f64>().is_err()
+}
+
+/// Whether the text has two or three numbers, for example `10/10` or `3-4`.
+fn is_date(text: &str) -> bool {
+    let parts: Vec<&str> = text.split(['/', '-', '.']).collect();
+    let number =
+        |part: &&str| (1..=4).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
+    let decimal = text.parse::<f64>().is_ok();
+    (2..=3).contains(&parts.len()) && !decimal && parts.iter().all(number)
+}
+
+/// Returns a number without exponent; empty if it is infinite or NaN.
+fn decimal_digits(number: Number) -> String {
+    measured(number).map_or(String::new(), |value| value.to_string())
+}
+
+/// Rounds a number to the digits that were measured. Returns `None` if it is infinite or NaN.
+pub(super) fn measured(number: Number) -> Option<f64> {
+    let text = format!("{:.*e}", DIGITS - 1, number.value);
+    let value: f64 = text.parse().ok()?;
+    // Adding 0 turns −0 into 0.
+    value.is_finite().then_some(value + 0.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::document::Text;
+
+    #[test]
+    fn the_unit_stays_at_the_end_of_a_key() {
+        for (key, low) in [
+            ("p99_95_ms", "p99_95_low_ms"),
+            ("typical_95_per_s", "typical_95_low_per_s"),
+            ("of_null_95", "of_null_95_low"),
+            ("ops", "ops_low"),
+            ("writes_mib_per_s", "writes_low_mib_per_s"),
+        ] {
+            assert_eq!(bound_key(key, "low"), low);
+        }
+    }
+
+    #[test]
+    fn numbers_keep_all_measured_digits() {
+        for (value, text) in [
+            (30_466.123_456_78, "30466.1235"),
+            (0.1 + 0.2, "0.3"),
+            (1e-7, "0.0000001"),
+            (1.5e12, "1500000000000"),
+            (-0.0, "0"),
+            (-2.5, "-2.5"),
+            (f64::NAN, ""),
+            (f64::INFINITY, ""),
+        ] {
+            assert_eq!(decimal_digits(Number::sig3(value)), text);
+        }
+    }
+
+    #[test]
+    fn text_is_quoted_if_necessary() {
+        let columns = [
+            Column::text("run", "run"),
+            Column::number("p99_ms", "p99", "ms"),
+            Column::interval("p99_95_ms", "95 %", "ms"),
+        ];
+        let mut table = Table::new("t", Text::default(), &columns);
+        let [value, low, high] = [1234.567, 1200.0, 1300.25].map(Number::sig3);
+        table.row(vec![
+            Cell::text("a, \"b\"\n⚠"),
+            Cell::Number(value),
+            Cell::Interval(low, high),
+        ]);
+        table.row(vec![Cell::text("-"), Cell::BeyondTimeout, Cell::Unknown]);
+        assert_eq!(
+            table.csv(),
+            "run,p99_ms,p99_95_low_ms,p99_95_high_ms,marked\n\
+             \"a, \"\"b\"\"\n\",1234.567,1200,1300.25,run\n\
+             -,>timeout,,,\n"
+        );
+    }
+
+    #[test]
+    fn spreadsheets_read_each_value_with_its_type() {
+        let columns = [
+            Column::text("system", "system"),
+            Column::text("of", "of"),
+            Column::number("p99_ms", "p99", "ms"),
+            Column::text("trials", "trials"),
+            Column::text("why", "why"),
+        ];
+        let system = |name: &str, replicas| Cell::System(name.to_owned(), replicas);
+        let mut table = Table::new("t", Text::default(), &columns);
+        table.row(vec![
+            system("telegraft ×3", Some(3)).marked(),
+            system("null", None),
+            Cell::number(Some(1234.5)).marked(),
+            Cell::Of(10, 12).marked(),
+            Cell::text("=1+1"),
+        ]);
+        table.row(vec![
+            system("telegraft ×5", Some(5)),
+            system("telegraft ×3", Some(3)),
+            Cell::Unknown,
+            Cell::text("12"),
+            Cell::text("10/10"),
+        ]);
+        assert_eq!(
+            table.csv(),
+            "system,of,p99_ms,trials,why,replicas,of_replicas,trials_of,marked\n\
+             telegraft ×3,null,1234.5,10,'=1+1,3,,12,system p99_ms trials\n\
+             telegraft ×5,telegraft ×3,,12,'10/10,5,3,,\n"
+        );
+    }
+
+    #[test]
+    fn text_stays_text_in_a_spreadsheet() {
+        for changed in [
+            "=HYPERLINK(\"x\")",
+            "+1 x",
+            "-x",
+            "@sum",
+            "\t=1",
+            "3-4",
+            "1/2/2026",
+            "1.2.26",
+        ] {
+            assert_eq!(spreadsheet_text(changed), format!("'{changed}"));
+        }
+        for kept in [
+            "-",
+            "-2.5",
+            "+5",
+            "1.25",
+            "a=b",
+            "2026-03-01T12:30:05Z",
+            "10 of 10",
+            "",
+        ] {
+            assert_eq!(spreadsheet_text(kept), kept);
+        }
+        assert_eq!(
+            (spreadsheet_text("⚠ none"), spreadsheet_text(UNKNOWN)),
+            ("none".to_owned(), String::new())
+        );
+    }
+}

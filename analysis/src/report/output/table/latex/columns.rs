@@ -1,0 +1,342 @@
+//! Converts the columns of a table to LaTeX: alignment, heads and cells.
+
+use super::escape::escape;
+use super::width::width;
+use crate::number::Number;
+use crate::report::document::{Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
+
+/// The maximum number of digits in a column. Longer numbers have an exponent.
+const WIDE: usize = 14;
+
+/// The width from which on a text may wrap, in points at 10 pt: some twenty letters.
+const LONG: f64 = 100.0;
+
+/// The head of columns with the intervals of the numbers before them.
+const CONFIDENCE: &str = "95 % interval";
+
+/// How many times larger than the other part one part of an interval may be, if only one is shown.
+const SYMMETRIC: f64 = 1.5;
+
+/// A column in LaTeX.
+#[derive(Debug)]
+pub(super) struct Set {
+    pub(super) align: Align,
+    /// The lines of the head, not escaped.
+    pub(super) head: Vec<String>,
+    /// The unit, if there is one.
+    pub(super) unit: Option<String>,
+    /// The cells.
+    pub(super) cells: Vec<String>,
+    /// The visible text of the cells.
+    pub(super) shown: Vec<String>,
+    /// The width of the widest cell, in points at 10 pt.
+    pub(super) content: f64,
+    /// The width of the widest part that cannot be broken, in points at 10 pt.
+    pub(super) widest_piece: f64,
+    /// The width of the unit, which is below the head and cannot be broken.
+    pub(super) unit_width: f64,
+    /// Whether the column may wrap.
+    pub(super) wraps: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Align {
+    Left,
+    Right,
+    /// Aligned at the decimal point, with siunitx's `table-format`.
+    Point(String),
+}
+
+impl Set {
+    /// Converts the column with the index `at`.
+    pub(super) fn new(table: &Table, at: usize) -> Set {
+        let column = &table.columns[at];
+        let cells: Vec<&Cell> = table.rows.iter().map(|row| &row[at]).collect();
+        let format = (column.kind == ColumnKind::Number)
+            .then(|| table_format(&cells))
+            .flatten();
+        let align = match (&format, column.kind) {
+            (Some(format), _) => Align::Point(format.clone()),
+            // This keeps an interval closer to its own number than to the number in the next column.
+            (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
+            (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
+            (None, ColumnKind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,
+            (None, ColumnKind::Text) => Align::Left,
+        };
+        // A column that is aligned at the point needs room for the widest part on either side.
+        let least = format.map_or(0.0, |format| format_width(&format));
+        let shown = cells.iter().map(|cell| shown(cell)).collect();
+        let cells = cells.iter().map(|cell| latex(cell, &align)).collect();
+        Set::with(column, align, cells, shown, least)
+    }
+
+    /// Converts the column with the index `at` together with the next one, which has the intervals
+    /// of its numbers, to `18800 ± 2200`. Returns `None` if the columns are others, or if a number
+    /// is not in the middle of its interval.
+    pub(super) fn with_margins(table: &Table, at: usize) -> Option<Set> {
+        let (column, next) = (&table.columns[at], table.columns.get(at + 1)?);
+        if column.kind != ColumnKind::Number
+            || next.kind != ColumnKind::Interval
+            || next.head != CONFIDENCE
+        {
+            return None;
+        }
+        let align = Align::Right;
+        let mut cells = Vec::new();
+        let mut texts = Vec::new();
+        for row in &table.rows {
+            let (cell, text) = match (&row[at], &row[at + 1]) {
+                (Cell::Number(value), Cell::Interval(low, high)) => {
+                    match margin(*value, *low, *high)? {
+                        margin if margin.value > 0.0 => (
+                            format!("{}\\,$\\pm$\\,{}", num(*value), num(margin)),
+                            format!("{value}\u{2009}±\u{2009}{margin}"),
+                        ),
+                        _ => (num(*value), value.to_string()),
+                    }
+                }
+                (cell, Cell::Unknown) => (latex(cell, &align), shown(cell)),
+                _ => return None,
+            };
+            cells.push(cell);
+            texts.push(text);
+        }
+        Some(Set::with(column, align, cells, texts, 0.0))
+    }
+
+    /// Creates a column from its cells and their visible text. It needs at least the width `least`.
+    fn with(
+        column: &Column,
+        align: Align,
+        cells: Vec<String>,
+        shown: Vec<String>,
+        least: f64,
+    ) -> Set {
+        let content = shown.iter().map(|text| width(text)).fold(least, f64::max);
+        let head = head_lines(column.head, content);
+        Set {
+            widest_piece: Set::widest_piece_of(&head, &shown).max(width(column.unit)),
+            unit_width: width(column.unit),
+            wraps: column.kind == ColumnKind::Text && align == Align::Left && content > LONG,
+            unit: unit(column),
+            align,
+            head,
+            cells,
+            shown,
+            content,
+        }
+    }
+}
+
+/// Returns the larger distance of a value to the ends of its interval; `None` if the other one is
+/// much smaller.
+fn margin(value: Number, low: Number, high: Number) -> Option<Number> {
+    let (below, above) = (value.value - low.value, high.value - value.value);
+    let larger = below.max(above);
+    (larger <= SYMMETRIC * below.min(above)).then_some(Number {
+        value: larger,
+        decimals: value.decimals,
+    })
+}
+
+/// Splits a head into two lines if it is wider than the cells.
+fn head_lines(head: &str, content: f64) -> Vec<String> {
+    if width(head) <= content {
+        return vec![head.to_owned()];
+    }
+    let breaks = head
+        .match_indices(' ')
+        .filter(|(at, _)| !head[at + 1..].starts_with('%'));
+    let halves = breaks.map(|(at, _)| (&head[..at], &head[at + 1..]));
+    let wider = |(a, b): &(&str, &str)| width(a).max(width(b));
+    match halves.min_by(|a, b| wider(a).total_cmp(&wider(b))) {
+        Some((first, second)) => vec![first.to_owned(), second.to_owned()],
+        None => vec![head.to_owned()],
+    }
+}
+
+/// Returns a unit as siunitx's macros, or as text if siunitx does not know it.
+fn unit(column: &Column) -> Option<String> {
+    let known = match column.unit {
+        "" => return None,
+        "ns" => "\\nano\\second",
+        "µs" | "us" => "\\micro\\second",
+        "ms" => "\\milli\\second",
+        "s" => "\\second",
+        "min" => "\\minute",
+        "ops/s" | "/s" | "1/s" => "\\per\\second",
+        "%" => "\\percent",
+        "B" => "\\byte",
+        "kB" => "\\kilo\\byte",
+        "MB" => "\\mega\\byte",
+        "KiB" => "\\kibi\\byte",
+        "MiB" => "\\mebi\\byte",
+        "GiB" => "\\gibi\\byte",
+        "B/s" => "\\byte\\per\\second",
+        "KiB/s" => "\\kibi\\byte\\per\\second",
+        "MiB/s" => "\\mebi\\byte\\per\\second",
+        other => return Some(escape(other)),
+    };
+    Some(format!("\\unit{{{known}}}"))
+}
+
+/// Whether the cell is unknown or holds a count as text, possibly with a mark.
+fn is_count(cell: &Cell) -> bool {
+    let shown = match cell {
+        Cell::Unknown => return true,
+        Cell::Number(_) | Cell::Interval(..) | Cell::BeyondTimeout => return false,
+        cell => cell.shown(),
+    };
+    let text = shown.trim_start_matches(MARK).trim_start();
+    text == UNKNOWN
+        || text.starts_with(|c: char| c.is_ascii_digit())
+            && text
+                .chars()
+                .all(|c| c.is_ascii_digit() || ",./".contains(c))
+}
+
+/// Returns siunitx's `table-format` for all numbers of a column; `None` if there are none.
+fn table_format(cells: &[&Cell]) -> Option<String> {
+    let mut format: Option<(usize, usize, bool)> = None;
+    for cell in cells {
+        let Cell::Number(number) = cell else { continue };
+        let Some(digits) = digits(*number) else {
+            continue;
+        };
+        let bare = digits.trim_start_matches('-');
+        let (whole, decimals) = bare.split_once('.').unwrap_or((bare, ""));
+        let (w, d, sign) = format.unwrap_or((1, 0, false));
+        format = Some((
+            w.max(whole.len()),
+            d.max(decimals.len()),
+            sign || digits.starts_with('-'),
+        ));
+    }
+    let (whole, decimals, sign) = format?;
+    let sign = if sign { "-" } else { "" };
+    Some(match decimals {
+        0 => format!("{sign}{whole}"),
+        _ => format!("{sign}{whole}.{decimals}"),
+    })
+}
+
+/// The width of a number with this `table-format`, in points at 10 pt.
+fn format_width(format: &str) -> f64 {
+    let parts: Vec<u8> = format
+        .trim_start_matches('-')
+        .split('.')
+        .map(|part| part.parse().unwrap_or(0))
+        .collect();
+    // siunitx puts a thin space before every third digit.
+    let digits = |n: &u8| 5.0 * f64::from(*n) + 1.7 * f64::from(n.saturating_sub(1) / 3);
+    let point = if parts.len() > 1 { 2.8 } else { 0.0 };
+    let sign = if format.starts_with('-') { 7.8 } else { 0.0 };
+    parts.iter().map(digits).sum::<f64>() + point + sign
+}
+
+/// Returns the digits of a number if a column can be aligned by them.
+fn digits(number: Number) -> Option<String> {
+    let digits = number.digits();
+    (number.value.is_finite() && digits.len() <= WIDE).then_some(digits)
+}
+
+/// Returns a number in LaTeX.
+fn num(number: Number) -> String {
+    match digits(number) {
+        Some(digits) => format!("\\num{{{digits}}}"),
+        None if number.value.is_nan() => "--".to_owned(),
+        None if number.value.is_infinite() && number.value < 0.0 => "$-\\infty$".to_owned(),
+        None if number.value.is_infinite() => "$\\infty$".to_owned(),
+        None => format!("\\num{{{:.2e}}}", number.value),
+    }
+}
+
+/// Returns a cell in LaTeX. Braces keep siunitx from reading text as a number.
+pub(super) fn latex(cell: &Cell, align: &Align) -> String {
+    let text = match cell {
+        Cell::Number(number) => match (align, digits(*number)) {
+            (Align::Point(_), Some(digits)) => return digits,
+            _ => num(*number),
+        },
+        Cell::Interval(low, high) => format!("{{[}}{}, {}{{]}}", num(*low), num(*high)),
+        Cell::BeyondTimeout => "$>$timeout".to_owned(),
+        Cell::Unknown => "--".to_owned(),
+        text => escape(&text.shown()),
+    };
+    match align {
+        Align::Point(_) => format!("{{{text}}}"),
+        Align::Left | Align::Right => text,
+    }
+}
+
+/// Returns the visible text of a cell, to estimate its width.
+fn shown(cell: &Cell) -> String {
+    let shown = |number: &Number| match digits(*number) {
+        Some(_) => number.to_string(),
+        None => "1.00 × 10000".to_owned(),
+    };
+    match cell {
+        Cell::Number(number) => shown(number),
+        Cell::Interval(low, high) => format!("[{}, {}]", shown(low), shown(high)),
+        other => other.shown(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::document::Text;
+
+    fn column(cells: Vec<Cell>, kind: Column) -> Set {
+        let mut table = Table::new("t", Text::default(), &[kind]);
+        for cell in cells {
+            table.row(vec![cell]);
+        }
+        Set::new(&table, 0)
+    }
+
+    #[test]
+    fn a_format_has_room_for_every_number() {
+        let of = |values: &[f64]| {
+            let cells = values.iter().map(|v| Cell::number(Some(*v))).collect();
+            column(cells, Column::number("n", "n", "ms"))
+        };
+        assert_eq!(of(&[12_345.0, 0.123]).align, Align::Point("5.3".to_owned()));
+        assert_eq!(of(&[-0.5, 12.0]).align, Align::Point("-2.3".to_owned()));
+        assert_eq!(of(&[100.0]).align, Align::Point("3".to_owned()));
+        assert_eq!(of(&[]).align, Align::Right);
+        let wild = of(&[1e-300, 1.0, f64::INFINITY]);
+        assert_eq!(wild.align, Align::Point("1.2".to_owned()));
+        assert_eq!(wild.cells, ["{\\num{1.00e-300}}", "1.00", "{$\\infty$}"]);
+    }
+
+    #[test]
+    fn text_among_numbers_is_in_braces() {
+        let cells = vec![
+            Cell::number(Some(4.2)),
+            Cell::BeyondTimeout,
+            Cell::Unknown,
+            Cell::text("⚠ none"),
+        ];
+        let set = column(cells, Column::number("n", "n", "ms"));
+        assert_eq!(
+            set.cells,
+            ["4.20", "{$>$timeout}", "{--}", "{$\\dagger$\\,none}"]
+        );
+        assert_eq!(set.unit.as_deref(), Some("\\unit{\\milli\\second}"));
+    }
+
+    #[test]
+    fn counts_are_aligned_right_and_heads_wrap() {
+        let counts = vec![Cell::text("1,234"), Cell::text("⚠ 2/3"), Cell::Unknown];
+        let set = column(counts, Column::text("c", "valid trials"));
+        assert_eq!(set.align, Align::Right);
+        assert_eq!(set.head, ["valid", "trials"]);
+        let set = column(
+            vec![Cell::text("3 of 4")],
+            Column::text("c", "95 % interval"),
+        );
+        assert_eq!(set.align, Align::Left);
+        assert_eq!(set.head, ["95 %", "interval"]);
+    }
+}

@@ -1,0 +1,257 @@
+//! Escapes text for LaTeX.
+//!
+//! The result works with plain pdfLaTeX and the input encoding utf8 (the default since 2018), in
+//! both font encodings OT1 and T1, and with babel's shorthands. No character of the text has a
+//! special meaning in TeX, forms a ligature or lacks a glyph.
+
+use std::fmt::Write as _;
+
+use crate::report::document::Span;
+use crate::report::document::text::one_line;
+
+/// The number of letters after which a word may be broken.
+const RUN: usize = 16;
+
+/// The number of letters after which a name may be broken at `/` and similar characters.
+const SHORT_RUN: usize = 4;
+
+/// Accents: the TeX command, the letters that can have it, and the composed characters.
+const ACCENTS: [(&str, &str, &str); 8] = [
+    ("\\`", "AEIOUaeiou", "ÀÈÌÒÙàèìòù"),
+    ("\\'", "AEIOUYaeiouycnszCNSZ", "ÁÉÍÓÚÝáéíóúýćńśźĆŃŚŹ"),
+    ("\\^", "AEOUaeou", "ÂÊÔÛâêôû"),
+    ("\\\"", "AEIOUaeiouy", "ÄËÏÖÜäëïöüÿ"),
+    ("\\~", "ANOano", "ÃÑÕãñõ"),
+    ("\\c", "CcSs", "ÇçŞş"),
+    ("\\v", "CSZRENcszren", "ČŠŽŘĚŇčšžřěň"),
+    ("\\r", "AaUu", "ÅåŮů"),
+];
+
+/// Converts text, with code in `\texttt` and emphasis in `\emph`.
+pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
+    let span = |span: &Span| match span {
+        Span::Plain(text) => escape(&with_tied_units(text)),
+        Span::Code(text) => format!("\\texttt{{{}}}", code(text)),
+        Span::Emphasis(text) => format!("\\emph{{{}}}", escape(text)),
+    };
+    spans.iter().map(span).collect()
+}
+
+/// Joins each time to its unit with a space that does not break.
+fn with_tied_units(text: &str) -> String {
+    let join = |text: String, word: &str| {
+        let is_unit = ["s", "ms", "µs"].contains(&word.trim_end_matches(['.', ',', ';', ':', ')']));
+        let is_tied = is_unit && text.ends_with(|c: char| c.is_ascii_digit());
+        text + if is_tied { "\u{a0}" } else { " " } + word
+    };
+    let mut words = text.split(' ');
+    let first = words.next().unwrap_or_default().to_owned();
+    words.fold(first, join)
+}
+
+/// Escapes text. Long words may be broken.
+pub(in crate::report) fn escape(text: &str) -> String {
+    set(text, false)
+}
+
+/// Escapes text for a typewriter font, in which hyphens do not allow a line break.
+fn code(text: &str) -> String {
+    set(text, true)
+}
+
+fn set(text: &str, code: bool) -> String {
+    let text = one_line(text);
+    let mut set = String::new();
+    let mut run = 0;
+    let mut before = None;
+    let mut chars = text.chars().peekable();
+    while let Some(c) = chars.next() {
+        // Repeated characters would become a dash or a quotation mark.
+        if before == Some(c) && matches!(c, '-' | '\'' | ',') {
+            set.push_str("{}");
+        }
+        before = Some(c);
+        match (c, chars.peek()) {
+            // Keep a number and its percent sign together.
+            (' ', Some('%')) if set.ends_with(|c: char| c.is_ascii_digit()) => {
+                set.push_str("\\,");
+                continue;
+            }
+            // Keep a mark and the marked text together.
+            ('⚠', Some(' ')) if set.is_empty() => {
+                set.push_str("$\\dagger$\\,");
+                chars.next();
+                continue;
+            }
+            _ => put(&mut set, c),
+        }
+        run = match c {
+            ' ' | '\u{a0}' | '–' | '—' => 0,
+            '-' if !code => 0,
+            _ => run + 1,
+        };
+        let is_in_number = matches!(c, '.' | ',') && chars.peek().is_some_and(char::is_ascii_digit);
+        let place =
+            !is_in_number && matches!(c, '-' | '/' | '_' | '.' | ':' | ';' | ',' | '=' | '+' | '@');
+        let inside = chars.peek().is_some_and(|next| *next != ' ');
+        if inside && (run >= RUN || place && run >= SHORT_RUN) {
+            set.push_str("\\allowbreak{}");
+            run = 0;
+        }
+    }
+    set
+}
+
+fn put(set: &mut String, c: char) {
+    let known = match c {
+        '#' => "\\#",
+        '$' => "\\$",
+        '%' => "\\%",
+        '&' => "\\&",
+        '_' => "\\_",
+        '{' => "\\{",
+        '}' => "\\}",
+        '~' => "\\textasciitilde{}",
+        '^' => "\\textasciicircum{}",
+        '\\' => "\\textbackslash{}",
+        '<' => "\\textless{}",
+        '>' => "\\textgreater{}",
+        '|' => "\\textbar{}",
+        '`' => "\\textasciigrave{}",
+        // The quotation mark begins babel's shorthands.
+        '"' => "{\\char34}",
+        // Brackets and asterisks at the beginning of a row would be options of the previous
+        // command.
+        '[' => "{[}",
+        ']' => "{]}",
+        '*' => "{*}",
+        ' '..='~' => {
+            set.push(c);
+            return;
+        }
+        '–' => "--",
+        '—' => "---",
+        '−' => "$-$",
+        '×' => "$\\times$",
+        '·' => "$\\cdot$",
+        '±' => "$\\pm$",
+        '≤' => "$\\leq$",
+        '≥' => "$\\geq$",
+        '≠' => "$\\neq$",
+        '≈' => "$\\approx$",
+        '∞' => "$\\infty$",
+        '→' => "$\\rightarrow$",
+        '←' => "$\\leftarrow$",
+        'µ' | 'μ' => "$\\mu$",
+        'σ' => "$\\sigma$",
+        '°' => "$^{\\circ}$",
+        '²' => "$^{2}$",
+        '³' => "$^{3}$",
+        '⁻' => "$^{-}$",
+        '¹' => "$^{1}$",
+        '⚠' => "$\\dagger$",
+        '◆' => "$\\diamondsuit$",
+        '▼' => "$\\bigtriangledown$",
+        '△' => "$\\triangle$",
+        '…' => "\\dots{}",
+        '§' => "\\S{}",
+        '‘' => "\\textquoteleft{}",
+        '’' => "\\textquoteright{}",
+        '“' => "\\textquotedblleft{}",
+        '”' => "\\textquotedblright{}",
+        '\u{a0}' | '\u{202f}' => "~",
+        'ß' => "\\ss{}",
+        'æ' => "\\ae{}",
+        'Æ' => "\\AE{}",
+        'œ' => "\\oe{}",
+        'Œ' => "\\OE{}",
+        'ø' => "\\o{}",
+        'Ø' => "\\O{}",
+        'ł' => "\\l{}",
+        'Ł' => "\\L{}",
+        _ => return put_other(set, c),
+    };
+    set.push_str(known);
+}
+
+/// Appends an accented letter, or the number of a character that may lack a glyph.
+fn put_other(set: &mut String, c: char) {
+    for (accent, letters, composed) in ACCENTS {
+        let at = composed.chars().position(|known| known == c);
+        if let Some(letter) = at.and_then(|at| letters.chars().nth(at)) {
+            let _ = match letter {
+                'i' => write!(set, "{accent}{{\\i}}"),
+                _ => write!(set, "{accent}{{{letter}}}"),
+            };
+            return;
+        }
+    }
+    let _ = write!(set, "{{[}}U+{:04X}{{]}}", u32::from(c));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::document::Text;
+
+    #[test]
+    fn no_line_ends_within_a_time() {
+        let spans = [Span::Plain(
+            "(66.0 ms against 1,130 ms), 2 sends".to_owned(),
+        )];
+        assert_eq!(marked_up(&spans), "(66.0~ms against 1,130~ms), 2 sends");
+    }
+
+    #[test]
+    fn special_characters_are_escaped() {
+        assert_eq!(
+            escape(r"#$%&_{}~^\<>|`*[x]"),
+            "\\#\\$\\%\\&\\_\\allowbreak{}\\{\\}\\textasciitilde{}\\textasciicircum{}\
+             \\textbackslash{}\\textless{}\\textgreater{}\\textbar{}\\textasciigrave{}\
+             {*}{[}x{]}"
+        );
+        assert_eq!(escape("a -- b ''"), "a -{}- b '{}'");
+        assert_eq!(escape("say \"a"), "say {\\char34}a");
+        assert_eq!(escape("a\nb\u{1b}c"), "a b c");
+    }
+
+    #[test]
+    fn characters_without_glyph_become_their_number() {
+        assert_eq!(
+            escape("3–5 ×3 µs ⚠ x"),
+            "3--5 $\\times$3 $\\mu$s $\\dagger$ x"
+        );
+        assert_eq!(
+            escape("Zoë í ï Šø"),
+            "Zo\\\"{e} \\'{\\i} \\\"{\\i} \\v{S}\\o{}"
+        );
+        assert_eq!(escape("中\u{202e}"), "{[}U+4E2D{]}{[}U+202E{]}");
+    }
+
+    #[test]
+    fn only_long_words_can_be_broken() {
+        assert_eq!(escape("linearizability"), "linearizability");
+        assert_eq!(
+            escape("x/y results/of_all"),
+            "x/y results/\\allowbreak{}of\\_all"
+        );
+        let long = escape(&"x".repeat(40));
+        assert_eq!(long.matches("\\allowbreak{}").count(), 2);
+        let text = marked_up(Text::parse("by `--out_dir now`, *typical*, 95 %").spans());
+        assert_eq!(
+            text,
+            "by \\texttt{-{}-out\\_\\allowbreak{}dir now}, \\emph{typical}, 95\\,\\%"
+        );
+    }
+
+    #[test]
+    fn accents_have_a_letter_for_each_character() {
+        for (accent, letters, composed) in ACCENTS {
+            assert_eq!(
+                letters.chars().count(),
+                composed.chars().count(),
+                "{accent}"
+            );
+        }
+    }
+}

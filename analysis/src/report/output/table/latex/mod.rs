@@ -1,0 +1,367 @@
+//! Writes tables as LaTeX files for `\input`, for documents with one or two columns.
+//!
+//! Tables use the rules of booktabs. siunitx (version 3) aligns numbers at their decimal points and
+//! sets their units in the head. The first line of a file names the packages that it needs. Authors
+//! can replace the caption and the explanation below the table. [`layout`] describes how a table
+//! fits the page.
+
+mod columns;
+pub(in crate::report) mod escape;
+mod layout;
+mod reshape;
+#[cfg(test)]
+mod tests;
+mod width;
+
+use std::fmt::Write as _;
+use std::ops::Range;
+
+use crate::report::document::{Cell, MARK, Table, Text};
+use columns::{Align, Set};
+use layout::{Layout, Size, Space};
+
+/// The number of rows from which on groups of rows are separated by space.
+const ROWS_WITH_SPACE: usize = 6;
+
+/// The number of floats after which all are placed. LaTeX can hold back 18 in old versions.
+const FLOATS: usize = 10;
+
+/// The explanation of intervals if the notes have none.
+const MARGIN_NOTE: &str = "±: 95 % interval.";
+
+/// The explanation of the mark if the notes have none.
+const MARK_NOTE: &str = "⚠ marks a failure or what does not count; the report says why.";
+
+impl Table {
+    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
+    /// until it fits a column of the page.
+    pub(crate) fn latex(&self) -> String {
+        let set = |table: &Table| table.set(Space::Column);
+        let mut shorter = self.shortened().into_iter().map(|table| set(&table));
+        let fitting = shorter.find(|(place, _)| *place == Space::Column);
+        match (fitting.unwrap_or_else(|| set(self)), self.transposed()) {
+            ((Space::WidePage | Space::Turned, _), Some(transposed)) => set(&transposed).1,
+            ((_, text), _) => text,
+        }
+    }
+
+    /// Like [`Table::latex`], with all columns, for a page with one column and small margins.
+    pub(crate) fn latex_on_wide_page(&self) -> String {
+        self.set(Space::WidePage).1
+    }
+
+    /// Returns the place that the table needs, from the `narrowest` on, and its file.
+    fn set(&self, narrowest: Space) -> (Space, String) {
+        let mut notes = self.all_notes();
+        let explanation = self.explanation();
+        let texts = notes.iter().chain([&explanation]);
+        let length = texts.map(|text| width::width(&text.terminal())).sum();
+        let mut columns = self.sets();
+        let mut layout = Layout::of(&columns, length, narrowest);
+        if layout.place != Space::Column {
+            let short = self.sets_with_margins();
+            let shorter = Layout::of(&short, length, narrowest);
+            if shorter.place == Space::Column {
+                let has_margins = short.len() < columns.len();
+                (columns, layout) = (short, shorter);
+                if has_margins && !notes.iter().any(|note| note.terminal().contains('±')) {
+                    notes.push(Text::plain(MARGIN_NOTE));
+                }
+            }
+        }
+        let written = Written {
+            table: self,
+            explanation,
+            notes,
+            columns: &columns,
+            layout: &layout,
+        };
+        (layout.place, written.file())
+    }
+
+    fn sets(&self) -> Vec<Set> {
+        (0..self.columns.len())
+            .map(|at| Set::new(self, at))
+            .collect()
+    }
+
+    /// Returns the columns with as many intervals as possible in the column of their numbers.
+    fn sets_with_margins(&self) -> Vec<Set> {
+        let mut sets = Vec::new();
+        let mut at = 0;
+        while at < self.columns.len() {
+            let with_margins = Set::with_margins(self, at);
+            at += if with_margins.is_some() { 2 } else { 1 };
+            sets.push(with_margins.unwrap_or_else(|| Set::new(self, at - 1)));
+        }
+        sets
+    }
+
+    /// Returns the explanation of the columns, with the conditions of the measurements.
+    fn explanation(&self) -> Text {
+        match self.conditions.as_str() {
+            "" => self.caption.clone(),
+            conditions => {
+                let conditions = Text::plain(format!(" Conditions: {conditions}."));
+                self.caption.clone().then(conditions)
+            }
+        }
+    }
+
+    /// Returns the notes, and an explanation of the mark if it is used without one.
+    fn all_notes(&self) -> Vec<Text> {
+        let has_mark = |text: &Text| text.terminal().contains(MARK);
+        let mut notes = self.notes.clone();
+        let used = self.rows.iter().flatten().any(Cell::is_marked);
+        if used && !notes.iter().any(has_mark) && !has_mark(&self.caption) {
+            notes.push(Text::plain(MARK_NOTE));
+        }
+        notes
+    }
+
+    /// Returns the beginning of the names of the table's macros: `LatencyTypical` for
+    /// `latency-typical`.
+    fn macro_name(&self) -> String {
+        let word = |word: &str| {
+            let (first, rest) = word.split_at(word.len().min(1));
+            first.to_ascii_uppercase() + rest
+        };
+        self.name.split('-').map(word).collect()
+    }
+}
+
+impl Cell {
+    /// Returns the cell for the text of a document.
+    pub(crate) fn latex(&self) -> String {
+        columns::latex(self, &Align::Left)
+    }
+}
+
+/// A table with its layout.
+struct Written<'a> {
+    table: &'a Table,
+    explanation: Text,
+    notes: Vec<Text>,
+    columns: &'a [Set],
+    layout: &'a Layout,
+}
+
+impl Written<'_> {
+    fn file(&self) -> String {
+        let mut text = self.packages();
+        let name = self.table.macro_name();
+        let _ = writeln!(
+            text,
+            "% To replace the caption or the explanation, define \\{name}Caption or \\{name}Note \
+             before \\input."
+        );
+        let environment = match self.layout.place {
+            Space::Column => "table",
+            Space::Page => "table*",
+            Space::WidePage => {
+                // The environment has a name of its own because its end must match its beginning.
+                let (line, _) = self.layout.place.lines();
+                let _ = write!(
+                    text,
+                    "\\begingroup\n\
+                     % The table is turned if the page is too narrow.\n\
+                     \\def\\TableFloat{{table*}}\n\
+                     \\ifdim\\textwidth<{line}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
+                );
+                "\\TableFloat"
+            }
+            Space::Turned => "sidewaystable*",
+        };
+        let parts = &self.layout.parts;
+        for (at, rows) in parts.iter().enumerate() {
+            if at > 0 && at % FLOATS == 0 {
+                text += "\\clearpage\n";
+            }
+            let _ = writeln!(text, "\\begin{{{environment}}}[htbp]\n\\centering");
+            text += &match at {
+                0 => self.caption(),
+                _ => "\\tablename~\\thetable{} (continued)\n".to_owned(),
+            };
+            // Document classes leave no space below captions, because they expect them below a
+            // figure.
+            text += "\\par\\smallskip\n";
+            text += &self.tabular(rows.clone());
+            if at + 1 == parts.len() {
+                text += &self.notes();
+            }
+            let _ = writeln!(text, "\\end{{{environment}}}");
+        }
+        if self.layout.place == Space::WidePage {
+            text += "\\endgroup\n";
+        }
+        text
+    }
+
+    fn packages(&self) -> String {
+        let mut packages = vec!["array", "booktabs"];
+        if self.layout.scaled {
+            packages.push("graphicx");
+        }
+        if matches!(self.layout.place, Space::WidePage | Space::Turned) {
+            packages.push("rotating");
+        }
+        packages.push("siunitx");
+        format!(
+            "% Needs \\usepackage{{{}}} (siunitx 3).\n",
+            packages.join(",")
+        )
+    }
+
+    /// Returns the caption with its label. A second table of this name in a document gets `tab:NAME-2`.
+    fn caption(&self) -> String {
+        let name = self.table.macro_name();
+        format!(
+            "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
+             \\ifcsname c@{name}Uses\\endcsname\\else\\newcounter{{{name}Uses}}\\fi\\stepcounter{{{name}Uses}}%\n\
+             \\label{{tab:{}\\ifnum\\value{{{name}Uses}}>1 -\\arabic{{{name}Uses}}\\fi}}\n",
+            escape::escape(self.table.title()),
+            self.table.name
+        )
+    }
+
+    /// Returns the explanation and the notes, which follow the last rows.
+    fn notes(&self) -> String {
+        let name = self.table.macro_name();
+        let mut paragraphs = Vec::new();
+        let mut text = String::new();
+        if !self.explanation.is_empty() {
+            let note = escape::marked_up(self.explanation.spans());
+            let _ = writeln!(text, "\\providecommand{{\\{name}Note}}{{{note}}}");
+            paragraphs.push(format!("\\{name}Note"));
+        }
+        paragraphs.extend(
+            self.notes
+                .iter()
+                .map(|note| escape::marked_up(note.spans())),
+        );
+        if !paragraphs.is_empty() {
+            let _ = write!(
+                text,
+                "\\par\\smallskip\n\\begin{{minipage}}{{\\linewidth}}\n\\footnotesize\n{}\n\
+                 \\end{{minipage}}\n",
+                paragraphs.join("\\par\n")
+            );
+        }
+        text
+    }
+
+    /// Returns some rows below the heads of the table.
+    fn tabular(&self, rows: Range<usize>) -> String {
+        let mut text = self.size();
+        if self.layout.scaled {
+            text += "\\resizebox{\\linewidth}{!}{%\n";
+        }
+        let _ = writeln!(text, "\\begin{{tabular}}{{{}}}\n\\toprule", self.preamble());
+        if self
+            .table
+            .columns
+            .iter()
+            .any(|column| !column.head.is_empty())
+        {
+            let _ = writeln!(text, "{}\\midrule", self.heads());
+        }
+        text += &self.rows(rows);
+        text += "\\bottomrule\n\\end{tabular}";
+        text += if self.layout.scaled { "}\n" } else { "\n" };
+        text
+    }
+
+    fn size(&self) -> String {
+        let set = |size: &Size| {
+            format!(
+                "{}\\setlength{{\\tabcolsep}}{{{}pt}}",
+                size.command, size.gap
+            )
+        };
+        let size = set(self.layout.size);
+        match self.layout.larger {
+            None => size + "\n",
+            Some((line, larger)) => {
+                format!(
+                    "\\ifdim\\linewidth<{line}pt {size}\\else{}\\fi\n",
+                    set(larger)
+                )
+            }
+        }
+    }
+
+    fn preamble(&self) -> String {
+        let column = |(set, share): (&Set, &Option<f64>)| match (share, &set.align) {
+            (Some(share), _) => {
+                format!(">{{\\raggedright\\arraybackslash}}p{{{share:.3}\\linewidth}}")
+            }
+            (None, Align::Left) => "l".to_owned(),
+            (None, Align::Right) => "r".to_owned(),
+            (None, Align::Point(format)) => format!(
+                "S[table-format={format},table-number-alignment=right,table-text-alignment=right]"
+            ),
+        };
+        let columns: Vec<String> = self
+            .columns
+            .iter()
+            .zip(&self.layout.shares)
+            .map(column)
+            .collect();
+        if columns.iter().any(|column| column.len() > 1) {
+            // Each column specification has its own line.
+            format!("@{{}}\n  {}\n@{{}}", columns.join("\n  "))
+        } else {
+            format!("@{{}}{}@{{}}", columns.concat())
+        }
+    }
+
+    /// Returns the heads, aligned at their last lines, with the units below them.
+    fn heads(&self) -> String {
+        let height = self
+            .columns
+            .iter()
+            .map(|set| set.head.len())
+            .max()
+            .unwrap_or(0);
+        let mut text = String::new();
+        for line in 0..height {
+            let of = |set: &Set| {
+                let at = (line + set.head.len()).checked_sub(height);
+                let head = at.and_then(|at| set.head.get(at));
+                head.map_or(String::new(), |head| {
+                    format!("{{{}}}", escape::escape(head))
+                })
+            };
+            text += &row(self.columns.iter().map(of));
+        }
+        if self.columns.iter().any(|set| set.unit.is_some()) {
+            let of = |set: &Set| set.unit.as_ref().map(|unit| format!("{{{unit}}}"));
+            text += &row(self.columns.iter().map(|set| of(set).unwrap_or_default()));
+        }
+        text
+    }
+
+    fn rows(&self, rows: Range<usize>) -> String {
+        let wrapped = self.layout.shares.iter().any(Option::is_some);
+        let first = |at: usize| self.table.rows.get(at).and_then(|row| row.first());
+        let count = self.table.rows.len();
+        let in_groups = count > ROWS_WITH_SPACE && (1..count).any(|at| first(at) == first(at - 1));
+        let mut text = String::new();
+        for at in rows.clone() {
+            if at > rows.start && (wrapped || in_groups && first(at) != first(at - 1)) {
+                text += if wrapped {
+                    "\\addlinespace[2pt]\n"
+                } else {
+                    "\\addlinespace\n"
+                };
+            }
+            text += &row(self.columns.iter().map(|set| set.cells[at].clone()));
+        }
+        text
+    }
+}
+
+fn row(cells: impl Iterator<Item = String>) -> String {
+    let cells: Vec<String> = cells.collect();
+    format!("{} \\\\\n", cells.join(" & "))
+}

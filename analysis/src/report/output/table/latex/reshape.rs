@@ -1,0 +1,50 @@
+//! Other shapes of a table, which need less width.
+
+use crate::report::document::{Cell, Column, Table, Text};
+
+/// A table with more rows is not transposed.
+const FEW_ROWS: usize = 3;
+
+/// The columns that a summary can do without, the least important first.
+const DISPENSABLE: [&str; 3] = ["audit", "of_ceiling_percent", "ops_per_s_95"];
+
+impl Table {
+    /// Returns a summary with fewer and fewer columns. Other tables keep theirs.
+    pub(super) fn shortened(&self) -> Vec<Table> {
+        if self.name != "summary" {
+            return Vec::new();
+        }
+        let mut table = self.clone();
+        let mut shapes = vec![table.clone()];
+        for key in DISPENSABLE {
+            let Some(at) = table.position(key) else {
+                continue;
+            };
+            if key == "audit" {
+                if table.rows.iter().any(|row| row[at].shown() != "ok") {
+                    continue;
+                }
+                table.notes.push(Text::plain("Every audit passed."));
+            }
+            table.remove_column(at);
+            shapes.push(table.clone());
+        }
+        shapes
+    }
+
+    /// Returns a table of few rows with a row for each column, and without heads.
+    pub(super) fn transposed(&self) -> Option<Table> {
+        let row = |(at, column): (usize, &Column)| {
+            let cells = self.rows.iter().map(|row| row[at].clone());
+            [Cell::text(column.title())]
+                .into_iter()
+                .chain(cells)
+                .collect()
+        };
+        (self.rows.len() <= FEW_ROWS).then(|| Table {
+            columns: vec![Column::text("", ""); self.rows.len() + 1],
+            rows: self.columns.iter().enumerate().map(row).collect(),
+            ..self.clone()
+        })
+    }
+}

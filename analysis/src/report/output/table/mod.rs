@@ -1,0 +1,63 @@
+//! Writes tables in each format.
+//!
+//! | file | output |
+//! |---|---|
+//! | `terminal.rs` | text with 110 or 80 columns |
+//! | `markdown.rs` | Markdown |
+//! | `csv.rs` | CSV, with all measured digits |
+//! | `json.rs` | JSON, with all measured digits |
+//! | `latex/` | LaTeX, with booktabs and siunitx |
+
+mod csv;
+pub(crate) mod json;
+pub(crate) mod latex;
+mod markdown;
+#[cfg(test)]
+mod samples;
+mod terminal;
+
+use crate::report::document::text::escape;
+use crate::report::document::{Table, Text};
+
+/// Returns the names in `tables/` and the contents of a table's files: Markdown with caption and
+/// notes, LaTeX for `\input`, and CSV.
+pub(crate) fn files(table: &Table) -> [(String, String); 3] {
+    let name = |ending: &str| format!("{}.{ending}", table.name);
+    [
+        (name("md"), table.markdown_with_conditions()),
+        (name("tex"), table.latex()),
+        (name("csv"), table.with_aliases().csv()),
+    ]
+}
+
+impl Table {
+    /// Names the table and its file, for a report that does not show it.
+    pub(crate) fn reference(&self) -> Text {
+        let title = format!("{} ({} rows): see ", self.title(), self.rows.len());
+        let file = Text::code(format!("tables/{}.md", self.name));
+        Text::plain(title).then(file).then(Text::plain("."))
+    }
+
+    /// Returns title, caption, table and notes, separated by empty lines.
+    pub(crate) fn markdown_with_caption(&self) -> String {
+        let title = match self.title() {
+            "" => String::new(),
+            title => format!("**{title}.** "),
+        };
+        let caption = title + &self.caption.markdown();
+        let mut parts = vec![caption.trim_end().to_owned()];
+        parts.push(self.markdown().trim_end().to_owned());
+        parts.extend(self.notes.iter().map(|note| note.markdown()));
+        parts.retain(|part| !part.is_empty());
+        parts.join("\n\n") + "\n"
+    }
+
+    /// Returns the same, followed by the conditions of the measurements.
+    fn markdown_with_conditions(&self) -> String {
+        let text = self.markdown_with_caption();
+        match self.conditions.as_str() {
+            "" => text,
+            conditions => format!("{text}\nConditions: {}.\n", escape(conditions)),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Writes tables for terminals.
+
+use comfy_table::{
+    CellAlignment, ColumnConstraint, ContentArrangement, LineStyle, TableStyle, Width,
+};
+
+use crate::report::document::text::{WIDTH, one_line};
+use crate::report::document::{ColumnKind, Table};
+
+/// The width that tables must fit.
+pub(crate) const TERMINAL_WIDTH: usize = 110;
+
+/// The space between two columns.
+const GAP: usize = 2;
+
+/// Cells up to this width are never wrapped.
+const WHOLE_CELL: usize = 24;
+
+/// The only line is below the heads.
+const STYLE: TableStyle =
+    TableStyle::new().header_separator(LineStyle::none().fill('─').junction('─'));
+
+impl Table {
+    /// Returns the table without caption, notes and columns for which there is no room.
+    pub(crate) fn terminal(&self) -> String {
+        self.lines(TERMINAL_WIDTH, 0).join("\n") + "\n"
+    }
+
+    /// Returns the heads, the rule below them, and one line for each row, however long.
+    pub(crate) fn unwrapped_lines(&self) -> Vec<String> {
+        self.lines(usize::MAX, 0)
+    }
+
+    /// Returns the width that the table needs if nothing is wrapped.
+    pub(crate) fn unwrapped_width(&self) -> usize {
+        let lines = self.unwrapped_lines().into_iter().filter(|it| !is_rule(it));
+        lines.map(|it| it.chars().count()).max().unwrap_or(0)
+    }
+
+    /// Returns the lines of the heads and of the rows for a narrow terminal. Columns that do not fit go into further parts, which
+    /// repeat the names of the rows.
+    pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let mut first = self.clone().without_columns(|it, _| it.page_only);
+        let mut rest = first.clone();
+        // In a table of texts alone, the first column names the rows.
+        let names = first
+            .columns
+            .iter()
+            .position(|it| it.kind != ColumnKind::Text)
+            .unwrap_or(1);
+        let width = |it: &Table| {
+            (0..it.columns.len())
+                .map(|at| it.least_width(at, names) + GAP)
+                .sum::<usize>()
+        };
+        while first.columns.len() > names + 1 && width(&first) > WIDTH + GAP {
+            first.remove_column(first.columns.len() - 1);
+        }
+        (names..first.columns.len()).for_each(|_| rest.remove_column(names));
+        // The padding of the last column is trimmed.
+        let mut lines = first.lines(WIDTH + 1, names).into_iter();
+        let heads = lines.by_ref().take_while(|it| !is_rule(it)).collect();
+        let mut parts = vec![[heads, lines.collect()]];
+        if rest.columns.len() > names {
+            parts.extend(rest.narrow_parts());
+        }
+        parts
+    }
+
+    /// Lays the table out. In the first `names` columns, short cells may be wrapped too.
+    fn lines(&self, width: usize, names: usize) -> Vec<String> {
+        let shown: Vec<usize> = (0..self.columns.len())
+            .filter(|at| !self.columns[*at].page_only)
+            .collect();
+        let mut table = comfy_table::Table::new();
+        table
+            .load_style(STYLE)
+            .set_content_arrangement(ContentArrangement::Dynamic)
+            .set_width(u16::try_from(width).unwrap_or(u16::MAX))
+            .set_header(shown.iter().map(|at| self.columns[*at].title()));
+        for row in &self.rows {
+            // A line break in the text of an audit would look like another row.
+            table.add_row(shown.iter().map(|at| one_line(&row[*at].shown())));
+        }
+        let mut widths: Vec<usize> = shown
+            .iter()
+            .map(|at| self.least_width(*at, names))
+            .collect();
+        let needed: usize = widths.iter().map(|width| width + GAP).sum();
+        let fits = needed.saturating_sub(1) <= width;
+        // comfy-table leaves the spare room unused if all columns are near their least width.
+        let mut spare = width.saturating_sub(needed.saturating_sub(1));
+        for (least, whole) in widths
+            .iter_mut()
+            .zip(table.column_max_content_widths())
+            .take(names)
+        {
+            let more = spare.min(usize::from(whole).saturating_sub(*least));
+            (*least, spare) = (*least + more, spare - more);
+        }
+        for (nth, column) in table.column_iter_mut().enumerate() {
+            // The table's style adds another space between columns.
+            column.set_padding((0, 1));
+            column.set_cell_alignment(match self.columns[shown[nth]].kind {
+                ColumnKind::Text => CellAlignment::Left,
+                ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
+            });
+            // If the table is too wide anyway, comfy-table chooses where to break words.
+            if let (true, Ok(width)) = (fits, u16::try_from(widths[nth] + 1)) {
+                column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
+            }
+        }
+        table.lines().map(|l| l.trim_end().to_owned()).collect()
+    }
+
+    /// Returns the width at which no number is wrapped and no word is broken.
+    fn least_width(&self, at: usize, names: usize) -> usize {
+        let longest_word = |text: &str| text.split(' ').map(|w| w.chars().count()).max();
+        let of_cell = |text: String| match text.chars().count() {
+            width if width <= WHOLE_CELL && at >= names => width,
+            width if self.columns[at].kind != ColumnKind::Text => width,
+            _ => longest_word(&text).unwrap_or(0),
+        };
+        let cells = self.rows.iter().map(|row| of_cell(row[at].shown()));
+        let head = longest_word(&self.columns[at].title());
+        cells.chain(head).max().unwrap_or(0)
+    }
+}
+
+fn is_rule(line: &str) -> bool {
+    line.starts_with('─')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::document::Text;
+    use crate::report::document::{Cell, Column};
+
+    fn table(heads: [&'static str; 2]) -> Table {
+        let columns = heads.map(|head| Column::text("key", head));
+        Table::new("t", Text::default(), &columns)
+    }
+
+    fn row(table: &mut Table, cells: [&str; 2]) {
+        table.row(cells.map(Cell::text).to_vec());
+    }
+
+    #[test]
+    fn cells_cannot_send_control_characters_to_the_terminal() {
+        let mut table = table(["run", "audit"]);
+        row(&mut table, ["a", "x | y\n\u{1b}[31m"]);
+        let terminal = table.terminal();
+        assert_eq!(terminal.lines().count(), 3, "{terminal}");
+        assert!(!terminal.contains('\u{1b}'));
+    }
+
+    #[test]
+    fn words_are_broken_only_if_the_table_is_too_wide() {
+        let heads = ["workload", "a long head"];
+        let mut roomy = table(heads);
+        row(&mut roomy, ["write-heavy", "telegraft ×3"]);
+        row(&mut roomy, ["x", &"one word after another ".repeat(9)]);
+        let terminal = roomy.terminal();
+        assert!(terminal.contains("write-heavy"), "{terminal}");
+        assert!(terminal.contains("telegraft ×3"), "{terminal}");
+
+        let mut tight = table(heads);
+        row(&mut tight, [&"w".repeat(90), &"x".repeat(90)]);
+        row(&mut tight, ["a", &"one word after the other ".repeat(20)]);
+        for line in tight.terminal().lines() {
+            let width = line.chars().count();
+            assert!(width <= TERMINAL_WIDTH, "{line}");
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Writes reports for the terminal: the most important tables and findings.
+
+use crate::report::document::text::one_line;
+use crate::report::document::{Document, MARK, Text};
+use crate::report::sections::results::{consistency, stress};
+use crate::report::sections::{disturbed, topics, warnings};
+use crate::report::wording::cells::{marked, why_not};
+use crate::report::wording::conditions;
+use crate::report::wording::context::Context;
+
+/// The tables for the terminal.
+const SHOWN: &[&str] = &[
+    "directories",
+    "shards",
+    "situations",
+    "stress-runs",
+    "stress-faults",
+    "stress-operations",
+    "stress-staleness",
+    "stress-violations",
+    "throughput",
+    "latency",
+    "delivery",
+    "not-counted",
+    "open-loop",
+    "replicas",
+    "settings",
+    "read-modes",
+    "slos",
+    "places",
+    "failover",
+    "elections",
+    "growth",
+    "find-max",
+    "original",
+];
+
+/// Returns the text for a terminal with 110 columns, without colours.
+pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
+    let mut text = format!("{}\n", one_line(&document.title));
+    let mut part = |content: String| {
+        if !content.trim().is_empty() {
+            text += &format!("\n{}\n", content.trim_end());
+        }
+    };
+    part(
+        conditions::settings_and_machine(
+            context.data,
+            &context.data.runs.iter().collect::<Vec<_>>(),
+        )
+        .join("\n"),
+    );
+    // The answer comes first.
+    part(bullets(
+        stress::main_findings(context).iter().map(Text::terminal),
+    ));
+    for table in SHOWN.iter().filter_map(|name| document.table(name)) {
+        part(format!("{}\n{}", table.title(), table.terminal()));
+    }
+    let mut findings = warnings::marked_sentences(context);
+    findings.extend(disturbed::note(context).map(Text::plain));
+    findings.extend(warnings::left_out(context).map(Text::plain));
+    findings.extend(consistency::findings(context));
+    let sections = document.sections.iter().filter(|it| topics::is_topic(it));
+    findings.extend(sections.flat_map(|it| it.sentences().cloned()));
+    part(bullets(findings.iter().map(Text::terminal)));
+    let invalid = context.data.runs.iter().filter(|run| !run.valid());
+    part(bullets(invalid.map(|run| {
+        one_line(&format!("{}: {}", marked(run), why_not(run)))
+    })));
+    let problems = context.data.problems.iter();
+    part(bullets(
+        problems.map(|problem| one_line(&format!("{MARK} {problem}"))),
+    ));
+    text
+}
+
+fn bullets(sentences: impl Iterator<Item = String>) -> String {
+    sentences
+        .map(|sentence| format!("- {sentence}\n"))
+        .collect()
+}

@@ -1,0 +1,359 @@
+//! Writes the main numbers of a report as LaTeX macros, so that papers need not repeat them by hand.
+//!
+//! The name of a macro says which number it is: `\ThreeReplicasWriteHeavyThroughput`. TeX allows
+//! only letters in names.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use telegraft_formats::systems::System;
+
+use crate::report::document::text::one_line;
+use crate::report::document::{Cell, Document, MARK, Table};
+use crate::report::sections::results::stress;
+use crate::report::sections::summary::{Row, Summary};
+use crate::report::wording::cells::{estimate, latency, percent_of_ceiling};
+use crate::report::wording::context::Context;
+
+const HEAD: &str = "\
+% Needs \\usepackage{siunitx} (siunitx 3).
+% The main numbers. Write {} after a name if a space follows: \\Name{} operations.
+% Throughput: operations per second. Interval: the 95 % interval of the throughput.
+% Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response times in ms.
+";
+
+/// The tables whose numbers get macros: the keys of the columns, with the ends of the macros' names.
+const FROM_TABLES: [(&str, &[(&str, &str)]); 4] = [
+    ("replicas", RATIOS),
+    ("settings", RATIOS),
+    ("floor", &[("floor_ms", "Floor"), ("p50_ms", "SendPFifty")]),
+    ("failover", &[("failover_ms", "Outage")]),
+];
+
+const RATIOS: &[(&str, &str)] = &[
+    ("ops_per_s_ratio", "ThroughputRatio"),
+    ("ops_per_s_ratio_95", "ThroughputRatioInterval"),
+    ("p99_ratio", "PNinetyNineRatio"),
+];
+
+/// Returns the content of `values.tex`; empty if there are no numbers.
+pub(crate) fn values(context: &Context<'_>, summary: &Summary, document: &Document) -> String {
+    let mut text = of_summary(summary);
+    for (name, columns) in FROM_TABLES {
+        if let Some(table) = document.table(name) {
+            define(&mut text, table.title(), of_table(table, columns));
+        }
+    }
+    let stress = stress::values(context).into_iter();
+    let stress = stress.map(|(name, cell)| (format!("Stress{name}"), cell));
+    define(
+        &mut text,
+        "All stress runs together; times in ms",
+        stress.collect(),
+    );
+    if text.is_empty() {
+        text
+    } else {
+        HEAD.to_owned() + &text
+    }
+}
+
+/// Appends macros below a comment. LaTeX reports the use of an unknown number as an undefined macro.
+fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
+    if !macros.is_empty() {
+        let _ = writeln!(text, "\n% {}", one_line(comment));
+    }
+    for (name, cell) in macros {
+        let command = format!("\\newcommand{{\\{name}}}");
+        if cell != Cell::Unknown && !text.contains(&command) {
+            let _ = writeln!(text, "{command}{{{}}}", cell.latex());
+        }
+    }
+}
+
+/// Returns the macros for some columns of a table. Of a configuration with several operations, the last row counts, which
+/// has all of them.
+fn of_table(table: &Table, columns: &[(&str, &str)]) -> Vec<(String, Cell)> {
+    let mut rows: Vec<(String, &Vec<Cell>)> = Vec::new();
+    for row in &table.rows {
+        let text = |key| {
+            table
+                .position(key)
+                .map_or(String::new(), |at| row[at].shown())
+        };
+        // For example `telegraft ×3, added round trip 5 ms`.
+        // Users' papers have macros from earlier labels, which had a dash for "as needed".
+        let system = text("system").replace(" as needed", "");
+        let (system, rest) = system.split_once(" ×").unwrap_or((&system, ""));
+        let (replicas, label) = rest.split_once(", ").unwrap_or((rest, ""));
+        let system = system.trim_start_matches(MARK).trim_start();
+        let name = cluster_name(system, replicas.parse().unwrap_or(0))
+            + &letters(
+                &format!("{} {label} {}", text("workload"), text("change")).replace(',', ""),
+            );
+        rows.retain(|(known, _)| *known != name);
+        rows.push((name, row));
+    }
+    let macros = rows.iter().flat_map(|(name, row)| {
+        columns.iter().filter_map(move |(key, end)| {
+            Some((format!("{name}{end}"), row[table.position(key)?].clone()))
+        })
+    });
+    macros.collect()
+}
+
+fn of_summary(summary: &Summary) -> String {
+    let mut text = String::new();
+    let rows = named_rows(&summary.rows);
+    for (row, name) in rows.iter().zip(names(&rows)) {
+        let [throughput, interval] = estimate(row.ops_per_s);
+        let share = row.of_ceiling.map(percent_of_ceiling);
+        let share = share.map_or(Cell::Unknown, Cell::Number);
+        let macros = [
+            ("Throughput", throughput),
+            ("Interval", interval),
+            ("Share", share),
+            ("PFifty", latency(row.p50)),
+            ("PNinetyNine", latency(row.p99)),
+        ];
+        let macros = macros.map(|(quantity, cell)| (format!("{name}{quantity}"), cell));
+        let shown = row.percentiles.iter().map(|(at, us)| {
+            let quantity = letters(&at.name().replace('.', " point "));
+            (format!("{name}{quantity}"), latency(*us))
+        });
+        let macros = macros.into_iter().chain(shown).collect();
+        define(&mut text, &configuration(row), macros);
+    }
+    text
+}
+
+/// Returns the rows that get macros. The usual rows of a sweep are also there without their settings.
+fn named_rows(rows: &[Row]) -> Vec<Row> {
+    let is_alias = |row: &&Row| row.is_usual && row.settings.iter().any(|it| it.is_named);
+    let aliases = rows.iter().filter(is_alias).map(|row| Row {
+        settings: Vec::new(),
+        ..row.clone()
+    });
+    let mut rows: Vec<Row> = aliases.chain(rows.iter().cloned()).collect();
+    // If names collide, the usual rows keep theirs.
+    rows.sort_by_key(|row| !row.is_usual);
+    rows
+}
+
+/// For example `write-heavy, 8 clients`.
+fn configuration(row: &Row) -> String {
+    let named = row.settings.iter().filter(|it| it.is_named);
+    named.fold(row.workload.clone(), |text, it| text + ", " + &it.phrase)
+}
+
+/// Returns a different name for each row, made of letters: `ThreeReplicasWriteHeavy`.
+fn names(rows: &[Row]) -> Vec<String> {
+    let plain: Vec<String> = rows.iter().map(name).collect();
+    let mut taken: BTreeSet<String> = BTreeSet::new();
+    let mut names = Vec::new();
+    for name in &plain {
+        let mut unique = name.clone();
+        // Workloads such as `a-b` and `a_b` have the same letters.
+        let mut nth = 2;
+        while taken.contains(&unique) || unique != *name && plain.contains(&unique) {
+            unique = format!("{name}No{}", number(&nth.to_string()));
+            nth += 1;
+        }
+        taken.insert(unique.clone());
+        names.push(unique);
+    }
+    names
+}
+
+/// For example `ThreeReplicas` or `EtcdOneReplica`.
+fn cluster_name(system: &str, replicas: usize) -> String {
+    let mut name = String::new();
+    if system != System::default().to_string() {
+        name += &letters(system);
+    }
+    name + &match replicas {
+        0 => String::new(),
+        1 => "OneReplica".to_owned(),
+        n => number(&n.to_string()) + "Replicas",
+    }
+}
+
+fn name(row: &Row) -> String {
+    let name = cluster_name(&row.system, row.replicas);
+    let settings = configuration(row).split_off(row.workload.len());
+    // The comma between thousands does not end a number.
+    name + &letters(&row.workload) + &letters(&settings.replace(',', ""))
+}
+
+/// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for `rate-2k`.
+fn letters(text: &str) -> String {
+    let mut letters = String::new();
+    for word in text.split(|c: char| !c.is_ascii_alphanumeric()) {
+        let mut rest = word;
+        while let Some(first) = rest.chars().next() {
+            let digits = first.is_ascii_digit();
+            let end = rest.find(|c: char| c.is_ascii_digit() != digits);
+            let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
+            if digits {
+                letters += &number(part);
+            } else {
+                letters.push(first.to_ascii_uppercase());
+                letters += &part[1..];
+            }
+            rest = after;
+        }
+    }
+    letters
+}
+
+/// Returns digits as words: numbers below 100 as usual, others digit by digit.
+fn number(digits: &str) -> String {
+    const ONES: [&str; 20] = [
+        "Zero",
+        "One",
+        "Two",
+        "Three",
+        "Four",
+        "Five",
+        "Six",
+        "Seven",
+        "Eight",
+        "Nine",
+        "Ten",
+        "Eleven",
+        "Twelve",
+        "Thirteen",
+        "Fourteen",
+        "Fifteen",
+        "Sixteen",
+        "Seventeen",
+        "Eighteen",
+        "Nineteen",
+    ];
+    const TENS: [&str; 8] = [
+        "Twenty", "Thirty", "Forty", "Fifty", "Sixty", "Seventy", "Eighty", "Ninety",
+    ];
+    let value = digits.parse::<usize>().ok();
+    match value.filter(|value| value.to_string() == digits) {
+        Some(value) if value < 20 => ONES[value].to_owned(),
+        Some(value) if value < 100 => {
+            let ones = if value % 10 == 0 {
+                ""
+            } else {
+                ONES[value % 10]
+            };
+            format!("{}{ones}", TENS[value / 10 - 2])
+        }
+        _ => {
+            let digits = digits.bytes().map(|digit| usize::from(digit - b'0'));
+            digits.map(|digit| ONES[digit]).collect()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_formats::results::LatencyUs;
+
+    use super::*;
+    use crate::report::wording::audit::Audit;
+    use crate::stats::{Estimate, Interval};
+
+    fn row(workload: &str, replicas: usize) -> Row {
+        Row {
+            workload: workload.to_owned(),
+            system: if replicas == 0 { "null" } else { "telegraft" }.to_owned(),
+            replicas,
+            open_loop: false,
+            ops_per_s: None,
+            of_ceiling: None,
+            p50: LatencyUs::None,
+            p99: LatencyUs::None,
+            percentiles: Vec::new(),
+            seen_p50: LatencyUs::None,
+            trials: 5,
+            audit: Audit::Ok,
+            settings: Vec::new(),
+            is_usual: true,
+        }
+    }
+
+    fn names_of(workloads: &[&str]) -> Vec<String> {
+        let rows: Vec<Row> = workloads.iter().map(|name| row(name, 3)).collect();
+        names(&rows)
+    }
+
+    #[test]
+    fn a_name_says_which_number_it_is() {
+        let rows = [row("write-heavy", 1), row("rate-2k", 21), row("chat", 0)];
+        assert_eq!(
+            names(&rows),
+            [
+                "OneReplicaWriteHeavy",
+                "TwentyOneReplicasRateTwoK",
+                "NullChat"
+            ]
+        );
+    }
+
+    #[test]
+    fn any_workloads_have_different_names_of_letters() {
+        let workloads = [
+            "a-b",
+            "a_b",
+            "aB",
+            "a-b-no-two",
+            "",
+            "中文",
+            "\\end%",
+            "100",
+            "007",
+            "7",
+            "x\ny",
+            "90",
+        ];
+        let names = names_of(&workloads);
+        let different: BTreeSet<&String> = names.iter().collect();
+        assert_eq!(different.len(), workloads.len(), "{names:?}");
+        for name in &names {
+            assert!(name.bytes().all(|c| c.is_ascii_alphabetic()), "{name}");
+        }
+        // A workload has its own name even if that of another had to be changed.
+        assert_eq!(names[3], "ThreeReplicasABNoTwo");
+        assert_eq!(names[7], "ThreeReplicasOneZeroZero");
+    }
+
+    #[test]
+    fn known_numbers_become_macros() {
+        let summary = Summary {
+            consistent: Some(true),
+            verdict: String::new(),
+            warnings: Vec::new(),
+            rows: vec![Row {
+                ops_per_s: Some(Estimate {
+                    value: 18_812.0,
+                    interval: Some(Interval {
+                        low: 16_712.0,
+                        high: 21_043.0,
+                    }),
+                    trials: 5,
+                }),
+                p50: LatencyUs::Known(3_291),
+                p99: LatencyUs::BeyondTimeout,
+                ..row("write-heavy\n\\end{document}", 3)
+            }],
+            answers: Vec::new(),
+            notes: Vec::new(),
+        };
+        let text = of_summary(&summary);
+        assert_eq!(
+            text,
+            "\n% write-heavy \\end{document}\n\
+             \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentThroughput}{\\num{18800}}\n\
+             \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentInterval}\
+             {{[}\\num{16700}, \\num{21000}{]}}\n\
+             \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentPFifty}{\\num{3.29}}\n\
+             \\newcommand{\\ThreeReplicasWriteHeavyEndDocumentPNinetyNine}{$>$timeout}\n"
+        );
+    }
+}

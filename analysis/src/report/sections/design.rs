@@ -1,0 +1,210 @@
+//! The design of the experiments: what was measured, and on which machines.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::results::{Environment, NOTHING};
+
+use crate::groups::settings::Aspect;
+use crate::input::data::Data;
+use crate::input::machine_and_build::OfEnvironment;
+use crate::input::run::Run;
+use crate::input::system::with_replicas;
+use crate::lists::{distinct, listed, span};
+use crate::number::{rounded_seconds, sig3};
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::conditions::each_once;
+use crate::report::wording::context::Context;
+use crate::report::wording::hosts::{memory, processor};
+use crate::report::wording::phrases::counted;
+
+/// The properties of a directory's environment.
+const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
+    ("host", |e| e.host.clone()),
+    ("processor", processor),
+    ("memory", memory),
+    ("kernel", |e| e.kernel.clone()),
+    ("file system", |e| e.file_system.clone()),
+    ("fdatasync of 4 KiB, alone", fdatasync),
+    ("started", |e| e.started_at.clone()),
+    ("telegraft", version),
+    ("compiler", |e| e.rustc.clone()),
+];
+
+/// A row for each configuration.
+pub(super) fn configurations(context: &Context<'_>) -> Table {
+    let mut columns = vec![
+        Column::text("workload", "workload"),
+        Column::text("system", "system"),
+    ];
+    columns.extend(Aspect::all().map(|it| Column::text(it.key(), it.name())));
+    columns.extend([
+        Column::text("duration_s", "counted (s)"),
+        Column::text("trials", "trials"),
+    ]);
+    let mut table = Table::new("configurations", Text::default(), &columns);
+    for group in &context.groups {
+        let row = group.any();
+        let replicas = (row.replicas > 0).then_some(row.replicas as u64);
+        let mut cells = vec![
+            Cell::text(&row.workload),
+            Cell::System(with_replicas(row), replicas),
+        ];
+        cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
+        let durations = group.runs.iter().map(|run| run.any().duration_s);
+        cells.push(Cell::Text(
+            span(durations, rounded_seconds).unwrap_or_default(),
+        ));
+        cells.push(Cell::text(group.runs.len().to_string()));
+        table.row(cells);
+    }
+    let common = take_common(&mut table);
+    let common = if common.is_empty() {
+        String::new()
+    } else {
+        format!("Common to all: {}.", common.join(", "))
+    };
+    let turns = turns(context).map_or(String::new(), |turns| format!(" {turns}"));
+    table.caption = Text::plain(common)
+        .then(Text::plain(turns))
+        .then(Text::parse(
+            " `-` means that the system has no such setting, `unknown` that the cluster was already \
+             running.",
+        ));
+    table
+}
+
+/// Describes the order of the runs, if the configurations of one directory took turns.
+pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
+    let runs = &context.data.runs;
+    let of_trial = |trial| -> Vec<_> {
+        let runs = runs.iter().filter(|run| run.any().trial == trial);
+        distinct(runs.map(Run::configuration))
+    };
+    let first = of_trial(1);
+    let last_trial = runs.iter().map(|run| run.any().trial).max()?;
+    if context.data.sources.len() > 1 || first.len() < 2 || last_trial < 2 {
+        return None;
+    }
+    let place = |run: &Run| first.iter().position(|it| *it == run.configuration());
+    let keeps_order = |pair: &[Run]| {
+        let places = place(&pair[0]).zip(place(&pair[1]));
+        pair[0].any().trial != pair[1].any().trial || places.is_none_or(|(one, next)| one <= next)
+    };
+    Some(if runs.windows(2).all(keeps_order) {
+        "Configurations take turns: trial 1 of each, then trial 2 of each."
+    } else {
+        "Configurations take turns, in an order that changes from trial to trial."
+    })
+}
+
+/// Removes the columns that have the same value in all rows, and returns these values. Also removes
+/// the connections if each client has its own.
+fn take_common(table: &mut Table) -> Vec<String> {
+    let mut common = Vec::new();
+    let mut at = 2;
+    while at < table.columns.len() {
+        let column = table.columns[at];
+        let mut values = distinct(table.rows.iter().map(|row| row[at].shown()));
+        values.retain(|value| value != NOTHING);
+        let clients = table.position("clients");
+        let own = column.key == "connections"
+            && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
+        let optional = Aspect::all().find(|it| it.is_optional() && it.key() == column.key);
+        match values.as_slice() {
+            [value] if optional.is_some_and(|it| it.is_assumed(value)) => {}
+            [] if optional.is_some() => {}
+            [value] if !own => common.push(format!("{} {value}", column.head)),
+            _ if own => {}
+            _ => {
+                at += 1;
+                continue;
+            }
+        }
+        table.remove_column(at);
+    }
+    common
+}
+
+/// The machines on which the runs were measured.
+pub(super) fn environment(data: &Data) -> Table {
+    let columns = [
+        Column::text("condition", "condition"),
+        Column::text("value", "value"),
+    ];
+    let is_external = data.runs.iter().any(Run::is_external);
+    let caption = Text::parse(if is_external {
+        "The machine of the load generator. The result files do not describe the machines of a cluster \
+         that was already running. fdatasync was measured before the first run."
+    } else if data.sources.iter().any(|source| source.testbed.is_some()) {
+        "The machine of the load generator. fdatasync was measured before the first run."
+    } else {
+        "fdatasync was measured before the first run."
+    });
+    let mut table = Table::new("environment", caption, &columns);
+    for (name, value) in ENVIRONMENT {
+        let value = by_directory(data, value);
+        if !value.is_empty() {
+            table.row(vec![Cell::text(name), Cell::Text(value)]);
+        }
+    }
+    let baselines = distinct(data.runs.iter().filter_map(Run::baseline_version));
+    if !baselines.is_empty() {
+        let versions = Cell::text(baselines.join(", "));
+        table.row(vec![Cell::text("build baseline"), versions]);
+    }
+    table
+}
+
+/// Describes the number of runs and configurations in one sentence.
+pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
+    let runs = &context.data.runs;
+    let workloads = distinct(runs.iter().map(|run| run.any().workload.as_str()));
+    let counts = runs.iter().map(|run| run.any().replicas);
+    let counts: BTreeSet<usize> = counts.filter(|replicas| *replicas > 0).collect();
+    let counts: Vec<String> = counts.iter().map(usize::to_string).collect();
+    let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
+    let replicas = match counts.as_slice() {
+        [] => String::new(),
+        [one] if one == "1" => ", of 1 replica".to_owned(),
+        counts => format!(", of {} replicas", listed(counts, "and")),
+    };
+    (!runs.is_empty()).then(|| {
+        Text::plain(format!(
+            "{} of {}{replicas}, with {} ({}): {} s of measured load.",
+            counted(runs.len(), "run"),
+            counted(context.groups.len(), "configuration"),
+            counted(workloads.len(), "workload"),
+            workloads.join(", "),
+            rounded_seconds(seconds),
+        ))
+    })
+}
+
+/// Returns a value that all directories have in common, or each value with its directories.
+fn by_directory(data: &Data, value: impl Fn(&Environment) -> String) -> String {
+    let sources = data.sources.iter();
+    each_once(sources.filter_map(|s| Some((value(s.environment.as_ref()?), &*s.name))))
+}
+
+fn fdatasync(e: &Environment) -> String {
+    let ms = |us: f64| sig3(us / 1000.0);
+    let f = &e.fdatasync;
+    let overwrite = e.fdatasync_overwrite.map_or(String::new(), |it| {
+        format!("; p50 {} ms if it overwrites", ms(it.p50_us))
+    });
+    format!(
+        "p50 {} ms, p90 {} ms, p99 {} ms, longest {} ms, of {}{overwrite}",
+        ms(f.p50_us),
+        ms(f.p90_us),
+        ms(f.p99_us),
+        ms(f.max_us),
+        f.samples
+    )
+}
+
+fn version(e: &Environment) -> String {
+    let revision = e.git_revision.as_deref().unwrap_or("unknown");
+    let (version, profile) = (&e.version, &e.profile);
+    let warning = if profile == "release" { "" } else { "⚠ " };
+    format!("{version}, revision {revision}, {warning}{profile} build")
+}

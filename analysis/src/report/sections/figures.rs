@@ -1,0 +1,180 @@
+//! The plots of a report that compare configurations.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::settings::Setting;
+
+use super::results::stages;
+use crate::groups::differences::same_but;
+use crate::groups::group::Group;
+use crate::input::system::with_replicas;
+use crate::lists::{evenly, grouped_by_fit};
+use crate::plots::{self, Colour, MOST_LINES};
+use crate::report::document::Figure;
+use crate::report::wording::cells::{heading, latency_in_plot, ms, numbered, response};
+use crate::report::wording::colours;
+use crate::report::wording::context::{Context, by_workload};
+use crate::report::wording::phrases::main_op;
+
+/// The maximum number of workloads with a plot of percentiles.
+const MAX_PERCENTILES: usize = 8;
+
+/// The minimum number of points of a curve. Fewer do not show its shape.
+const MIN_OFFERED: usize = 3;
+
+/// The most series in a plot by offered load. Each has two lines.
+const MOST_OFFERED: usize = MOST_LINES / 2;
+
+/// Plots latency by percentile, with one plot per workload.
+pub(super) fn percentiles(context: &Context<'_>) -> Vec<Figure> {
+    let mut figures = Vec::new();
+    for groups in by_workload(&context.groups).take(MAX_PERCENTILES) {
+        let workload = &groups[0].any().workload;
+        let series = groups.iter().filter_map(|group| {
+            let pooled = group.latencies(main_op(group), "")?;
+            let points = pooled.latencies.steps(pooled.missed);
+            // The axis cannot show 100 %, so the slowest operation is drawn halfway between the previous quantile and 100 %.
+            let due = pooled.latencies.count().saturating_add(pooled.missed) as f64;
+            let last = 1.0 - 0.5 / due.max(1.0);
+            let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
+            let valid = group.counted.len();
+            let label = match pooled.left_out {
+                0 => group.system(),
+                out => format!(
+                    "{} ({} of {valid} trials)",
+                    group.system(),
+                    valid - out.min(valid)
+                ),
+            };
+            Some(plots::percentiles::Series {
+                label,
+                colour: colours::of_system(context, group),
+                points: points.collect(),
+                beyond_timeout: pooled.missed > 0,
+            })
+        });
+        let series: Vec<_> = series.filter(|series| !series.points.is_empty()).collect();
+        let is_split = series.len() > MOST_LINES;
+        let panel = |series: &[plots::percentiles::Series]| {
+            let mut series = series.to_vec();
+            colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
+            series
+        };
+        let input = plots::percentiles::Percentiles {
+            heading: heading(
+                format!("percentiles-{workload}"),
+                format!("Response time by percentile: {workload}"),
+            ),
+            panels: evenly(&series, MOST_LINES).map(panel).collect(),
+        };
+        if input.panels.is_empty() {
+            continue;
+        }
+        let what = "Response times of all operations, the trials counted together.";
+        figures.push(Figure::from_plot(plots::percentiles::draw(&input), what));
+    }
+    figures
+}
+
+/// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the rate.
+fn system(context: &Context<'_>, group: &Group<'_>) -> String {
+    let row = group.any();
+    let named = context.named_in_label(group).into_iter();
+    let named = named.filter(|setting| *setting != Setting::Rate);
+    named.fold(with_replicas(row), |text, it| text + ", " + &it.label(row))
+}
+
+/// Plots response time by offered load: for configurations that differ only in the rate, and for
+/// the probes of searches for the highest rate.
+pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
+    let is_probe = |group: &&Group<'_>| !context.source(group).probes.is_empty();
+    let others = context.groups.iter().filter(|group| !is_probe(group));
+    let with_rate = others.filter(|group| group.any().target_rate_per_s.is_some());
+    // The configurations of a curve differ only in the offered rate.
+    let mut curves = grouped_by_fit(with_rate, |curve, group| {
+        same_but(group, curve[0], &[Setting::Rate])
+    });
+    curves.retain(|curve| curve.len() >= MIN_OFFERED);
+    let workloads = BTreeSet::from_iter(curves.iter().map(|curve| &curve[0].any().workload));
+    // Curves of one workload differ in the system.
+    let colour = |group: &Group<'_>| match workloads.len() {
+        0 | 1 => colours::of_system(context, group),
+        _ => colours::of_workload(context, &group.any().workload),
+    };
+    let series = curves.iter().map(|curve| plots::offered::Series {
+        label: format!("{}, {}", curve[0].any().workload, system(context, curve[0])),
+        colour: colour(curve[0]),
+        points: curve.iter().copied().filter_map(offered_point).collect(),
+    });
+    let series: Vec<_> = series.chain(searches(context)).collect();
+    let what = "Percentiles of the response times of all operations; the trials of a rate are \
+                counted together, a probe is one run.";
+    let is_split = series.len() > MOST_OFFERED;
+    let figure = |(nth, series): (usize, &[plots::offered::Series])| {
+        let mut series = series.to_vec();
+        colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
+        let input = plots::offered::OfferedLoad {
+            heading: heading(
+                numbered("offered-load", nth),
+                "Response time against offered load",
+            ),
+            series,
+        };
+        Figure::from_plot(plots::offered::draw(&input), what)
+    };
+    evenly(&series, MOST_OFFERED)
+        .enumerate()
+        .map(figure)
+        .collect()
+}
+
+/// Returns the point of a configuration that has a fixed rate.
+fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
+    let at = |per_mille| latency_in_plot(response(group, main_op(group), per_mille));
+    Some(plots::offered::Point {
+        offered_per_s: group.any().target_rate_per_s?,
+        p50: at(500),
+        p99: at(990),
+        valid: !group.counted.is_empty(),
+    })
+}
+
+/// Returns a series with the probes of each search for the highest rate.
+fn searches(context: &Context<'_>) -> impl Iterator<Item = plots::offered::Series> {
+    let sources = &context.data.sources;
+    let searches = sources.iter().enumerate();
+    let searches = searches.filter(|(_, source)| source.probes.len() >= MIN_OFFERED);
+    searches.map(move |(nth, source)| plots::offered::Series {
+        colour: context
+            .groups
+            .iter()
+            .find(|group| group.runs[0].source == nth)
+            .map_or(Colour::Shade(0), |group| colours::of_system(context, group)),
+        label: match sources.len() {
+            1 => "probes".to_owned(),
+            _ => source.name.clone(),
+        },
+        points: source
+            .probes
+            .iter()
+            .map(|probe| plots::offered::Point {
+                offered_per_s: probe.rate_per_s,
+                p50: latency_in_plot(probe.p50_us),
+                p99: latency_in_plot(probe.p99_us),
+                valid: probe.valid,
+            })
+            .collect(),
+    })
+}
+
+/// Plots the stages of a write in the leader.
+pub(super) fn stage_means(context: &Context<'_>) -> Option<Figure> {
+    let groups = stages::with_stages(context);
+    let input = plots::stages::Stages {
+        heading: heading("stages", "Where a write's time goes in the leader"),
+        configurations: groups.iter().map(|it| stages::means(it)).collect(),
+    };
+    let what = "Mean times over all writes of the trials; of the own log write, over its appends, each of \
+                which may carry many writes.";
+    (!groups.is_empty()).then(|| Figure::from_plot(plots::stages::draw(&input), what))
+}

@@ -1,0 +1,70 @@
+//! The table of invalid runs: what they measured, and how to get a valid run.
+
+use telegraft_formats::results::RunVerdict;
+use telegraft_formats::results::cause::{verdict_advice, why_invalid};
+
+use crate::groups::settings::CLOSED;
+use crate::input::op::ALL;
+use crate::input::run::{Run, missed};
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::cells::{latency, why_not};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::capitalised;
+
+const CAPTION: &str = "\
+What these runs measured, all operations together. Their numbers appear only here and in the \
+table of all runs, because they say more about the run than about the system.";
+
+const COLUMNS: [Column; 6] = [
+    Column::text("run", "run"),
+    Column::text("why", "why"),
+    Column::number("ok_per_s", "throughput", "ops/s"),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::text("change", "what to change"),
+];
+
+/// The prefix of an invalid verdict.
+const INVALID: &str = "invalid:";
+
+/// Returns the table. Stress runs are left out, because their histories judge them.
+pub(super) fn table(context: &Context<'_>) -> Table {
+    let runs = context.data.runs.iter();
+    let runs: Vec<&Run> = runs
+        .filter(|run| !run.valid() && !run.is_stress())
+        .collect();
+    let mut table = Table::new("not-counted", Text::parse(CAPTION), &COLUMNS);
+    for run in runs {
+        let why = why_not(run);
+        let at = |per_mille| match (run.row(ALL), run.latencies_of(ALL, "")) {
+            (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),
+            (Some(row), None) if per_mille == 500 => latency(row.response_p50_us),
+            (Some(row), None) => latency(row.response_p99_us),
+            (None, None) => Cell::Unknown,
+        };
+        table.row(vec![
+            Cell::text(&run.name),
+            Cell::text(why.trim_start_matches(INVALID)).marked(),
+            Cell::number(Some(run.ok_per_s())),
+            at(500),
+            at(990),
+            Cell::text(advice(run)),
+        ]);
+    }
+    table
+}
+
+/// Returns advice on what to change so that the next run is valid.
+fn advice(run: &Run) -> String {
+    let line = run.line();
+    let arrival = line.arrival.known().unwrap_or(CLOSED);
+    let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
+    match why_invalid(line) {
+        _ if !run.audit_fine() => verdict_advice(RunVerdict::AuditFailed, arrival).to_owned(),
+        Some(cause) => capitalised(&format!("{cause}. {}", cause.advice(arrival))),
+        None if line.counts() && !run.whole() => {
+            "Bring the missing rows or shards, or measure again.".to_owned()
+        }
+        None => verdict_advice(verdict, arrival).to_owned(),
+    }
+}

@@ -1,0 +1,230 @@
+//! Compares the results with those that the original Telegraft published.
+
+use telegraft_formats::results::RunRow;
+
+use crate::groups::group::{Group, pooled};
+use crate::input::op::ALL;
+use crate::input::run::{Run, missed, sum};
+use crate::input::system::is_default;
+use crate::number::Number;
+use crate::report::document::{Cell, Column, MARK, Table, Text};
+use crate::report::wording::cells::{self, why_not};
+use crate::report::wording::context::Context;
+use crate::report::wording::trials;
+use crate::stats;
+
+/// The published results, with their sources.
+const PUBLISHED: &str = include_str!("original.csv");
+
+/// The prefix of the workloads that repeat the original's; the target rate follows.
+const PREFIX: &str = "original-";
+
+/// The targets of these workloads.
+const TARGETS: [&str; 6] = ["40", "50", "80", "100", "130", "stress"];
+
+/// The number of published values in a row.
+const NUMBERS: usize = 8;
+
+const CAPTION: &str = "\
+*Original*: written in Scala with Akka and gRPC, loaded by Gatling; its published run of \
+2023-02-22. All replicas ran on one laptop under docker-compose and kept their journals in \
+memory; reads were local and could be stale; 100 closed-loop users each read and then sent. \
+*Here*: logs on disk, synced before a write is acknowledged, and linearizable reads, unless the \
+configuration says otherwise. The machines differ, so the gap between the figures is not a \
+speed-up.";
+
+const NOTE: &str = "\
+Rates and latencies cover reads and sends together. The original counts failed requests in its \
+rates and latencies. Here, rates count successes only; failed, unknown and unfinished operations \
+are in *failed*, and count in percentiles as slower than all others. Values from here are \
+those of all trials together. A \
+cell is empty if the original published nothing.";
+
+/// A published result.
+#[derive(Debug, PartialEq)]
+struct Published {
+    replicas: usize,
+    target: &'static str,
+    /// The values from the achieved rate on, as they were published.
+    numbers: [&'static str; NUMBERS],
+}
+
+/// The columns of the file that the table shows.
+const COLUMNS: [&str; NUMBERS] = [
+    "achieved_per_s",
+    "mean_ms",
+    "p50_ms",
+    "p95_ms",
+    "p99_ms",
+    "max_ms",
+    "failed",
+    "requests",
+];
+
+/// Parses the published results. The file is part of the program, so an error in it is a bug.
+fn published() -> Vec<Published> {
+    let mut lines = PUBLISHED.lines().filter(|line| !line.starts_with('#'));
+    let heads: Vec<&str> = lines.next().unwrap_or_default().split(',').collect();
+    lines
+        .map(|line| {
+            let cells: Vec<&'static str> = line.split(',').collect();
+            let cell = |head: &str| {
+                let at = heads.iter().position(|h| *h == head);
+                let cell = at.and_then(|at| cells.get(at).copied());
+                cell.expect("each line has the columns that the head names")
+            };
+            Published {
+                replicas: cell("replicas").parse().expect("it is a count"),
+                target: cell("target_rate_per_s"),
+                numbers: COLUMNS.map(cell),
+            }
+        })
+        .collect()
+}
+
+/// Compares each workload of the original that was measured with its published result.
+pub(super) fn table(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("workload", "workload"),
+        Column::text("replicas", "replicas"),
+        Column::text("system", "system"),
+        Column::number("offered_per_s", "offered", "ops/s"),
+        Column::number("achieved_per_s", "achieved", "ops/s"),
+        Column::number("mean_ms", "mean", "ms"),
+        Column::number("p50_ms", "p50", "ms"),
+        Column::number("p95_ms", "p95", "ms"),
+        Column::number("p99_ms", "p99", "ms"),
+        Column::number("max_ms", "max", "ms"),
+        Column::number("failed", "failed", ""),
+        Column::number("requests", "requests", "").page_only(),
+    ];
+    let published = published();
+    let mut table = Table::new("original", Text::parse(CAPTION), &columns);
+    let mut measured = Vec::new();
+    for target in TARGETS {
+        let name = format!("{PREFIX}{target}");
+        let of_target = |g: &&Group<'_>| g.any().workload == name && !g.is_baseline();
+        let mut shown_replicas: Option<usize> = None;
+        for group in context.groups.iter().filter(of_target) {
+            measured.push(group);
+            let replicas = group.any().replicas;
+            let line = published
+                .iter()
+                .find(|line| line.target == target && line.replicas == replicas);
+            if shown_replicas != Some(replicas) {
+                table.row(row(&name, replicas, "original", theirs(line)));
+                shown_replicas = Some(replicas);
+                if line.is_none() {
+                    table.notes.push(Text::plain(format!(
+                        "The original published nothing for {name} with {replicas} replicas."
+                    )));
+                }
+            }
+            let runs = &group.counted;
+            let mark = if runs.is_empty() { "⚠ " } else { "" };
+            let who = if is_default(group.any()) {
+                format!("{mark}here{}", group.label)
+            } else {
+                format!("{mark}here, {}{}", group.any().system, group.label)
+            };
+            table.row(row(&name, replicas, &who, ours(group, runs)));
+            let left_out = group.runs.iter().filter(|run| !run.valid());
+            let notes = left_out.map(|run| format!("{MARK} {}: {}", run.name, why_not(run)));
+            table.notes.extend(notes.map(Text::plain));
+        }
+    }
+    table
+        .notes
+        .insert(0, Text::parse(NOTE).then(trials::in_caption(&measured)));
+    table
+}
+
+fn row(workload: &str, replicas: usize, who: &str, numbers: [Cell; NUMBERS + 1]) -> Vec<Cell> {
+    let mut cells = vec![
+        Cell::text(workload),
+        Cell::text(replicas.to_string()),
+        Cell::text(who),
+    ];
+    cells.extend(numbers);
+    cells
+}
+
+/// Returns the published values with their published digits.
+fn theirs(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
+    let Some(line) = line else {
+        return std::array::from_fn(|_| Cell::Unknown);
+    };
+    let number = |text: &&str| {
+        let decimals = text.split_once('.').map_or(0, |(_, digits)| digits.len());
+        text.parse().map_or(Cell::Unknown, |value| {
+            let decimals = i32::try_from(decimals).unwrap_or(0);
+            Cell::Number(Number { value, decimals })
+        })
+    };
+    let mut numbers = line.numbers.iter().map(number);
+    std::array::from_fn(|at| match at {
+        0 => offered(line.target.parse().ok()),
+        _ => numbers.next().unwrap_or(Cell::Unknown),
+    })
+}
+
+fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
+    let all: Vec<_> = runs.iter().filter_map(|run| row_of_all(run)).collect();
+    let op = all.first().map_or(ALL, |row| &row.op);
+    let latencies = pooled(runs, op, "");
+    let at = |per_mille| cells::pooled(latencies.as_ref(), per_mille);
+    let waited_ms = |row: &&RunRow| {
+        let ok = row.ok as f64;
+        Some((row.response_mean_us? / 1e3 * ok, ok))
+    };
+    let mean_ms = stats::rate(&all.iter().filter_map(waited_ms).collect::<Vec<_>>());
+    let count = |count: &dyn Fn(&RunRow) -> u64| match runs {
+        [] => Cell::Unknown,
+        runs => Cell::count(sum(runs.iter().map(|run| run.total(count)))),
+    };
+    [
+        offered(group.any().target_rate_per_s),
+        Cell::number(group.ok_per_s(op)),
+        Cell::number(mean_ms.map(|mean| mean.value)),
+        at(500),
+        at(950),
+        at(990),
+        at(1000),
+        count(&missed),
+        count(&|row| row.ok.saturating_add(missed(row))),
+    ]
+}
+
+/// Returns the offered rate. Closed loops have none.
+fn offered(rate: Option<f64>) -> Cell {
+    let number = |rate| Cell::Number(Number::setting(rate));
+    rate.map_or_else(|| Cell::text("closed loop"), number)
+}
+
+/// Returns the row of all operations together, or the only row.
+fn row_of_all(run: &Run) -> Option<&RunRow> {
+    run.row(ALL).or(match run.rows.as_slice() {
+        [only] => Some(only),
+        _ => None,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn published_results_are_complete() {
+        let lines = published();
+        assert_eq!(lines.len(), 8);
+        assert!(lines.iter().all(|line| TARGETS.contains(&line.target)));
+        assert_eq!(
+            lines[7],
+            Published {
+                replicas: 5,
+                target: "stress",
+                numbers: ["34.09", "952", "433", "3049", "3081", "3348", "100", "750"],
+            }
+        );
+    }
+}

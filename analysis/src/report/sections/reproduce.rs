@@ -1,0 +1,145 @@
+//! How to reproduce the results.
+
+use crate::input::data::Source;
+use crate::input::run::Run;
+use crate::input::system::has_system_file;
+use crate::lists::distinct;
+use crate::number::rounded_seconds;
+use crate::report::document::text::one_line;
+use crate::report::document::{Block, Section, Text};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
+
+/// Returns the commands, and each distinct suite with the directories that use it.
+pub(super) fn section(context: &Context<'_>) -> Section {
+    let mut section = Section::new("reproduce", "How to reproduce");
+    let data = context.data;
+    if data.runs.is_empty() && data.stress.is_empty() && !data.situations.is_empty() {
+        return section;
+    }
+    let runs = data.runs.iter().map(|run| run.any());
+    let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
+    section.paragraph(Text::plain(format!(
+        "This takes {} s of load in {}, plus the time to start and audit each cluster.",
+        rounded_seconds(seconds),
+        counted(data.runs.len(), "run")
+    )));
+    let mut stressed: Vec<String> = Vec::new();
+    for (at, source) in data.sources.iter().enumerate() {
+        let has_suite = |other: &&Source| other.suite == source.suite;
+        if data.sources[..at].iter().any(|other| has_suite(&other)) {
+            continue;
+        }
+        let alike = data.sources.iter().filter(has_suite);
+        let names: Vec<&str> = alike.map(|it| &*it.name).collect();
+        let runs: Vec<&Run> = data.runs.iter().filter(|run| run.source == at).collect();
+        let of = match data.sources.len() {
+            1 => String::new(),
+            _ => format!("{}: ", names.join(", ")),
+        };
+        if let Some(commands) = stress_commands(context, at, &runs) {
+            // The commands of all stress runs share one block.
+            let of = of.trim_end_matches([':', ' ']);
+            stressed.extend((!of.is_empty()).then(|| format!("# {}", one_line(of))));
+            stressed.extend(commands);
+            continue;
+        }
+        let Some(suite) = &source.suite else {
+            section.paragraph(Text::plain(format!(
+                "{of}suite.toml is missing, so the exact configuration is unknown."
+            )));
+            continue;
+        };
+        let built = source.environment.as_ref().map_or(String::new(), |e| {
+            let revision = e.git_revision.as_ref();
+            let revision = revision.map_or(String::new(), |r| format!(" (revision {r})"));
+            format!(
+                " (telegraft {}{revision}, built with {})",
+                e.version, e.rustc
+            )
+        });
+        let (preface, command) = command(source, &runs);
+        section.paragraph(Text::plain(format!("{of}Use the same build{built}.")));
+        let options = system_options(&runs);
+        if !options.is_empty() {
+            section.paragraph(Text::parse(SYSTEM_FILES));
+        }
+        section.paragraph(Text::parse(preface));
+        let hosts = source.testbed.as_ref().map_or("", |_| " --hosts HOSTS");
+        section.code("sh", format!("{command}{options}{hosts}"));
+        let suite = Block::Code {
+            language: "toml",
+            text: suite.trim_end().to_owned(),
+        };
+        section.folded("suite.toml", vec![suite]);
+    }
+    if !stressed.is_empty() {
+        section.paragraph(Text::parse(STRESS));
+        section.code("sh", stressed.join("\n"));
+    }
+    if data.runs.iter().any(|run| run.shares.is_some()) {
+        section.paragraph(Text::parse(
+            "The shards ran at the same time against one cluster (`telegraft load --shard 1/4 --start-at TIME`). \
+             The command above generates the whole load with one generator.",
+        ));
+    }
+    section
+}
+
+/// The text before a command with system files.
+const SYSTEM_FILES: &str = "\
+The result directory has a copy of each system file, but not its program. Read the file's command, and put the file \
+beside that program.";
+
+/// Returns the options that name the systems of a directory, if one of them has a system file.
+fn system_options(runs: &[&Run]) -> String {
+    let rows = runs.iter().map(|run| run.any());
+    let (files, built_in): (Vec<_>, Vec<_>) = rows.partition(|row| has_system_file(row));
+    // A name from someone else's results must not add to the command.
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
+    let [files, built_in] = [files, built_in].map(|rows| {
+        let names = rows.iter().map(|row| row.system.as_str());
+        distinct(names.map(|name| name.replace(|c| !is_plain(c), "_")))
+    });
+    let options = files.iter();
+    let options = options.map(|name| format!(" --system-file system-{name}.toml"));
+    let mut options: String = options.collect();
+    if !files.is_empty() && !built_in.is_empty() {
+        options += &format!(" --systems {}", built_in.join(","));
+    }
+    options
+}
+
+/// The text before the commands of stress runs.
+const STRESS: &str = "\
+The same seed gives the same faults at the same times (`--explain` prints them without running anything), but \
+the machine behaves differently each time, so the history differs. `telegraft check`, run in the result \
+directory, checks the recorded history again.";
+
+/// Returns the commands of a directory's stress runs. Returns `None` if the directory has other
+/// runs, or a verdict is missing.
+fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Option<Vec<String>> {
+    let mut lines = Vec::new();
+    let all = context.data.stress.iter();
+    for stress in all.filter(|it| it.source == directory) {
+        lines.push(one_line(&stress.verdict.as_ref()?.command));
+        lines.push(format!("telegraft check history/{}.jsonl", stress.run_id));
+    }
+    (!lines.is_empty() && runs.iter().all(|run| run.is_stress())).then(|| distinct(lines))
+}
+
+/// Returns the text before the command that produced a directory's runs, and that command.
+fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
+    if !source.probes.is_empty() {
+        let preface = "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
+                       directory. The files do not have the limits and steps of the search.";
+        return (preface, "telegraft bench suite.toml --rate RATE");
+    }
+    let preface = if runs.iter().any(|run| run.is_external()) {
+        "This load ran on a cluster that was already running (`telegraft load --target`). To put the same load \
+         on a fresh cluster, save the suite.toml below and run in its directory:"
+    } else {
+        "Save the suite.toml below, and run in its directory:"
+    };
+    (preface, "telegraft bench suite.toml")
+}

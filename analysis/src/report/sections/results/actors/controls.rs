@@ -1,0 +1,349 @@
+//! Tests the design choices (*bets*) of the consensus actor. A *control* tests one bet: it is a pair of overloaded
+//! configurations that differ only in the bet's setting.
+
+use telegraft_formats::results::LogStorage;
+use telegraft_formats::settings::Setting;
+
+use super::{
+    BATCH, DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, differ_only_in, elections,
+    has_lanes, overall, overloaded, shown,
+};
+use crate::groups::group::Group;
+use crate::groups::metric::{Metric, TrialValue};
+use crate::groups::pairing::{Difference, Shared, difference};
+use crate::lists::listed;
+use crate::number::times;
+use crate::plots::Colour;
+use crate::plots::sweep::{self, Point, Quantity};
+use crate::report::document::Figure;
+use crate::report::sections::results::settings::twin_without_syncs;
+use crate::report::sections::sweep_figures;
+use crate::report::wording::cells::heading;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::{english, trials};
+use crate::stats::{self, NOISE};
+
+/// A metric, with the words that a sentence puts before and after its value.
+type Observation = (&'static str, RunMetric, &'static str);
+
+const RATE: Observation = (
+    "the cluster handles",
+    RunMetric::Throughput,
+    "operations a second",
+);
+const TAIL: Observation = ("the p99 is", RunMetric::P99, "ms");
+const SYNCING: Observation = ("the leader syncs", SYNCS, "times a second");
+const REFUSING: Observation = ("the leader refuses", REFUSALS, "requests a second");
+const DELAY: Observation = ("the delay of heartbeats is", HEARTBEAT, "ms");
+
+#[derive(Clone, Copy, PartialEq)]
+enum Bet {
+    Batches,
+    SmallMailbox,
+    Lanes,
+}
+
+impl Bet {
+    fn setting(self) -> Setting {
+        match self {
+            Bet::Batches => Setting::Batch,
+            Bet::SmallMailbox => Setting::MailboxSize,
+            Bet::Lanes => Setting::Mailbox,
+        }
+    }
+
+    /// Ranks a configuration by how strongly it applies the bet.
+    fn rank(self, group: &Group<'_>) -> f64 {
+        match self {
+            Bet::Batches => self.setting().rank(group.any()),
+            Bet::SmallMailbox => -self.setting().rank(group.any()),
+            Bet::Lanes => f64::from(u8::from(has_lanes(group))),
+        }
+    }
+
+    /// Returns what the bet should improve, and then what else it changes.
+    fn observations(self) -> [Observation; 3] {
+        match self {
+            Bet::Batches => [RATE, TAIL, SYNCING],
+            Bet::SmallMailbox => [TAIL, RATE, REFUSING],
+            Bet::Lanes => [DELAY, RATE, TAIL],
+        }
+    }
+}
+
+/// The conclusion from one control: whether its design choice pays off, and the evidence.
+pub(crate) struct Verdict<'c, 'a> {
+    /// For example `A small mailbox backfires`.
+    pub(crate) judgement: String,
+    /// The sentences with the figures that decide. The first begins in lower case.
+    pub(crate) evidence: String,
+    /// The sentences with the other figures.
+    pub(super) details: String,
+    /// Why the bet ended so, if the measurements show it.
+    pub(crate) reason: Option<String>,
+    /// The two configurations of the control.
+    pub(crate) groups: [&'c Group<'a>; 2],
+}
+
+/// A configuration that follows a bet, and one that does not but is equal otherwise.
+struct Control<'c, 'a> {
+    bet: Bet,
+    with: &'c Group<'a>,
+    without: &'c Group<'a>,
+}
+
+/// Returns a control for each bet whose setting was varied: its two extremes, if possible with syncs, under the load with
+/// the longest queue.
+fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
+    let groups = overloaded(context);
+    let of = |bet: Bet| {
+        let pairs = groups.iter().flat_map(|&with| {
+            let others = groups.iter();
+            others.map(move |&without| Control { bet, with, without })
+        });
+        let depth = |it: &Control<'_, '_>| overall(it.with, DEPTH).unwrap_or(0.0);
+        pairs
+            .filter(|it| it.span() > 0.0 && differ_only_in(it.with, it.without, &[bet.setting()]))
+            .max_by(|one, other| {
+                let by_span = one.span().total_cmp(&other.span());
+                let by_syncs = by_span.then(one.is_synced().cmp(&other.is_synced()));
+                by_syncs.then(depth(one).total_cmp(&depth(other)))
+            })
+    };
+    let bets = [Bet::Batches, Bet::SmallMailbox, Bet::Lanes];
+    bets.into_iter().filter_map(of).collect()
+}
+
+impl<'c, 'a> Control<'c, 'a> {
+    fn span(&self) -> f64 {
+        self.bet.rank(self.with) - self.bet.rank(self.without)
+    }
+
+    fn is_synced(&self) -> bool {
+        self.with.any().durability != LogStorage::NotSynced
+    }
+
+    /// Returns the same control without syncs, if it was measured.
+    fn unsynced(&self, context: &'c Context<'a>) -> Option<Self> {
+        Some(Control {
+            bet: self.bet,
+            with: twin_without_syncs(context, self.with)?,
+            without: twin_without_syncs(context, self.without)?,
+        })
+    }
+
+    fn difference(&self, measure: RunMetric) -> Option<Difference> {
+        let of_clients = |metric| difference(self.with, self.without, main_op(self.with), metric);
+        // A mean is a rate of trials with equal weights. A percentile's resolution is in microseconds.
+        let means = |group: &Group<'_>| {
+            group.per_trial(|run| {
+                let mean = TrialValue::Rate(measure.of(run, group)? * 1e3, 1.0);
+                Some((run.turn(), mean))
+            })
+        };
+        match measure {
+            RunMetric::Throughput => of_clients(Metric::OkPerS),
+            RunMetric::P99 => of_clients(Metric::P99),
+            RunMetric::OfActor(_) => {
+                let sides = [self.with, self.without].map(means);
+                Shared::of([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
+            }
+        }
+    }
+
+    /// Gives both figures, and says if the trials do not show that they differ. Returns `None` if both are 0.
+    fn clause(&self, (subject, measure, unit): Observation) -> Option<String> {
+        let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
+        let doubt = |it| phrases::unseen(it).unwrap_or_else(|| phrases::untested(it.ratio.trials));
+        let doubt = self.difference(measure).map(doubt).unwrap_or_default();
+        let is_percentile = matches!(measure, RunMetric::P99);
+        let typical = self
+            .difference(measure)
+            .filter(|it| is_percentile && !it.is_seen());
+        let basis = typical.map(phrases::basis).unwrap_or_default();
+        let text = format!("{subject} {with} {unit} instead of {without}{doubt}{basis}.");
+        (with.value > 0.0 || without.value > 0.0).then_some(text)
+    }
+
+    /// Returns the name of the bet on batches, and a sentence that splits their gain into that of batching and that of the
+    /// shared sync.
+    fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
+        let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
+        let parts = self.unsynced(context).and_then(|unsynced| {
+            let own = gain(&unsynced)?;
+            Some((unsynced.clause(RATE)?, own, gain(self)? / own))
+        });
+        match parts {
+            Some((rates, own, shared)) => {
+                let [of_batches, of_sync] = [own, shared].map(times);
+                let text = format!(
+                    " With syncs off in both configurations, {rates} So the batches themselves give a factor of {of_batches}, and the \
+                     shared sync a further factor of {of_sync}."
+                );
+                (
+                    if shared > own {
+                        "Group commit"
+                    } else {
+                        "Batching"
+                    },
+                    text,
+                )
+            }
+            None if self.is_synced() => {
+                let text =
+                    " No run here separates the gain of the batches from that of the shared sync.";
+                ("Group commit", text.to_owned())
+            }
+            None => ("Batching", String::new()),
+        }
+    }
+
+    /// Judges the bet by the metric that it should improve. A bet that lowers the throughput always fails.
+    fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
+        let outcome = |measure| self.difference(measure).map(|it| it.verdict());
+        let mut observations = self.bet.observations();
+        let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
+        observations.sort_by_key(|(_, measure, _)| {
+            let is_loss = is_slower && matches!(measure, RunMetric::Throughput);
+            (!is_loss, outcome(*measure).is_none())
+        });
+        let [deciding, others @ ..] = observations;
+        let reason = self.reason(outcome(deciding.1), is_slower);
+        let outcome = match outcome(deciding.1) {
+            Some(stats::Verdict::Faster) => "pays off",
+            Some(stats::Verdict::Slower) => "backfires",
+            _ => "remains unproven",
+        };
+        let (name, parts) = match self.bet {
+            Bet::Batches => self.batches(context),
+            Bet::SmallMailbox => ("A small mailbox", String::new()),
+            Bet::Lanes => ("A mailbox with lanes", String::new()),
+        };
+        let setting = self.bet.setting();
+        let change = english::change(&[setting], self.with.any(), self.without.any());
+        let load = conditions(self.with, Some(setting));
+        let mut details: Vec<_> = others
+            .into_iter()
+            .filter_map(|it| self.clause(it))
+            .collect();
+        if let Some(first) = details.first_mut() {
+            *first = format!("{change}, {first}");
+        }
+        details.extend((self.bet == Bet::Lanes).then(|| self.elections()));
+        Some(Verdict {
+            judgement: format!("{name} {outcome}"),
+            evidence: format!("{change} ({load}), {}{parts}", self.clause(deciding)?),
+            details: Vec::from_iter(details.iter().map(|it| phrases::capitalised(it))).join(" "),
+            reason,
+            groups: [self.with, self.without],
+        })
+    }
+
+    /// Explains the outcome by what the leader did.
+    fn reason(&self, outcome: Option<stats::Verdict>, is_slower: bool) -> Option<String> {
+        let of = |measure| shown(self.with, measure).filter(|it| it.value > 0.0);
+        let pays = outcome == Some(stats::Verdict::Faster);
+        let is_open = !pays && outcome != Some(stats::Verdict::Slower);
+        Some(match self.bet {
+            Bet::Batches if pays && self.is_synced() => format!(
+                "Sends that wait share one sync: the leader needs only {} syncs a second for {} operations. Its actor takes \
+                 {} messages at once on average, and one sync can cover several such batches.",
+                of(SYNCS)?,
+                of(RunMetric::Throughput)?,
+                of(BATCH)?
+            ),
+            Bet::SmallMailbox if is_slower => format!(
+                "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.{}",
+                of(REFUSALS)?,
+                self.quicker_heartbeats().unwrap_or_default()
+            ),
+            Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
+                "Even in one queue, the delay of heartbeats is only {} ms. No election began, so this load cannot show whether lanes prevent one.",
+                shown(self.without, HEARTBEAT)?
+            ),
+            _ => return None,
+        })
+    }
+
+    /// Names what a small mailbox gains although it loses throughput, if the trials show it.
+    fn quicker_heartbeats(&self) -> Option<String> {
+        let is_quicker = self.difference(HEARTBEAT)?.verdict() == stats::Verdict::Faster;
+        let clause = self.clause(DELAY).filter(|_| is_quicker)?;
+        Some(format!(" It does keep the queue short: {clause}"))
+    }
+
+    /// Says how many elections began with lanes and with one queue. Late heartbeats may cause them.
+    fn elections(&self) -> String {
+        match [self.with, self.without].map(elections) {
+            [0, 0] => "Neither mailbox causes an election.".to_owned(),
+            [lanes, fifo] => format!("Elections: {lanes} with lanes, {fifo} with one queue."),
+        }
+    }
+}
+
+/// Returns the verdict on each bet that has a control.
+pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>> {
+    let controls = controls(context).into_iter();
+    controls.filter_map(|it| it.verdict(context)).collect()
+}
+
+/// Plots throughput and p99, with a column for each pair of configurations that differ in one setting.
+pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
+    let controls = controls(context);
+    controls.first()?;
+    let panel = |control: &Control<'c, 'a>, axis: &str, measure: RunMetric| {
+        let point = |(place, group): (usize, &Group<'_>)| Point {
+            place,
+            trials: measure.by_trial(group),
+            ..match measure {
+                RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
+                _ => sweep_figures::throughput(group),
+            }
+        };
+        let mut points = vec![Vec::new(); 2];
+        for it in [control].into_iter().chain(&control.unsynced(context)) {
+            let bars = [it.without, it.with].into_iter().enumerate();
+            points[usize::from(!it.is_synced())] = bars.map(point).collect();
+        }
+        let (title, name) = match control.bet {
+            Bet::Batches => ("Batching", "batch"),
+            Bet::SmallMailbox => ("Mailbox size", "size"),
+            Bet::Lanes => ("Mailbox order", "order"),
+        };
+        let places =
+            [control.without, control.with].map(|it| control.bet.setting().amount(it.any()));
+        Quantity {
+            title: title.to_owned(),
+            axis: axis.to_owned(),
+            name: axis.to_owned(),
+            across: Some((name.to_owned(), places.into())),
+            points,
+            ..Quantity::default()
+        }
+    };
+    let rows = [
+        ("operations/s", RunMetric::Throughput),
+        ("p99 (ms)", RunMetric::P99),
+    ];
+    let panels =
+        rows.map(|(axis, measure)| controls.iter().map(move |it| panel(it, axis, measure)));
+    let plot = sweep::draw(&sweep::Sweep {
+        heading: heading("actors", "The consensus actor under overload"),
+        what: "Throughput and p99 response time, with a pair of bars for each control".to_owned(),
+        bars: true,
+        series: vec![
+            ("with syncs".to_owned(), Colour::Hue(0)),
+            ("without syncs".to_owned(), Colour::Hue(1)),
+        ],
+        quantities: panels.into_iter().flatten().collect(),
+        ..sweep::Sweep::default()
+    });
+    let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
+    let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
+    let what = format!(
+        "The bars of one colour in a column differ in one setting. From left to right, the columns have {} clients.",
+        listed(&loads.collect::<Vec<_>>(), "and")
+    );
+    Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))
+}

@@ -1,0 +1,267 @@
+//! How the consensus actor and its mailbox bear an overload.
+
+mod controls;
+mod strain;
+
+pub(crate) use controls::{figure, verdicts};
+use telegraft_formats::results::{LogStorage, ReplicaMailbox};
+use telegraft_formats::settings::Setting;
+
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::settings::Aspect;
+use crate::input::cluster::{Actor, Rate};
+use crate::input::run::{Run, sum};
+use crate::lists::listed;
+use crate::number::{Number, count};
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::caveats::{far_behind, lag};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, main_op};
+use crate::stats;
+
+/// The settings that the experiment varies. The first two have columns of their own.
+const VARIED: [Setting; 5] = [
+    Setting::Clients,
+    Setting::Mailbox,
+    Setting::Batch,
+    Setting::MailboxSize,
+    Setting::Durability,
+];
+
+const CAPTION: &str = "\
+Clients send without a pause, and at least four threads of each replica take their requests. By default, the mailbox has `lanes`: \
+the actor takes the messages of its peers and its log before those of clients. The alternative, `fifo`, is one queue for all. *Batch*: the \
+messages that the leader's actor takes at once. *Heartbeat*: from sending one until the first answer is handled, as the p99 of a \
+trial's worst second. Batch, refusals, heartbeat and the leader's syncs are means of the trials.";
+
+/// Explains the columns that the table in a paper leaves out.
+const DETAILS: &str = " \
+*Depth*: the messages in the mailbox when the actor wakes up, measured like the heartbeat. Elections are summed. *Lag*: the most \
+entries that a replica lacked in any trial.";
+
+const COLUMNS: [Column; 14] = [
+    Column::text("workload", "workload"),
+    Column::text("replicas", "replicas"),
+    Column::text("clients", "clients"),
+    Column::text("mailbox", "mailbox"),
+    Column::text("settings", "settings"),
+    Column::number("ops_per_s", "throughput", "ops/s"),
+    Column::number("depth", "depth", ""),
+    Column::number("batch", "batch", ""),
+    Column::number("refusals_per_s", "refusals", "1/s"),
+    Column::number("heartbeat_ms", "heartbeat", "ms"),
+    Column::number("elections", "elections", ""),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::number("lag_entries", "lag", ""),
+    Column::number("syncs_per_s", "syncs", "1/s"),
+];
+
+/// A metric that each run measures.
+#[derive(Clone, Copy)]
+enum RunMetric {
+    /// A metric of the consensus actor. A group's value is the mean of its trials.
+    OfActor(fn(&Actor) -> Option<f64>),
+    Throughput,
+    P99,
+}
+
+const DEPTH: RunMetric = RunMetric::OfActor(|actor| actor.depth);
+const BATCH: RunMetric = RunMetric::OfActor(|actor| actor.batch.map(Rate::per_s));
+const REFUSALS: RunMetric = RunMetric::OfActor(|actor| actor.refusals.map(Rate::per_s));
+const SYNCS: RunMetric = RunMetric::OfActor(|actor| actor.syncs.map(Rate::per_s));
+const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
+
+impl RunMetric {
+    fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
+        group.per_trial(|run| self.of(run, group))
+    }
+
+    fn of(self, run: &Run, group: &Group<'_>) -> Option<f64> {
+        match self {
+            RunMetric::OfActor(of) => of(&run.cluster.as_ref()?.actor),
+            RunMetric::Throughput => Some(run.ok_per_s()),
+            RunMetric::P99 => Some(Metric::P99.of(run, main_op(group))?.known()? / 1e3),
+        }
+    }
+}
+
+/// Returns the figure of all trials together.
+fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
+    match measure {
+        RunMetric::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure))?.value),
+        RunMetric::Throughput => group.ok_per_s(main_op(group)),
+        RunMetric::P99 => Some(group.figure(main_op(group), Metric::P99).known()?.value / 1e3),
+    }
+}
+
+/// Returns the value of [`overall`], rounded as in the tables.
+fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
+    overall(group, measure).map(Number::sig3)
+}
+
+/// Returns each trial's value with the weight 1, so that `stats::rate` computes their mean.
+fn equally_weighted(group: &Group<'_>, measure: RunMetric) -> Vec<(f64, f64)> {
+    let trials = measure.by_trial(group).into_iter();
+    trials.map(|value| (value, 1.0)).collect()
+}
+
+fn elections(group: &Group<'_>) -> u64 {
+    sum(group.counted.iter().map(|run| run.leader_changes()))
+}
+
+/// The overloaded configurations, by their clients, syncs and bounds. Lanes come before one queue.
+fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let groups = context.groups.iter();
+    let mut groups: Vec<_> = groups
+        .filter(|group| context.is_overload(group) && overall(group, DEPTH).is_some())
+        .collect();
+    groups.sort_by_key(|group| {
+        let row = group.any();
+        let bounds = [Setting::Batch, Setting::MailboxSize].map(|it| it.rank(row).to_bits());
+        (
+            &row.workload,
+            row.replicas,
+            row.clients,
+            row.durability == LogStorage::NotSynced,
+            bounds,
+            !has_lanes(group),
+        )
+    });
+    groups
+}
+
+/// Whether two configurations are equal except for these settings.
+fn differ_only_in(one: &Group<'_>, other: &Group<'_>, settings: &[Setting]) -> bool {
+    let is_free = |(name, ..): &(Aspect, _, _)| match name {
+        Aspect::Of(setting) => settings.contains(setting),
+        Aspect::Connections => settings.contains(&Setting::Clients),
+        Aspect::WarmUp => false,
+    };
+    differing(one, other).is_some_and(|changed| changed.iter().all(is_free))
+}
+
+/// Names the settings of the experiment that do not have their defaults, except the clients and one that is `compared`.
+fn in_words(group: &Group<'_>, compared: Option<Setting>) -> Vec<String> {
+    let row = group.any();
+    let unusual = VARIED[1..]
+        .iter()
+        .filter(|it| Some(**it) != compared && it.is_unusual(row));
+    unusual.map(|it| phrases::setting(*it, row)).collect()
+}
+
+/// Names the clients and the unusual settings of the experiment, except one that the sentence compares.
+fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
+    let mut named = vec![Setting::Clients.phrase(group.any())];
+    named.extend(in_words(group, compared));
+    listed(&named, "and")
+}
+
+fn has_lanes(group: &Group<'_>) -> bool {
+    group.any().mailbox == ReplicaMailbox::Lanes
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    captioned(context, &format!("{CAPTION}{DETAILS}"))
+}
+
+fn captioned(context: &Context<'_>, caption: &str) -> Table {
+    let groups = overloaded(context);
+    let is_one_set = groups
+        .iter()
+        .all(|it| differ_only_in(it, groups[0], &VARIED));
+    let settings = |group: &Group<'_>| -> Vec<String> {
+        let unusual = VARIED[2..].iter().filter(|it| it.is_unusual(group.any()));
+        unusual.map(|it| it.phrase(group.any())).collect()
+    };
+    let has_settings = groups.iter().any(|group| !settings(group).is_empty());
+    let mut table = context.table("actors", caption, &groups, &COLUMNS);
+    for group in groups {
+        let row = group.any();
+        let named = |text: String| {
+            if is_one_set {
+                Cell::Unknown
+            } else {
+                Cell::Text(text)
+            }
+        };
+        let mut cells = vec![
+            named(format!("{}{}", row.workload, group.label)),
+            named(row.replicas.to_string()),
+            Cell::text(count(row.clients as u64)),
+            Cell::text(&row.mailbox),
+            match settings(group).join(", ") {
+                _ if !has_settings => Cell::Unknown,
+                none if none.is_empty() => Cell::text("defaults"),
+                some => Cell::Text(some),
+            },
+        ];
+        cells.extend(
+            [RunMetric::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT]
+                .map(|it| shown(group, it).map_or(Cell::Unknown, Cell::Number)),
+        );
+        cells.push(Cell::count(elections(group)));
+        cells.push(
+            overall(group, RunMetric::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
+        );
+        let lags = group.per_trial(lag).into_iter();
+        cells.push(lags.max().map_or(Cell::Unknown, Cell::count));
+        cells.push(Cell::number(overall(group, SYNCS)));
+        if cells::has_many_invalid(group) {
+            cells[3] = cells[3].clone().marked();
+        }
+        table.row(cells);
+    }
+    table.without_empty_columns()
+}
+
+/// Returns the table for a paper. It has the mailbox among the settings, and names these as sentences do.
+pub(crate) fn paper_table(context: &Context<'_>) -> Table {
+    let is_detail =
+        |column: &Column, _: &[&Cell]| ["depth", "elections", "lag_entries"].contains(&column.key);
+    let mut table = captioned(context, CAPTION).without_columns(is_detail);
+    if let [Some(mailbox), Some(settings)] = ["mailbox", "settings"].map(|it| table.position(it)) {
+        for (row, group) in table.rows.iter_mut().zip(overloaded(context)) {
+            let words = in_words(group, None);
+            if !words.is_empty() {
+                row[settings] = Cell::text(words.join(", "));
+            }
+            if row[mailbox].is_marked() {
+                row[settings] = row[settings].clone().marked();
+            }
+        }
+        table.remove_column(mailbox);
+    }
+    table
+}
+
+/// Gives the verdict on each bet. Without controls, it says how large the batches are.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let verdicts = verdicts(context).into_iter();
+    let sentences = verdicts.map(|it| format!("{}: {}", it.judgement, it.evidence));
+    let all = sentences.reduce(|all, next| all + " " + &next);
+    all.or_else(|| strain::batches(&overloaded(context)))
+}
+
+/// Gives the other figures of the controls.
+pub(crate) fn details(context: &Context<'_>) -> Vec<Text> {
+    let details = verdicts(context).into_iter().map(|it| it.details);
+    details
+        .filter(|it| !it.is_empty())
+        .map(Text::plain)
+        .collect()
+}
+
+/// Gives the details of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let groups = overloaded(context);
+    let mut found = details(context);
+    // Without controls, the section's answer already describes the batches.
+    let batches = strain::batches(&groups).filter(|_| !found.is_empty());
+    let refusals = groups.iter().filter_map(|group| strain::refusals(group));
+    let strains = batches.into_iter().chain(refusals);
+    found.extend(strains.chain(far_behind(context, &groups)).map(Text::plain));
+    found
+}

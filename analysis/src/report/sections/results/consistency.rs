@@ -1,0 +1,136 @@
+//! Whether all replicas hold the same messages, including all acknowledged ones.
+
+use crate::groups::group::Group;
+use crate::input::cluster::{OverSeconds, ReplicaTotals};
+use crate::input::op::SEND;
+use crate::input::run::Run;
+use crate::input::system::has_system_file;
+use crate::lists::{distinct, listed};
+use crate::report::document::{Cell, Column, MARK, Table, Text};
+use crate::report::wording::audit::{Audit, finding, systems_audited_in_part};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
+
+/// The results of the audits.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    // Stress runs are judged by their histories instead.
+    let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
+    let wrong: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
+    let mut found: Vec<Text> = Vec::new();
+    for run in &wrong {
+        let text = format!("The audit of {} found: {}", run.name, finding(run));
+        found.push(cells::warning(text));
+    }
+    let in_part: Vec<_> = runs().filter_map(Run::audited_in_part).collect();
+    let whole = runs().filter(|run| run.audited()).count() - in_part.len();
+    if whole > 0 {
+        found.push(Text::plain(match wrong.len() {
+            0 => format!(
+                "The audit of {} found every acknowledged message on every replica.",
+                counted(whole, "run")
+            ),
+            _ => format!("{} passed the audit.", counted(whole, "other run")),
+        }));
+    }
+    if !in_part.is_empty() {
+        let shares = in_part.iter().map(|(read, all)| format!("{read} of {all}"));
+        let of =
+            systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
+        let mut rows = runs().filter(|run| run.audited_in_part().is_some());
+        let why = if rows.any(|run| has_system_file(run.any())) {
+            " Without local reads, the audit can read only the leader."
+        } else {
+            ""
+        };
+        found.push(Text::plain(format!(
+            "{MARK} {}{of} audited in part: every acknowledged message is on the replicas that the audit \
+             read, which were {}.{why}",
+            counted(in_part.len(), "run"),
+listed(&distinct(shares), "or")
+        )));
+    }
+    let of_clusters = runs().filter(|run| run.has_replicas_to_audit());
+    let skipped = of_clusters
+        .filter(|run| run.audit_fine() && !run.audited())
+        .count();
+    if skipped > 0 {
+        let plural = if skipped == 1 { "run was" } else { "runs were" };
+        found.push(Text::plain(format!(
+            "{MARK} {skipped} {plural} not audited, so it is unknown what these clusters hold."
+        )));
+    }
+    found
+}
+
+const CAPTION: &str = "\
+How far followers are behind, sampled once a second. *Lag*: entries that are missing in the \
+follower's log. *Stale*: committed entries that the follower has not applied, which its `local` \
+reads do not see. Each value is that of the worst follower in any trial: *p50* is its \
+median over the seconds, *max* its highest value. Milliseconds are computed from the rate of \
+sends. *Leader changes* are summed over the trials.";
+
+const COLUMNS: [Column; 9] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::text("audited", "audits ok"),
+    Column::number("leader_changes", "leader changes", ""),
+    Column::number("lag_p50_entries", "lag p50", "entries"),
+    Column::number("lag_max_entries", "lag max", "entries"),
+    Column::number("stale_p50_entries", "stale p50", "entries"),
+    Column::number("stale_max_entries", "stale max", "entries"),
+    Column::number("stale_max_ms", "stale max", "ms"),
+];
+
+fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let has_lag = |run: &&Run| {
+        let mut replicas = run.cluster.iter().flat_map(|it| it.replicas.values());
+        replicas.any(|replica| replica.lag_entries.is_some())
+    };
+    // A run of less than a second may have no sample.
+    let is_sampled =
+        |group: &&Group<'_>| group.any().duration_s >= 1.0 || group.runs.iter().any(has_lag);
+    let mut groups = context.all();
+    groups.retain(|group| !group.is_baseline() && !group.is_stress() && is_sampled(group));
+    groups
+}
+
+/// Lag and staleness of replicas by workload and system.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let mut table = context.table("consistency", CAPTION, &clusters(context), &COLUMNS);
+    for group in clusters(context) {
+        let clusters: Vec<_> = group.counted.iter().flat_map(|run| &run.cluster).collect();
+        let replicas = || clusters.iter().flat_map(|it| it.replicas.values());
+        let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
+        let worst = |of: fn(&ReplicaTotals) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
+            followers().filter_map(of).map(at).max()
+        };
+        let lag = |at| worst(|replica| replica.lag_entries, at);
+        let stale = |at| worst(|replica| replica.stale_entries, at);
+        let cell = |entries: Option<u64>| entries.map_or(Cell::Unknown, Cell::count);
+        let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
+        let stalest = stale(|over| over.max).zip(sends_per_s);
+        let stale_ms = stalest.map(|(entries, rate)| entries as f64 / rate * 1000.0);
+        let audited = group.runs.iter().filter(|run| run.audited()).count();
+        let changes = group.counted.iter().map(|run| run.leader_changes());
+        table.row(vec![
+            Cell::text(&group.any().workload),
+            cells::system(group),
+            match Audit::of(group) {
+                Audit::Skipped => Audit::Skipped.cell(),
+                _ => Cell::Of(audited as u64, group.runs.len() as u64),
+            },
+            if clusters.is_empty() {
+                Cell::Unknown
+            } else {
+                Cell::count(changes.fold(0, u64::saturating_add))
+            },
+            cell(lag(|over| over.median)),
+            cell(lag(|over| over.max)),
+            cell(stale(|over| over.median)),
+            cell(stale(|over| over.max)),
+            Cell::number(stale_ms),
+        ]);
+    }
+    table.without_empty_columns()
+}

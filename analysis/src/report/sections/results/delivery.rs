@@ -1,0 +1,120 @@
+//! The time from a send until the online members of its room have the message.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::results::LatencyUs;
+
+use crate::groups::group::Group;
+use crate::input::op::{SEND, seen};
+use crate::input::run::sum;
+use crate::lists::listed;
+use crate::number::{count, sig3};
+use crate::report::document::{Cell, Column, Table};
+use crate::report::wording::cells::{self, ms};
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
+message counts once for each online member, over all trials together. *Never*: deliveries that had not happened at the \
+end of the run; they count as slower than all others. *Send*: the response time of the sends themselves.";
+
+const COLUMNS: [Column; 7] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::number("send_p50_ms", "send p50", "ms"),
+    Column::number("deliveries", "deliveries", ""),
+    Column::number("never", "never", ""),
+    Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
+    Column::text("trials", "trials"),
+];
+
+/// The most configurations in the answer.
+const MAX_NAMED: usize = 6;
+
+fn has_seen(group: &Group<'_>) -> bool {
+    group.runs.iter().any(|run| run.row(&seen()).is_some())
+}
+
+fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    context.groups.iter().filter(|it| has_seen(it)).collect()
+}
+
+/// Whether deliveries were measured in every workload.
+pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
+    let mut usual = context.usual_groups().into_iter().peekable();
+    usual.peek().is_some() && usual.all(|group| has_seen(group))
+}
+
+/// Names the median of each configuration of a directory.
+pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
+    let mut groups = measured(context);
+    groups.retain(|group| group.directory() == directory);
+    let median = |group: &&Group<'_>| {
+        let workload = &group.any().workload;
+        let alike = groups.iter().filter(|it| it.any().workload == *workload);
+        let name = if alike.count() == 1 {
+            workload.clone()
+        } else {
+            format!("{workload}, {}", group.system())
+        };
+        let times = group.latencies(&seen(), "")?;
+        let at = |per_mille| match times.at(per_mille) {
+            LatencyUs::Known(us) => Some(format!("{} ms", sig3(ms(us)))),
+            LatencyUs::BeyondTimeout => Some("longer than the run".to_owned()),
+            LatencyUs::None => None,
+        };
+        Some(match groups.len() {
+            1 => format!("{}, and the 99th percentile is {}", at(500)?, at(990)?),
+            _ => format!("{} ({name})", at(500)?),
+        })
+    };
+    let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
+    let text = format!(
+        "From a send until a member has the message, the median is {}.",
+        listed(&medians, "and")
+    );
+    (!medians.is_empty()).then_some(text)
+}
+
+/// Warns if online members never got some messages.
+pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
+    let op = seen();
+    let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
+    let never = sum(rows().map(|row| row.unfinished));
+    (never > 0).then(|| {
+        format!(
+            "{} of {} deliveries did not arrive in their run. Pollers that fall behind need catch_up = true.",
+            count(never),
+            count(sum([never, sum(rows().map(|row| row.ok))].into_iter()))
+        )
+    })
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let groups = measured(context);
+    // The answer quotes the usual percentiles, so they stay beside the chosen ones.
+    let shown = &context.data.percentiles | &BTreeSet::from([500_u64, 990, 1000].map(Into::into));
+    let times = shown.iter().map(|at| Column {
+        head: Column::percentile("", *at).head,
+        ..Column::percentile("seen ", *at)
+    });
+    let mut columns = COLUMNS.to_vec();
+    columns.splice(2..2, times);
+    let mut table = context.table("delivery", CAPTION, &groups, &columns);
+    let op = seen();
+    for group in groups {
+        let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
+        let rows = || group.counted.iter().copied().filter_map(|run| run.row(&op));
+        let mut row = vec![Cell::text(&group.any().workload), cells::system(group)];
+        row.extend(shown.iter().map(|at| cells::pooled(times.as_deref(), *at)));
+        row.extend([
+            cells::pooled(sends.as_deref(), 500),
+            Cell::count(sum(rows().map(|row| row.ok))),
+            Cell::count(sum(rows().map(|row| row.unfinished))),
+            cells::mean(&group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
+            cells::trials(group),
+        ]);
+        table.row(row);
+    }
+    table
+}

@@ -1,0 +1,69 @@
+//! The cost of operations in processor time, log size and disk syncs.
+
+use super::sharing::leader_us;
+use crate::input::cluster::{Rate, ReplicaTotals};
+use crate::input::op::SEND;
+use crate::input::run::Run;
+use crate::report::document::{Cell, Column, Table};
+use crate::report::wording::cells::{self, estimate};
+use crate::report::wording::context::Context;
+use crate::stats;
+
+const CAPTION: &str = "\
+*Per CPU-second*: successful operations for each second of processor time, which is summed over \
+all replicas. *Leader*: the leader's own processor time for an operation. *Log per message*: by how much a replica's log grows for each \
+message. *Messages per fdatasync*: how many messages share one sync. These two and the cores \
+are means over the trials.";
+
+const COLUMNS: [Column; 9] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::number("ops_per_cpu_s", "per CPU-second", "ops"),
+    Column::interval("ops_per_cpu_s_95", "95 % interval", "ops"),
+    Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
+    Column::number("generator_cpu_cores", "generator CPU", "cores"),
+    Column::number("log_bytes_per_message", "log per message", "B"),
+    Column::number("messages_per_fdatasync", "messages per fdatasync", ""),
+    Column::number("leader_cpu_us", "leader", "µs"),
+];
+
+/// The costs by workload and system.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let mut table = context.table("efficiency", CAPTION, &context.all(), &COLUMNS);
+    for group in &context.groups {
+        let trials = group.per_trial(|run| {
+            let (cores, seconds) = (run.any().cluster_cpu_cores, run.any().duration_s);
+            (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
+        });
+        let [per_cpu_s, interval] = estimate(stats::rate(&trials));
+        let mean = |values: Vec<f64>| cells::mean(&values);
+        table.row(vec![
+            Cell::text(&group.any().workload),
+            cells::system(group),
+            per_cpu_s,
+            interval,
+            mean(group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
+            mean(group.per_trial(|run| Some(run.any().generator_cpu_cores))),
+            mean(group.per_trial(|run| per_message(run, |replica| replica.log_bytes))),
+            mean(group.per_trial(|run| {
+                let syncs = per_message(run, |replica| replica.fdatasyncs)?;
+                (syncs > 0.0).then_some(1.0 / syncs)
+            })),
+            Cell::number(leader_us(group)),
+        ]);
+    }
+    table.without_empty_columns()
+}
+
+/// Returns the mean of `done` per second over the replicas, divided by the messages sent per
+/// second. Returns `None` if the rate of a replica is unknown or nothing was sent.
+fn per_message(run: &Run, done: impl Fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
+    let sends_per_s = run.row(SEND)?.ok_per_s;
+    let replicas = run.cluster.as_ref()?.replicas.values();
+    let rates: Option<Vec<f64>> = replicas
+        .filter(|replica| replica.seconds > 0)
+        .map(|replica| done(replica).map(Rate::per_s))
+        .collect();
+    let rates = rates.filter(|rates| !rates.is_empty() && sends_per_s > 0.0)?;
+    Some(rates.iter().sum::<f64>() / rates.len() as f64 / sends_per_s)
+}

@@ -1,0 +1,323 @@
+//! The time from a kill of the leader until another replica leads.
+
+use telegraft_formats::results::{ElectionRow, RunLine};
+use telegraft_formats::settings::Setting;
+
+use crate::groups::differences::same_but;
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::lists::{distinct, listed, span};
+use crate::number::{Number, all_digits, count, sig3};
+use crate::plots::cumulative::{self, Series};
+use crate::report::document::{Cell, Column, Figure, Table, Text};
+use crate::report::wording::cells::{self, heading};
+use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::phrases::{self, replicas};
+
+const CAPTION: &str = "\
+The time from the kill of the idle leader until another replica answers that it leads, over all trials whose audit has not failed. An \
+election that is not over at the *limit* has *no winner*, and counts as slower than all others (>limit). *Terms*: the mean number of \
+terms that an election began, if all had a winner; 1 means no split vote. *First write*: the median time until the first send was acknowledged. \
+*Precision*: the replicas are asked every millisecond, and 99 % of the times are too long by less than this.";
+
+/// Follows the caption if a configuration has several trials.
+const TRIALS: &str =
+    " *Least–greatest*: the means of the single trials, each of which has a cluster of its own.";
+
+const COLUMNS: [Column; 13] = [
+    Column::text("election_timeout", "timeout"),
+    Column::number("elections", "elections", ""),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::number("mean_ms", "mean", "ms"),
+    Column::interval("mean_trials_ms", "least–greatest", "ms"),
+    Column::number("max_ms", "max", "ms"),
+    Column::number("terms", "terms", ""),
+    Column::number("first_write_p50_ms", "first write", "ms"),
+    Column::number("unended", "no winner", ""),
+    Column::number("limit_ms", "limit", "ms"),
+    Column::number("uncertainty_ms", "precision", "ms"),
+    Column::text("trials", "trials"),
+];
+
+/// The difference in the mean number of terms from which on split votes are named as a cause.
+const CLEARLY_MORE_TERMS: f64 = 0.5;
+
+/// The most configurations in the answer.
+const MAX_NAMED: usize = 8;
+
+/// The elections of one configuration. There is at least one.
+struct Elections<'c, 'a> {
+    group: &'c Group<'a>,
+    /// The election timeout, and the other settings that distinguish this configuration.
+    label: String,
+    rows: Vec<&'a ElectionRow>,
+}
+
+impl Elections<'_, '_> {
+    /// Returns a time of each election, in ascending order. A missing one is infinite.
+    fn times(&self, time_ms: fn(&ElectionRow) -> Option<f64>) -> Vec<f64> {
+        let times = self.rows.iter().map(|row| time_ms(row));
+        let mut times: Vec<f64> = times.map(|ms| ms.unwrap_or(f64::INFINITY)).collect();
+        times.sort_by(f64::total_cmp);
+        times
+    }
+
+    fn elected(&self) -> Vec<f64> {
+        self.times(|row| row.elected_ms)
+    }
+
+    /// Returns the mean election of each trial, unless one is unended.
+    fn means_of_trials(&self) -> Option<Vec<f64>> {
+        let of_trial = |run: &Run| {
+            let times: Option<Vec<f64>> = run.elections.iter().map(|row| row.elected_ms).collect();
+            Some(mean(&times?))
+        };
+        audited(self.group)
+            .filter(|run| !run.elections.is_empty())
+            .map(of_trial)
+            .collect()
+    }
+
+    fn unended(&self) -> u64 {
+        let rows = self.rows.iter();
+        rows.filter(|row| row.elected_ms.is_none()).count() as u64
+    }
+
+    /// Returns the mean number of terms that an election began, if all had a winner.
+    fn mean_terms(&self) -> Option<f64> {
+        let terms = Vec::from_iter(self.rows.iter().map(|row| row.terms as f64));
+        (self.unended() == 0).then(|| mean(&terms))
+    }
+
+    fn limit_ms(&self) -> f64 {
+        self.rows[0].limit_ms
+    }
+}
+
+/// Returns a percentile of sorted values, by the nearest-rank method.
+fn percentile(ascending: &[f64], percent: usize) -> f64 {
+    ascending[(ascending.len() * percent).div_ceil(100) - 1]
+}
+
+fn mean(values: &[f64]) -> f64 {
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+/// Returns the runs whose audit has not failed. Their elections are valid even if the load before them was not.
+fn audited<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
+    group.runs.iter().copied().filter(|run| run.audit_fine())
+}
+
+/// Whether a setting describes the cluster: its size, its network or its disks.
+fn is_of_cluster(setting: Setting) -> bool {
+    setting == Setting::Replicas || setting.is_condition()
+}
+
+fn timeout(group: &Group<'_>) -> [Option<u64>; 2] {
+    [group.any().election_min_ms, group.any().election_max_ms]
+}
+
+/// For example `150–300 ms`. The timeout of a user's program is unknown.
+fn range(group: &Group<'_>) -> String {
+    match timeout(group) {
+        [Some(least), Some(most)] => format!("{}–{} ms", count(least), count(most)),
+        _ => format!("the timeout of {}", group.any().system),
+    }
+}
+
+/// Names the settings that distinguish a group from others with the same timeout, and the `wanted` settings of its cluster.
+fn differences<'c, 'a: 'c>(
+    group: &Group<'_>,
+    all: impl Iterator<Item = &'c Group<'a>> + Clone,
+    wanted: impl Fn(Setting) -> bool,
+    name: fn(Setting, &RunLine) -> String,
+) -> Vec<String> {
+    let alike = all.filter(|it| timeout(it) == timeout(group));
+    let alike = alike.map(|it| it.any());
+    let mut parts = Vec::new();
+    if alike.clone().any(|it| it.workload != group.any().workload) {
+        parts.push(group.any().workload.clone());
+    }
+    let varied = Setting::ALL
+        .into_iter()
+        .filter(|it| it.varies(alike.clone()) || is_of_cluster(*it) && wanted(*it));
+    parts.extend(varied.map(|setting| name(setting, group.any())));
+    parts
+}
+
+/// Returns the configurations with elections, from the shortest timeout.
+fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
+    let rows = |group: &Group<'a>| -> Vec<&'a ElectionRow> {
+        audited(group).flat_map(|run| &run.elections).collect()
+    };
+    let mut groups = context.all();
+    groups.retain(|group| !rows(group).is_empty());
+    groups.sort_by_key(|group| timeout(group));
+    let label = |group: &Group<'_>| {
+        // Labels name the settings in which a group differs from the last one, which serves as the reference.
+        let with_last = [group.any(), groups[groups.len() - 1].any()];
+        let all = groups.iter().copied();
+        let mut parts = differences(group, all, |it| it.varies(with_last), Setting::phrase);
+        parts.extend((!context.is_subject(group)).then(|| group.any().system.to_string()));
+        if parts.is_empty() {
+            range(group)
+        } else {
+            format!("{} ({})", range(group), distinct(parts).join(", "))
+        }
+    };
+    let elections = |group: &&'c Group<'a>| Elections {
+        group,
+        label: label(group),
+        rows: rows(group),
+    };
+    groups.iter().map(elections).collect()
+}
+
+/// Whether every configuration has elections.
+pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
+    context.groups.iter().all(Group::has_elections)
+}
+
+/// Names the median for each timeout, and the elections that did not end.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let last = all.last()?.group;
+    let is_shared = |setting: Setting| !setting.varies(all.iter().map(|it| it.group.any()));
+    // Configurations that differ only in their timeouts share a clause.
+    let mut clauses: Vec<(Vec<String>, Vec<String>)> = Vec::new();
+    for (nth, it) in all.iter().enumerate().take(MAX_NAMED) {
+        let time = match percentile(&it.elected(), 50) {
+            ms if ms.is_finite() => sig3(ms),
+            _ => format!("more than {}", all_digits(it.limit_ms())),
+        };
+        let is_named = nth == 0 && timeout(it.group)[0].is_some();
+        let name = if is_named { "a timeout of " } else { "" };
+        let median = format!("{time} ms with {name}{}", range(it.group));
+        let groups = all.iter().map(|it| it.group);
+        let own = differences(it.group, groups, |it| !is_shared(it), phrases::setting);
+        match clauses.iter_mut().find(|(other, _)| *other == own) {
+            Some((_, medians)) => medians.push(median),
+            None => clauses.push((own, vec![median])),
+        }
+    }
+    let clause = |(own, medians): &(Vec<String>, Vec<String>)| {
+        let each = if medians.len() > 1 { "each with " } else { "" };
+        match own.as_slice() {
+            [] => listed(medians, "and"),
+            own => format!("{} ({each}{})", listed(medians, "and"), own.join(", ")),
+        }
+    };
+    let clauses: Vec<String> = clauses.iter().map(clause).collect();
+    let unended = match all.iter().map(Elections::unended).sum() {
+        0 => String::new(),
+        unended => format!(
+            " {} of {} elections had no winner within their limit.",
+            count(unended),
+            count(all.iter().map(|it| it.rows.len() as u64).sum())
+        ),
+    };
+    let conditions = Setting::further()
+        .filter(|it| it.is_condition() && it.is_unusual(last.any()) && is_shared(*it));
+    let conditions: Vec<String> = conditions
+        .map(|it| phrases::setting(it, last.any()))
+        .collect();
+    let with = phrases::with_clause(&conditions);
+    let of = if is_shared(Setting::Replicas) {
+        format!(" of {}", replicas(context, last))
+    } else {
+        String::new()
+    };
+    Some(format!(
+        "After a kill of the leader{of}{with}, the median election takes {}.{unended}",
+        clauses.join("; ")
+    ))
+}
+
+/// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms than those of the widest.
+pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
+    let mut all = of_first_directory(measured(context), |it| it.group.directory());
+    // The last configuration is the reference. The others may differ from it only in their timeouts.
+    let last = all.last()?.group;
+    all.retain(|it| it.unended() == 0 && same_but(it.group, last, &[Setting::ElectionTimeout]));
+    let width = |it: &&Elections<'_, '_>| match timeout(it.group) {
+        [Some(least), Some(most)] => most.saturating_sub(least),
+        _ => 0,
+    };
+    let (narrow, wide) = (all.iter().min_by_key(width)?, all.iter().max_by_key(width)?);
+    let (many, few) = (narrow.mean_terms()?, wide.mean_terms()?);
+    (width(&narrow) < width(&wide) && many >= few + CLEARLY_MORE_TERMS).then(|| {
+        format!(
+            "A narrow range lets several replicas campaign at once, which splits the votes: an election takes {} terms with {}, and {} with {}.",
+            sig3(many), narrow.label, sig3(few), wide.label
+        )
+    })
+}
+
+/// Says how the experiment was set up, in the terms in which the authors of Raft describe theirs.
+pub(crate) fn extent(context: &Context<'_>) -> Option<String> {
+    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let rows = all.iter().map(|it| it.group.any());
+    let added = rows.map(|row| row.rtt_us.unwrap_or(0) + row.sync_time_us.unwrap_or(0));
+    Some(format!(
+        "Delays add {} ms to a round trip and a sync together, and each timeout has {} elections.",
+        span(added.map(cells::ms), all_digits)?,
+        span(all.iter().map(|it| it.rows.len() as f64), all_digits)?
+    ))
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let all = measured(context);
+    let groups: Vec<&Group<'_>> = all.iter().map(|it| it.group).collect();
+    let has_trials = groups.iter().any(|group| audited(group).count() > 1);
+    let mut table = Table {
+        // The lengths of the trials are those of the load, which says nothing here.
+        caption: Text::parse(&[CAPTION, if has_trials { TRIALS } else { "" }].concat()),
+        ..context.table("elections", "", &groups, &COLUMNS)
+    };
+    let time = |ms: f64| match ms {
+        ms if ms.is_finite() => Cell::number(Some(ms)),
+        _ => Cell::text(">limit"),
+    };
+    for it in &all {
+        let elected = it.elected();
+        let mut late = it.times(|row| row.uncertainty_ms);
+        late.retain(|ms| ms.is_finite());
+        table.row(vec![
+            Cell::text(&it.label),
+            Cell::count(elected.len() as u64),
+            time(percentile(&elected, 50)),
+            time(percentile(&elected, 99)),
+            Cell::number(Some(mean(&elected)).filter(|ms| ms.is_finite())),
+            it.means_of_trials()
+                .map_or(Cell::Unknown, |means| cells::range(&means)),
+            time(percentile(&elected, 100)),
+            Cell::number(it.mean_terms()),
+            time(percentile(&it.times(|row| row.first_write_ms), 50)),
+            Cell::count(it.unended()),
+            Cell::Number(Number::setting(it.limit_ms())),
+            Cell::number((!late.is_empty()).then(|| percentile(&late, 99))),
+            cells::trials_of(audited(it.group).count(), it.group),
+        ]);
+    }
+    table
+}
+
+/// Plots the distribution for each timeout; `None` without elections.
+pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
+    let series = |it: &Elections<'_, '_>| Series {
+        label: it.label.clone(),
+        ended_ms: it
+            .elected()
+            .into_iter()
+            .filter(|ms| ms.is_finite())
+            .collect(),
+        count: it.rows.len(),
+        limit_ms: it.limit_ms(),
+    };
+    let series: Vec<Series> = measured(context).iter().map(series).collect();
+    let heading = heading("elections", "Time to replace a killed leader");
+    let what =
+        "The share of the elections that had ended after each time, for each election timeout.";
+    (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), what))
+}

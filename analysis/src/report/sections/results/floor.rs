@@ -1,0 +1,235 @@
+//! Compares the time of writes with their *floor*: the least time that network and disk alone take.
+
+use telegraft_formats::results::LogStorage;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::AS_NEEDED;
+
+use crate::groups::differences::same_but;
+use crate::groups::group::Group;
+use crate::input::op::SEND;
+use crate::input::system::has_system_file;
+use crate::lists::{evenly, span};
+use crate::number::{sig3, spread};
+use crate::plots::{self, Colour, MOST_LINES};
+use crate::report::document::{Cell, Column, Figure, Table};
+use crate::report::wording::cells::{self, heading, ms, numbered};
+use crate::report::wording::context::{Context, USUAL_REPLICAS, of_first_directory};
+use crate::report::wording::facets::Facets;
+use crate::report::wording::{english, phrases, trials};
+
+const CAPTION: &str = "\
+*Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
+own time is that of an fdatasync that overwrites, as the log's do, before the first run. With several clients, a send also waits for those of others.";
+
+const ON_HOSTS: &str =
+    " On hosts, the floor includes the measured round trips, as if the best-placed replica led.";
+
+/// The conditions that a series of the plot may differ in, with its name.
+const VARIED: [(&str, &[Setting]); 2] = [
+    (
+        "network",
+        &[Setting::Rtt, Setting::Jitter, Setting::ClientRtt],
+    ),
+    ("disk", &[Setting::SyncTime]),
+];
+
+/// The fewest points of a series.
+const MIN_POINTS: usize = 3;
+
+/// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it is unknown.
+fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
+    let row = group.any();
+    if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
+        return None;
+    }
+    if row.places().is_some() {
+        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes that floor.
+        return None;
+    }
+    let run = group.runs[0];
+    let (network_us, sync_us) = if row.hosts.is_some() {
+        run.write_path.map(|path| (path.network_us, path.sync_us))?
+    } else {
+        let environment = context.source(group).environment.as_ref()?;
+        (0.0, environment.fdatasync_overwrite?.p50_us)
+    };
+    let peers = if row.replicas > 1 { row.rtt_us? } else { 0 };
+    let network = network_us / 1e3 + ms(row.client_rtt_us? + peers);
+    Some(network + (sync_us / 1e3).max(ms(row.sync_time_us?)))
+}
+
+/// Returns the median response time of sends over all trials, in milliseconds.
+fn p50_ms(group: &Group<'_>) -> Option<f64> {
+    cells::response_ms(group, SEND, 500)
+}
+
+/// Configurations with their floors, if they ran on hosts or under several conditions.
+fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
+    let groups = context.groups.iter();
+    let known = groups
+        .filter(|group| !group.is_stress() && !group.has_elections() && p50_ms(group).is_some());
+    let found: Vec<_> = known
+        .filter_map(|group| Some((group, floor_ms(context, group)?)))
+        .collect();
+    let slower = |(group, _): &(&Group<'_>, f64)| {
+        let row = group.any();
+        row.hosts.is_some()
+            || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
+                .into_iter()
+                .flatten()
+                .any(|us| us > 0)
+    };
+    if found.iter().any(slower) {
+        found
+    } else {
+        Vec::new()
+    }
+}
+
+/// Compares each configuration with its floor.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    table_of(context, measured(context), cells::system)
+}
+
+/// Like [`table`], but in words, and only with single clients if there are several such configurations.
+pub(crate) fn short_table(context: &Context<'_>) -> Table {
+    let mut alone = measured(context);
+    alone.retain(|(group, _)| group.any().clients == 1);
+    if alone.len() < 2 {
+        alone = measured(context);
+    }
+    table_of(context, alone, |group| {
+        let mut words = vec![phrases::replicas(context, group)];
+        words.extend(phrases::settings(context, group, &[Setting::Clients]));
+        let cell = Cell::text(words.join(", "));
+        if cells::system(group).is_marked() {
+            cell.marked()
+        } else {
+            cell
+        }
+    })
+}
+
+fn table_of(
+    context: &Context<'_>,
+    measured: Vec<(&Group<'_>, f64)>,
+    system: impl Fn(&Group<'_>) -> Cell,
+) -> Table {
+    let columns = [
+        Column::text("workload", "workload"),
+        Column::text("system", "system"),
+        Column::text("clients", "clients"),
+        Column::number("floor_ms", "network and disk alone", "ms"),
+        Column::number("p50_ms", "p50 of sends", "ms"),
+        Column::number("ratio", "ratio", ""),
+        Column::number("above_ms", "difference", "ms"),
+    ];
+    let groups: Vec<&Group<'_>> = measured.iter().map(|(group, _)| *group).collect();
+    let mut caption = CAPTION.to_owned();
+    if groups.iter().any(|group| group.any().hosts.is_some()) {
+        caption += ON_HOSTS;
+    }
+    let mut table = context.table("floor", &caption, &groups, &columns);
+    for (group, floor_ms) in measured {
+        let p50_ms = p50_ms(group);
+        table.row(vec![
+            Cell::text(&group.any().workload),
+            system(group),
+            match group.any().clients {
+                AS_NEEDED => Cell::Unknown,
+                clients => Cell::text(clients.to_string()),
+            },
+            Cell::number(Some(floor_ms)),
+            Cell::number(p50_ms),
+            Cell::number(p50_ms.map(|p50_ms| p50_ms / floor_ms)),
+            Cell::number(p50_ms.map(|p50_ms| p50_ms - floor_ms)),
+        ]);
+    }
+    table
+}
+
+/// Returns the configurations of a user's program that differ only in the round trip. They have no floor, because the files
+/// do not say how the program uses its disk.
+pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut curves = context.curves_of(Setting::Rtt);
+    curves.retain(|curve| has_system_file(curve[0].any()));
+    let rank = |it: &Group<'_>| (it.any().replicas != USUAL_REPLICAS, it.any().clients != 1);
+    curves.sort_by_key(|curve| (curve[0].directory(), rank(curve[0])));
+    curves.into_iter().next().unwrap_or_default()
+}
+
+/// Says how far a single client's sends are above the floor, or else how they grow with the round trip.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    if let [near, .., far] = by_round_trip(context)[..] {
+        let change = english::change(&[Setting::Rtt], far.any(), near.any());
+        let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
+        let who = phrases::replicas(context, far);
+        let text = format!("{change}, the median send takes {slow} instead of {fast} ms on {who}");
+        return Some(phrases::ended_with_load(
+            context,
+            &text,
+            far,
+            &[Setting::Rtt],
+        ));
+    }
+    let alone = measured(context).into_iter().filter(|(group, _)| {
+        let row = group.any();
+        row.clients == 1 && row.replicas > 1
+    });
+    let alone = of_first_directory(alone.collect(), |(group, _)| group.directory()).into_iter();
+    let above = alone.filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
+    let above = spread(above).filter(|above| above.max > 0.0)?;
+    // The disk was timed before the runs, and may have been slower then.
+    let more = match above.min {
+        ..0.0 => format!("at most {}", sig3(above.max)),
+        least => span([least, above.max], sig3)?,
+    };
+    Some(format!(
+        "With a single client, a send takes {more} ms more than the round trip and the sync that it needs."
+    ))
+}
+
+/// Plots response time and throughput by the floor.
+pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
+    let measured = measured(context);
+    let mut curves = Vec::new();
+    for (base, _) in &measured {
+        for (what, names) in VARIED {
+            let differs_so = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
+            let row = base.any();
+            let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
+            let similar: Vec<_> = measured.iter().filter(differs_so).collect();
+            if !is_base || similar.len() < MIN_POINTS {
+                continue;
+            }
+            let point = |(group, floor_ms): &&(&Group<'_>, f64)| plots::floor::Point {
+                floor_ms: *floor_ms,
+                p50_ms: p50_ms(group),
+                ok_per_s: group.ok_per_s(SEND),
+            };
+            curves.push((*base, what, similar.iter().map(point).collect()));
+        }
+    }
+    let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
+    let facets = Facets::new(context, Setting::Rtt, &bases);
+    let series = curves.into_iter().enumerate();
+    let series = series.map(|(nth, (base, what, points))| plots::floor::Series {
+        label: facets.title(base, format!("slower {what}")),
+        colour: Colour::Hue(nth),
+        points,
+    });
+    let series: Vec<_> = series.collect();
+    let what = "Sends of all trials. The dashed line is what a round trip and a sync take alone.";
+    let figure = |(nth, series): (usize, &[plots::floor::Series])| {
+        let input = plots::floor::Floor {
+            heading: heading(numbered("floor", nth), "Sends on slower networks and disks"),
+            series: series.to_vec(),
+        };
+        Figure::from_plot(plots::floor::draw(&input), what).noting(trials::in_caption(&bases))
+    };
+    evenly(&series, MOST_LINES)
+        .enumerate()
+        .map(figure)
+        .collect()
+}

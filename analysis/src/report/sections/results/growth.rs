@@ -1,0 +1,308 @@
+//! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
+
+use strum::IntoEnumIterator as _;
+use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
+
+use crate::groups::group::Group;
+use crate::input::op::SEND;
+use crate::input::run::Run;
+use crate::lists::listed;
+use crate::number::{count, sig3, spread};
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::cells::{self, ms};
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+Response times of sends while the cluster has additional work. p50 and p99 are medians over the seconds with this work \
+alone. The ratios compare it with no additional work, before the cluster has more replicas.";
+
+const COLUMNS: [Column; 10] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::text("meanwhile", "meanwhile"),
+    Column::number("entries", "entries in the log", ""),
+    Column::number("took_s", "it took", "s"),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::number("p99_ratio", "p99 ratio", "×"),
+    Column::number("p50_ratio", "p50 ratio", "×"),
+    Column::number("worst_p99_ms", "p99 of the worst second", "ms"),
+];
+
+/// Additional work that the cluster does during the load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
+enum Task {
+    #[strum(to_string = "a follower restarts")]
+    Restart,
+    #[strum(to_string = "the replicas write a checkpoint")]
+    Checkpoint,
+    #[strum(to_string = "a replica joins")]
+    Join,
+    #[strum(to_string = "a replica is replaced")]
+    Replace,
+}
+
+/// A part of a run in which the cluster does one thing.
+#[derive(Clone, Copy, Debug)]
+struct Phase {
+    task: Task,
+    from_s: f64,
+    /// When the task ended, in seconds; none if the run ended first.
+    to_s: Option<f64>,
+}
+
+impl Phase {
+    fn overlaps(&self, second: u32) -> bool {
+        let begins = f64::from(second);
+        self.from_s < begins + 1.0 && self.to_s.is_none_or(|to| begins < to)
+    }
+}
+
+/// Returns the parts of a run in which the cluster had more to do than usually.
+fn phases(events: &[EventRow]) -> Vec<Phase> {
+    let phases = events.iter().filter_map(|event| {
+        let end = |kind: EventKind| {
+            let mut later = events.iter().filter(|other| other.at_s >= event.at_s);
+            let end = later.find(|other| other.event == kind && other.replica == event.replica);
+            end.map(|end| end.at_s)
+        };
+        let (task, to_s) = match event.event.known()? {
+            EventKind::Restart => (Task::Restart, end(EventKind::Ready)),
+            EventKind::Add => (Task::Join, end(EventKind::Vote)),
+            EventKind::Replace => (Task::Replace, end(EventKind::Vote)),
+            EventKind::Checkpoint => {
+                let took: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
+                return Some(Phase {
+                    task: Task::Checkpoint,
+                    // Replicas are polled once a second, so the checkpoint may have ended up to a second before the event.
+                    from_s: event.at_s - 1.0 - took,
+                    to_s: Some(event.at_s),
+                });
+            }
+            _ => return None,
+        };
+        Some(Phase {
+            task,
+            from_s: event.at_s,
+            to_s,
+        })
+    });
+    phases.collect()
+}
+
+/// Whether `task` was the only additional work in this second. For `None`, whether there was no additional work.
+fn is_only_task(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
+    let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second));
+    // A larger cluster is slower, and would make all tasks look cheaper.
+    let has_grown = |phase: &Phase| phase.task == Task::Join && phase.from_s < f64::from(second);
+    match overlapping.next() {
+        None => task.is_none() && !phases.iter().any(has_grown),
+        Some(first) => {
+            task == Some(first.task) && overlapping.all(|phase| phase.task == first.task)
+        }
+    }
+}
+
+/// The measurements during one task, or during the time without any task.
+#[derive(Clone, Copy, Debug)]
+struct PhaseResult {
+    /// The length of the log when the task began.
+    entries: Option<u64>,
+    /// How long the task took; none if the run ended first, or if there was no task.
+    took_s: Option<f64>,
+    p50_ms: f64,
+    p99_ms: f64,
+    /// The highest p99 of a single second, which the median hides.
+    worst_p99_ms: f64,
+}
+
+/// Returns what was measured during a task, or without any. None if there was no second with this alone.
+fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
+    let phases = phases(&run.events);
+    let timeline = run.timeline.as_ref()?;
+    let seconds = timeline.operations.get(SEND)?.iter();
+    let seconds = seconds.filter(|second| is_only_task(&phases, task, second.second));
+    let (mut p50, mut p99) = (Vec::new(), Vec::new());
+    for second in seconds {
+        p50.extend(second.p50_us.map(ms));
+        if let LatencyUs::Known(us) = second.p99() {
+            p99.push(ms(us));
+        }
+    }
+    let phase = phases.iter().find(|phase| Some(phase.task) == task);
+    let entries = timeline.replicas.values().flatten().filter(|second| {
+        let begins = phase.map_or(0.0, |phase| phase.from_s);
+        f64::from(second.second) <= begins.max(0.0)
+    });
+    let took_s = phase.and_then(|phase| match phase.task {
+        Task::Checkpoint => phase.to_s.map(|to| to - 1.0 - phase.from_s),
+        _ => phase.to_s.map(|to| to - phase.from_s),
+    });
+    Some(PhaseResult {
+        entries: entries.filter_map(|second| second.commit_index).max(),
+        took_s,
+        p50_ms: spread(p50)?.median,
+        worst_p99_ms: p99.iter().copied().reduce(f64::max)?,
+        p99_ms: spread(p99)?.median,
+    })
+}
+
+/// The configurations whose cluster got new replicas, each with its first trial.
+fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
+    let grows = |run: &&Run| {
+        let mut events = run.events.iter();
+        run.timeline.is_some()
+            && events
+                .any(|event| event.event == EventKind::Add || event.event == EventKind::Replace)
+    };
+    let groups = context.groups.iter().filter(|group| !group.is_stress());
+    groups
+        .filter_map(|group| Some((group, group.counted.iter().copied().find(grows)?)))
+        .collect()
+}
+
+/// Response times while the cluster does something else.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let all = grown(context);
+    let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
+    let mut table = context.table("growth", CAPTION, &groups, &COLUMNS);
+    for (group, run) in all {
+        let usual = measured(run, None);
+        for task in [None].into_iter().chain(Task::iter().map(Some)) {
+            let Some(measured) = measured(run, task) else {
+                continue;
+            };
+            let ratio = usual.filter(|_| task.is_some());
+            table.row(vec![
+                Cell::text(&group.any().workload),
+                cells::system(group),
+                Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
+                measured.entries.map_or(Cell::Unknown, Cell::count),
+                Cell::number(measured.took_s),
+                Cell::number(Some(measured.p50_ms)),
+                Cell::number(Some(measured.p99_ms)),
+                Cell::number(ratio.map(|usual| measured.p99_ms / usual.p99_ms)),
+                Cell::number(ratio.map(|usual| measured.p50_ms / usual.p50_ms)),
+                Cell::number(Some(measured.worst_p99_ms)),
+            ]);
+        }
+    }
+    table
+}
+
+/// Names the highest cost of a new replica and the longest restart. None if no cluster got a new replica.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let (mut ratios, mut restarts) = (Vec::new(), Vec::new());
+    for (_, run) in grown(context) {
+        let ratio = |task| Some(measured(run, Some(task))?.p99_ms / measured(run, None)?.p99_ms);
+        ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
+        restarts.extend(measured(run, Some(Task::Restart)).and_then(|restart| restart.took_s));
+    }
+    let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
+    let mut text = format!(
+        "While a new replica catches up, a typical second has up to {ratio} times the usual p99"
+    );
+    if let Some(longest) = restarts.into_iter().reduce(f64::max) {
+        text += &format!("; a restart takes up to {} s", sig3(longest));
+    }
+    Some(text + ".")
+}
+
+/// Describes each configuration in a few sentences.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let sentences = grown(context).into_iter().filter_map(|(group, run)| {
+        let usual = measured(run, None)?;
+        let entries = usual.entries?;
+        let mut text = format!(
+            "{}, with {} entries in the log of {}",
+            group.any().workload,
+            count(entries),
+            group.system()
+        );
+        let mut times = Vec::new();
+        for (task, what) in [
+            (Task::Restart, "a follower serves again after"),
+            (Task::Join, "a new replica votes after"),
+            (Task::Replace, "a replica is replaced after"),
+        ] {
+            if let Some(took) = measured(run, Some(task)).and_then(|measured| measured.took_s) {
+                times.push(format!("{what} {} s", sig3(took)));
+            }
+        }
+        if !times.is_empty() {
+            text += &format!(": {}", listed(&times, "and"));
+        }
+        for task in [Task::Checkpoint, Task::Join, Task::Replace] {
+            if let Some(measured) = measured(run, Some(task)) {
+                text += &format!(
+                    ". While {task}, sends have {} times their usual p50 and {} times their usual p99",
+                    sig3(measured.p50_ms / usual.p50_ms),
+                    sig3(measured.p99_ms / usual.p99_ms)
+                );
+            }
+        }
+        Some(Text::plain(text + "."))
+    });
+    sentences.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_formats::results::SCHEMA_VERSION;
+
+    use super::*;
+
+    fn event(at_s: f64, event: EventKind, replica: u64, detail: &str) -> EventRow {
+        EventRow {
+            schema_version: SCHEMA_VERSION,
+            run_id: "a".to_owned(),
+            at_s,
+            event: event.into(),
+            replica,
+            detail: detail.to_owned(),
+        }
+    }
+
+    #[test]
+    fn a_phase_lasts_from_the_event_to_the_end_of_its_replica() {
+        let events = [
+            event(2.0, EventKind::Restart, 1, "follower"),
+            event(2.1, EventKind::Start, 1, ""),
+            event(2.5, EventKind::Ready, 1, ""),
+            event(5.5, EventKind::Add, 4, ""),
+            event(6.0, EventKind::Replace, 5, "follower"),
+            event(7.5, EventKind::Vote, 5, ""),
+            event(9.0, EventKind::Checkpoint, 2, "0.250 s"),
+        ];
+        let phases = phases(&events);
+        let found: Vec<_> = phases
+            .iter()
+            .map(|phase| (phase.task, phase.from_s, phase.to_s))
+            .collect();
+        let expected = [
+            (Task::Restart, 2.0, Some(2.5)),
+            (Task::Join, 5.5, None),
+            (Task::Replace, 6.0, Some(7.5)),
+            (Task::Checkpoint, 7.75, Some(9.0)),
+        ];
+        assert_eq!(found, expected);
+        let seconds = |phase: &Phase| -> Vec<u32> {
+            (0..12).filter(|second| phase.overlaps(*second)).collect()
+        };
+        assert_eq!(seconds(&phases[0]), [2]);
+        assert_eq!(seconds(&phases[1]), [5, 6, 7, 8, 9, 10, 11]);
+        assert_eq!(seconds(&phases[3]), [7, 8]);
+        let alone = |task| -> Vec<u32> {
+            (0..12)
+                .filter(|second| is_only_task(&phases, task, *second))
+                .collect()
+        };
+        assert_eq!(alone(None), [0, 1, 3, 4]);
+        assert_eq!(alone(Some(Task::Join)), [5, 9, 10, 11]);
+        let joined = Phase {
+            to_s: Some(6.0),
+            ..phases[1]
+        };
+        assert!(!is_only_task(&[joined], None, 7), "the cluster has grown");
+    }
+}

@@ -1,0 +1,338 @@
+//! Response and service times.
+
+use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
+use telegraft_formats::settings::Setting;
+
+use super::delivery;
+use crate::groups::group::{Group, baseline_of};
+use crate::groups::metric::{Figure, Metric};
+use crate::input::op::ALL;
+use crate::input::run::Run;
+use crate::lists::listed;
+use crate::number::{Number, sig3};
+use crate::report::document::{Cell, Column, MARK, Table, Text, interned};
+use crate::report::wording::cells::{self, estimate, ms};
+use crate::report::wording::context::{Context, of_first_directory};
+use crate::report::wording::phrases::{self, PER_SECOND, main_op};
+use crate::stats::{self, Estimate, Interval};
+
+const RESPONSE_CAPTION: &str = "\
+The time from when an operation was due until it was answered: percentiles over all trials \
+together. Operations without a successful answer count as slower than all others. `>timeout` \
+means that there are too many of them to know the percentile.";
+
+const SERVICE_CAPTION: &str = "\
+The time from when a connection took up an operation until the answer, without the time that it \
+waited for a connection. Percentiles over all trials together.";
+
+const INTERVALS_CAPTION: &str = "\
+Percentiles over all trials together. The 95 % intervals come from the trials' own percentiles. If no trial has its \
+histogram, each percentile is the median trial's.";
+
+const OPEN_CAPTION: &str = "\
+Operations arrive at a given rate, whether earlier ones are answered or not. The difference \
+between response time and service time is the time that an operation waited for a connection. \
+Percentiles over all trials together.";
+
+/// Begins the note on a late load generator.
+const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generator's own delay";
+
+const WAITED: &str = " These times include waits for the generator's connections.";
+
+const NAMES: [Column; 3] = [
+    Column::text("workload", "workload"),
+    Column::text("op", "op"),
+    Column::text("system", "system"),
+];
+
+/// Pooled percentiles of response time.
+pub(crate) fn response(context: &Context<'_>) -> Table {
+    let groups = context.all();
+    let mut table = pooled(context, "latency", RESPONSE_CAPTION, &groups, "");
+    let delay = generator_delay(&groups);
+    table.notes.extend(delay.map(Text::plain));
+    table
+}
+
+/// Pooled percentiles of service time for open loops. In closed loops, service time equals response
+/// time.
+pub(crate) fn service(context: &Context<'_>) -> Table {
+    let (name, mut open) = ("service-time", context.all());
+    open.retain(|group| group.is_open());
+    pooled(context, name, SERVICE_CAPTION, &open, SERVICE_SUFFIX)
+}
+
+fn pooled(
+    context: &Context<'_>,
+    name: &'static str,
+    caption: &str,
+    groups: &[&Group<'_>],
+    suffix: &str,
+) -> Table {
+    let mut shown = context.data.percentiles_or(&[500, 900, 990, 999]);
+    shown.push(1000.into());
+    shown.dedup();
+    let mut columns = NAMES.to_vec();
+    columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
+    columns.push(Column::number("count", "count", ""));
+    let mut table = context.table(name, caption, groups, &columns);
+    let mut lacking = false;
+    for group in groups {
+        for op in group.operations() {
+            let mut cells = cells::names(group, op);
+            let found = group.latencies(op, suffix);
+            cells.extend(shown.iter().map(|at| cells::pooled(found.as_deref(), *at)));
+            let some = !group.counted.is_empty();
+            lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
+            cells.push(match &found {
+                Some(found) if found.left_out == 0 => Cell::count(found.operations()),
+                Some(found) => Cell::count(found.operations()).marked(),
+                None if some => Cell::text("none").marked(),
+                None => Cell::Unknown,
+            });
+            table.row(cells);
+        }
+    }
+    table.notes.extend(cells::left_out_note(lacking));
+    table
+}
+
+/// Percentiles with their intervals.
+pub(crate) fn intervals(context: &Context<'_>) -> Table {
+    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    for at in &shown {
+        let key = interned(format!("{}_95_ms", at.key()));
+        columns.push(Column::percentile("", *at));
+        columns.push(Column::interval(key, "95 % interval", "ms"));
+    }
+    columns.push(Column::text("trials", "trials"));
+    let groups = context.all();
+    let mut table = context.table("latency-typical", INTERVALS_CAPTION, &groups, &columns);
+    for group in &context.groups {
+        for op in group.operations() {
+            let mut cells = cells::names(group, op);
+            for metric in shown.iter().copied().map(Metric::Response) {
+                cells.extend(match &*group.figure(op, metric) {
+                    Figure::BeyondTimeout => [Cell::BeyondTimeout, Cell::Unknown],
+                    figure => estimate(in_ms(figure)),
+                });
+            }
+            cells.push(cells::trials(group));
+            table.row(cells);
+        }
+    }
+    table.without_empty_columns()
+}
+
+/// Returns a percentile in milliseconds, if it is known.
+pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
+    let us = percentile.known()?;
+    let interval = us.interval.map(|it| Interval {
+        low: it.low / 1e3,
+        high: it.high / 1e3,
+    });
+    Some(Estimate {
+        value: us.value / 1e3,
+        interval,
+        ..us
+    })
+}
+
+/// Offered and achieved rates of open loops, with response and service times.
+pub(crate) fn open(context: &Context<'_>) -> Table {
+    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    columns.push(Column::number("offered_per_s", "offered", "ops/s"));
+    columns.push(Column::number("achieved_per_s", "achieved", "ops/s"));
+    for at in &shown {
+        columns.extend(["response ", "service "].map(|of| Column::percentile(of, *at)));
+    }
+    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
+    let mut table = context.table("open-loop", OPEN_CAPTION, &open, &columns);
+    let mut lacking = false;
+    for group in open {
+        let operations = group.operations();
+        for op in &operations {
+            // The offered rate is that of all operations together.
+            let offered = group.any().target_rate_per_s;
+            let offered = offered.filter(|_| *op == ALL || operations.len() == 1);
+            let (response, service) =
+                (group.latencies(op, ""), group.latencies(op, SERVICE_SUFFIX));
+            for found in [&response, &service].into_iter().flatten() {
+                lacking |= found.left_out > 0;
+            }
+            let mut figures = vec![
+                offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
+                Cell::number(group.ok_per_s(op)),
+            ];
+            for at in &shown {
+                figures.extend([&response, &service].map(|it| cells::pooled(it.as_deref(), *at)));
+            }
+            table.row([cells::names(group, op), figures].concat());
+        }
+    }
+    table.notes.extend(cells::left_out_note(lacking));
+    table
+}
+
+/// Says in how many groups the load generator's own delay was a large part of the p99. Response times include this delay.
+pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
+    let is_late = |group: &&&Group<'_>| {
+        let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), 990) else {
+            return false;
+        };
+        let late = group.per_trial(|run| {
+            let rows = run.rows.iter();
+            let delays = rows.map(|it| it.schedule_lag_p99_us.max(it.generator_delay_p99_us));
+            delays.max()?.filter(|us| *us > p99_us / 4)
+        });
+        late.len() * 2 > group.counted.len()
+    };
+    let rows = match (groups.iter().filter(is_late).count(), groups.len()) {
+        (0, _) => return None,
+        (late, all) if late == all => String::new(),
+        (late, all) => format!(" in {late} of {all} configurations"),
+    };
+    Some(format!("{GENERATOR_DELAY}{rows}."))
+}
+
+/// Says how long the usual cluster takes. Where deliveries are measured, they are the latency that users feel.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let usual = of_first_directory(context.usual_groups(), |group| group.directory());
+    // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its latencies are more
+    // meaningful.
+    let is_calm = |group: &Group<'_>| !group.runs.iter().any(|run| run.has_faults());
+    let open = usual.iter().find(|group| group.is_open() && is_calm(group));
+    let group = *open.or(usual.first())?;
+    if let Some(seen) = delivery::answer(context, group.directory()) {
+        return Some(seen);
+    }
+    let text = of_group(context, group)?;
+    let mut causes = group.counted.iter().flat_map(|run| run.causes());
+    let has_waited = causes.any(|it| matches!(it, Cause::Connections(..) | Cause::Opening(_)));
+    Some(text + if has_waited { WAITED } else { "" })
+}
+
+/// Gives the load of a group, and its response times.
+pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    of_load(context, group, &group.any().workload)
+}
+
+/// Like [`of_group`], but calls the load by `label`.
+pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
+    let text = within(context, group, label)?;
+    Some(phrases::ended_with_load(
+        context,
+        &text,
+        group,
+        &implied_settings(context, group),
+    ))
+}
+
+/// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.
+fn implied_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
+    let mut said = context.constant(group, &[Setting::Clients, Setting::MessageBytes]);
+    said.push(if group.is_open() {
+        Setting::Rate
+    } else {
+        Setting::Clients
+    });
+    said
+}
+
+/// Names the load of a group, and its percentiles as the tables have them.
+fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
+    let op = main_op(group);
+    let load = if group.is_open() {
+        let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
+        let rate = group.ok_per_s(op)?;
+        let offered = stats::rate(&group.per_trial(due))?.value;
+        if rate < offered * (1.0 - stats::NOISE) {
+            let [rate, offered] = [rate, offered].map(sig3);
+            format!("At {rate} of the offered {offered}{PER_SECOND}")
+        } else {
+            format!("At {}{PER_SECOND}", sig3(rate))
+        }
+    } else {
+        format!("With {}", Setting::Clients.phrase(group.any()))
+    };
+    let (pooled, what) = (group.latencies(op, "")?, phrases::plural(op));
+    let known = context
+        .data
+        .percentiles
+        .iter()
+        .filter(|at| pooled.at(**at) != LatencyUs::None);
+    let chosen = Vec::from_iter(known.map(|at| match pooled.at(*at) {
+        LatencyUs::Known(us) => format!("{at} % within {} ms", sig3(ms(us))),
+        _ => format!("fewer than {at} % before the timeout"),
+    }));
+    let times = match (pooled.at(500), pooled.at(990)) {
+        _ if !chosen.is_empty() => listed(&chosen, "and"),
+        (LatencyUs::Known(half), LatencyUs::Known(most)) => format!(
+            "half of the {what} within {} ms and 99 % within {} ms",
+            sig3(ms(half)),
+            sig3(ms(most))
+        ),
+        (LatencyUs::Known(half), LatencyUs::BeyondTimeout) => format!(
+            "half of the {what} within {} ms, but more than 1 % not before the timeout",
+            sig3(ms(half)),
+        ),
+        (LatencyUs::BeyondTimeout, _) => {
+            format!("fewer than half of the {what} before the timeout")
+        }
+        _ => return None,
+    };
+    Some(format!(
+        "{load} ({label}), {} {times}",
+        phrases::with_verb(context, group, "answer")
+    ))
+}
+
+/// Compares response times of the usual cluster with those of the baseline, for each workload.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let usual = context.usual_groups().into_iter();
+    usual.filter_map(|group| finding(group, context)).collect()
+}
+
+fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
+    let op = main_op(group);
+    let at = |group: &Group<'_>| {
+        let latencies = group.latencies(op, "")?;
+        let text = |latency: LatencyUs| match latency {
+            LatencyUs::Known(us) => format!("{} ms", sig3(ms(us))),
+            LatencyUs::BeyondTimeout => "beyond the timeout".to_owned(),
+            LatencyUs::None => "unknown".to_owned(),
+        };
+        Some([text(latencies.at(500)), text(latencies.at(990))])
+    };
+    let [p50, p99] = at(group)?;
+    let baseline = baseline_of(group, &context.groups).and_then(at);
+    let baseline = baseline.map_or(String::new(), |[p50, p99]| {
+        format!(" Without consensus and log, they are {p50} and {p99}.")
+    });
+    let valid = group.counted.len();
+    let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
+        0 => String::new(),
+        // Without any histogram, the percentiles come from a trial's row.
+        out if out >= valid => String::new(),
+        out => format!(
+            " ({MARK} from {} of {valid} trials: the other histograms are missing)",
+            valid - out.min(valid)
+        ),
+    };
+    let mut load = vec![phrases::replicas(context, group)];
+    load.extend(phrases::settings(
+        context,
+        group,
+        &implied_settings(context, group),
+    ));
+    load.push(match group.any().target_rate_per_s {
+        Some(rate) => format!("{}{PER_SECOND} offered", crate::number::all_digits(rate)),
+        None => format!("{} in a closed loop", Setting::Clients.phrase(group.any())),
+    });
+    Some(Text::plain(format!(
+        "In {},{}, the p50 is {p50} and the p99 is {p99}{partly}.{baseline}",
+        group.any().workload,
+        phrases::with_clause(&load),
+    )))
+}

@@ -1,0 +1,25 @@
+//! The results, one module per question.
+
+pub(crate) mod actors;
+pub(crate) mod consistency;
+pub(super) mod delivery;
+pub(super) mod efficiency;
+pub(crate) mod elections;
+pub(crate) mod failover;
+pub(super) mod find_max;
+pub(crate) mod floor;
+pub(super) mod growth;
+pub(crate) mod latency;
+pub(crate) mod places;
+pub(super) mod replica_costs;
+pub(crate) mod replicas;
+pub(crate) mod settings;
+pub(crate) mod sharing;
+pub(crate) mod situations;
+pub(super) mod slos;
+pub(crate) mod speed;
+pub(super) mod stages;
+pub(crate) mod stress;
+pub(super) mod sweep;
+pub(crate) mod systems;
+pub(crate) mod transports;

@@ -1,0 +1,306 @@
+//! Runs with sites or a single slow disk: each median beside the time that the nearest majority takes.
+
+use std::time::Duration;
+
+use telegraft_formats::places::{Even, Places};
+use telegraft_formats::results::{LogStorage, Operation, OrOther};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{Kind, Targets};
+
+use crate::groups::differences::same_but;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::op::SEND;
+use crate::input::run::Run;
+use crate::lists::{distinct, grouped_by_fit, listed};
+use crate::number::{all_digits, sig3};
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::cells::response_ms;
+use crate::report::wording::context::Context;
+use crate::report::wording::english::place;
+use crate::report::wording::phrases;
+
+const CAPTION: &str = "\
+The *floor* is the time that network and disks take alone. It has the client's way to its replica, and the way on to the \
+leader. A send then waits for the syncs of the fastest majority, and a linearizable read for the answers of the nearest one. \
+A lease saves these answers only at the leader. A local read waits for no other replica. *Slowest replica*: the computed time \
+until the last replica has stored a send.";
+
+/// One operation of a configuration with places.
+struct Row<'c, 'a> {
+    group: &'c Group<'a>,
+    places: Places,
+    kind: Kind,
+    /// The replica that the clients talk to.
+    entry: u64,
+    floor_ms: f64,
+    /// When the last replica has stored an entry.
+    slowest: Duration,
+    p50_ms: f64,
+}
+
+fn to_ms(time: Duration) -> f64 {
+    time.as_secs_f64() * 1e3
+}
+
+/// Whether the replica that should lead was the only leader in the measured time.
+fn has_kept_leader(run: &Run, places: &Places) -> bool {
+    let replicas = run.cluster.iter().flat_map(|cluster| &cluster.replicas);
+    let leaders = replicas.filter(|(_, totals)| totals.leader_seconds > 0);
+    leaders.map(|(id, _)| *id).eq([places.leader()])
+}
+
+impl<'c, 'a> Row<'c, 'a> {
+    /// Returns none if the group has no such operation, or no floor for it.
+    fn of(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
+        let row = group.any();
+        let places = row.places()?;
+        let mut runs = group.counted.iter();
+        if !runs.all(|run| has_kept_leader(run, &places)) {
+            return None;
+        }
+        let environment = context.source(group).environment.as_ref();
+        let disk = environment.and_then(|it| it.fdatasync_overwrite);
+        let is_synced = row.durability == LogStorage::Fsync;
+        let disk_us = disk.filter(|_| is_synced).map_or(0, |it| it.p50_us as u64);
+        let even = Even {
+            rtt: Duration::from_micros(row.rtt_us?),
+            client_rtt: Duration::from_micros(row.client_rtt_us?),
+            sync: Duration::from_micros(row.sync_time_us?.max(disk_us)),
+        };
+        let targets: Targets = row.targets.as_str().parse().ok()?;
+        let floor = match kind {
+            // Without syncs, no disk is slow.
+            Kind::Send if row.durability == LogStorage::NotSynced => return None,
+            Kind::Send => places.send_floor(targets, even)?,
+            _ => places.read_floor(row.consistency.as_str().parse().ok()?, targets, even)?,
+        };
+        let op = OrOther::Known(Operation::Kind(kind));
+        Some(Row {
+            group,
+            kind,
+            entry: places.entry(targets)?.0,
+            floor_ms: to_ms(floor),
+            slowest: places.slowest(even),
+            p50_ms: response_ms(group, &op, 500)?,
+            places,
+        })
+    }
+
+    /// Names the operation: `send`, `lease read`.
+    fn operation(&self) -> String {
+        match self.kind {
+            Kind::Send => "send".to_owned(),
+            _ => format!("{} read", self.group.any().consistency.as_str()),
+        }
+    }
+
+    /// Names a replica by its site, or by its id if it has none.
+    fn replica(&self, id: u64) -> String {
+        match self.places.sites() {
+            Some(_) => self.places.site(id).to_owned(),
+            None => format!("replica {id}"),
+        }
+    }
+
+    /// Describes all replicas: `virginia, ohio (syncs of 50 ms), tokyo`.
+    fn replicas(&self) -> String {
+        let named =
+            (1..=self.group.any().replicas as u64).map(|id| match self.places.slow_disk() {
+                Some((slow, time)) if slow == id => {
+                    format!(
+                        "{} (syncs of {} ms)",
+                        self.replica(id),
+                        all_digits(to_ms(time))
+                    )
+                }
+                _ => self.replica(id),
+            });
+        named.collect::<Vec<_>>().join(", ")
+    }
+}
+
+fn rows<'c, 'a>(context: &'c Context<'a>) -> Vec<Row<'c, 'a>> {
+    let of_kind = |kind| {
+        let groups = context.groups.iter();
+        groups.filter_map(move |group| Row::of(context, group, kind))
+    };
+    of_kind(Kind::Send).chain(of_kind(Kind::Read)).collect()
+}
+
+/// Returns the sets of several rows of one kind that differ only in these settings, and are `alike`.
+fn compared<'r, 'c, 'a>(
+    rows: &'r [Row<'c, 'a>],
+    kind: Kind,
+    settings: &[Setting],
+    alike: impl Fn(&Row<'_, '_>, &Row<'_, '_>) -> bool,
+) -> Vec<Vec<&'r Row<'c, 'a>>> {
+    let of_kind = rows.iter().filter(|row| row.kind == kind);
+    let mut sets = grouped_by_fit(of_kind, |set, row| {
+        alike(set[0], row) && same_but(set[0].group, row.group, settings)
+    });
+    sets.retain(|set| set.len() > 1);
+    sets
+}
+
+/// Lists the medians of rows, each with a text after it: `12.0 ms in ohio and 153 ms in tokyo`.
+fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> String {
+    let median = |row: &&Row<'_, '_>| format!("{} ms {}", sig3(row.p50_ms), text(row));
+    let all: Vec<String> = rows.iter().map(median).collect();
+    listed(&all, "and")
+}
+
+/// What does a far or slow minority cost? The compared rows have the same floor, so only their minorities differ.
+fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
+    use Setting::{Placement, SlowReplica, SlowSyncTime};
+    let same_floor = |one: &Row<'_, '_>, other: &Row<'_, '_>| one.floor_ms == other.floor_ms;
+    let varied = [Placement, SlowSyncTime, SlowReplica];
+    let sets = compared(rows, Kind::Send, &varied, same_floor);
+    let sentence = |mut set: Vec<&Row<'_, '_>>| {
+        set.sort_by_key(|row| row.slowest);
+        let (base, others) = set.split_first()?;
+        let worst = others
+            .iter()
+            .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
+        let found = difference(worst.group, base.group, SEND, Metric::P50)?;
+        let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
+        Some(format!(
+            "With a far or slow minority, the median of a send is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
+            phrases::latency(found),
+            phrases::untested(found.ratio.trials),
+            sig3(base.p50_ms),
+            sig3(to_ms(base.slowest)),
+            medians(others, answer)
+        ))
+    };
+    sets.into_iter().filter_map(sentence).collect()
+}
+
+/// What does the leader's place change?
+fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
+    let sentence = |mut set: Vec<&Row<'_, '_>>| {
+        set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
+        let from = match set[0].places.clients() {
+            Some(site) => format!("in {}", place(site)),
+            None => "beside its replica".to_owned(),
+        };
+        let site = |row: &Row<'_, '_>| {
+            let leader = row.replica(row.places.leader());
+            format!("with the leader in {}", place(&leader))
+        };
+        format!("For a send, a client {from} waits {}.", medians(&set, site))
+    };
+    let sets = compared(rows, Kind::Send, &[Setting::LeaderSite], |_, _| true);
+    sets.into_iter().map(sentence).collect()
+}
+
+/// What does each kind of read cost a far client?
+fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
+    let sentence = |mut set: Vec<&Row<'_, '_>>| {
+        set.sort_by(|one, other| other.floor_ms.total_cmp(&one.floor_ms));
+        let first = set[0];
+        let leader = place(&first.replica(first.places.leader()));
+        let at = if first.entry == first.places.leader() {
+            format!("the leader in {leader}")
+        } else {
+            format!(
+                "the follower in {}, whose leader is in {leader},",
+                place(&first.replica(first.entry))
+            )
+        };
+        let waits = medians(&set, |row| format!("for a {}", row.operation()));
+        Some(format!(
+            "A client in {} that asks {at} waits {waits}.",
+            place(first.places.clients()?)
+        ))
+    };
+    let sets = compared(rows, Kind::Read, &[Setting::Consistency], |_, _| true);
+    sets.into_iter().filter_map(sentence).collect()
+}
+
+/// Says how close single clients come to their floors.
+fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
+    let alone = rows.iter().filter(|row| row.group.any().clients == 1);
+    let above = alone.map(|row| row.p50_ms - row.floor_ms);
+    let most = sig3(above.reduce(f64::max)?.max(0.0));
+    Some(format!(
+        "A single client's median is at most {most} ms above the time that network and disks take alone."
+    ))
+}
+
+/// Answers the questions about places that the runs can answer.
+pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
+    let rows = rows(context);
+    let mut all = [minority(&rows), leader(&rows), reads(&rows)].concat();
+    all.extend(closeness(&rows));
+    all
+}
+
+/// Whether every run has a single client and simulated sites or disks. The report then has no use for sweeps and throughputs.
+pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
+    let mut rows = context.groups.iter().map(Group::any);
+    rows.all(|row| row.places().is_some() && row.clients == 1)
+}
+
+/// Warns of the runs in which another replica than the requested one was the leader.
+pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
+    let counted = context.groups.iter().flat_map(|group| &group.counted);
+    let moved = counted.filter(|run| {
+        run.any()
+            .places()
+            .is_some_and(|it| !has_kept_leader(run, &it))
+    });
+    let warning = |run: &&Run| {
+        Text::plain(format!(
+            "In {}, the leader was not in its place for the whole measured time. The table leaves this configuration out.",
+            run.name
+        ))
+    };
+    moved.map(warning).collect()
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("op", "operation"),
+        Column::text("replicas", "replicas"),
+        Column::text("leader", "leader"),
+        Column::text("clients", "clients"),
+        Column::text("entry", "talk to"),
+        Column::number("floor_ms", "floor", "ms"),
+        Column::number("p50_ms", "p50", "ms"),
+        Column::number("above_ms", "above", "ms"),
+        Column::number("slowest_ms", "slowest replica", "ms"),
+    ];
+    let rows = rows(context);
+    let pairs = rows.iter().flat_map(|row| row.places.pairs());
+    let pairs = distinct(pairs.map(|([one, other], time)| {
+        format!(
+            "{}–{} {} ms",
+            place(one),
+            place(other),
+            all_digits(to_ms(time))
+        )
+    }));
+    let mut caption = CAPTION.to_owned();
+    if !pairs.is_empty() {
+        caption += &format!(" Round trips: {}.", pairs.join(", "));
+    }
+    let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
+    let mut table = context.table("places", &caption, &groups, &columns);
+    for row in &rows {
+        let site = row.places.clients().map(|site| format!(" in {site}"));
+        table.row(vec![
+            Cell::text(row.operation()),
+            Cell::text(row.replicas()),
+            Cell::text(row.replica(row.places.leader())),
+            Cell::text(row.group.any().clients.to_string() + &site.unwrap_or_default()),
+            Cell::text(row.replica(row.entry)),
+            Cell::number(Some(row.floor_ms)),
+            Cell::number(Some(row.p50_ms)),
+            Cell::number(Some(row.p50_ms - row.floor_ms)),
+            Cell::number((row.kind == Kind::Send).then(|| to_ms(row.slowest))),
+        ]);
+    }
+    table.without_empty_columns()
+}

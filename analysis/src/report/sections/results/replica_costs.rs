@@ -1,0 +1,98 @@
+//! The summary's table of what more replicas cost under each workload.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::settings::Setting;
+
+use super::replicas::{curves, sizes_of};
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::system::is_default;
+use crate::number::{sig3, signed_percent};
+use crate::report::document::{Cell, Column, Table, Text, interned};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{counted, main_op};
+
+const CAPTION: &str = "The throughput, or for a set rate the median response time.";
+
+const NOTE: &str = "Changes are against the smallest cluster. Brackets have 95 % intervals.";
+
+/// Has a row for each workload and for the shares of a processor, and a column for each number of replicas.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let usual = context.usual_groups().into_iter();
+    let mut rows = Vec::from_iter(usual.filter_map(|it| sizes_of(context, it)));
+    if let [with_shares, _] = &curves(context)[..] {
+        rows.push(with_shares.clone());
+    }
+    let sizes = BTreeSet::from_iter(rows.iter().flatten().map(|it| it.any().replicas));
+    let mut columns = vec![Column::text("workload", "workload")];
+    for size in &sizes {
+        let [key, head] = [format!("replicas_{size}"), counted(*size, "replica")].map(interned);
+        columns.push(Column::text(key, head));
+    }
+    let mut table = context.table("replica-costs", CAPTION, &rows.concat(), &columns);
+    let mut note = NOTE.to_owned();
+    for groups in rows {
+        let (base, name) = (groups[0], name(context, groups[0]));
+        let metric = if base.is_open() {
+            Metric::P50
+        } else {
+            Metric::OkPerS
+        };
+        let cell = |size: &usize| {
+            let group = groups.iter().find(|it| it.any().replicas == *size)?;
+            if std::ptr::eq(*group, base) {
+                return figure(base);
+            }
+            let found = difference(group, base, main_op(base), metric)?;
+            if found.has_own_figures {
+                note += &format!(
+                    " In {name}, {size} replicas have {}.",
+                    cells::figures(found)
+                );
+            }
+            let ends = found
+                .ratio
+                .interval
+                .map(|it| [it.low, it.high].map(signed_percent));
+            let ends = ends.map_or(String::new(), |[low, high]| format!(" ({low} to {high})"));
+            Some(format!("{} %{ends}", signed_percent(found.ratio.value)))
+        };
+        let texts = [Some(name.clone())]
+            .into_iter()
+            .chain(sizes.iter().map(cell));
+        table.row(
+            texts
+                .map(|it| it.map_or(Cell::Unknown, Cell::Text))
+                .collect(),
+        );
+    }
+    table.notes.insert(0, Text::plain(note));
+    table
+}
+
+/// Names the workload, and what else tells the row from those of the main table.
+fn name(context: &Context<'_>, group: &Group<'_>) -> String {
+    let row = group.any();
+    let mut parts = vec![row.workload.clone()];
+    let is_obvious = is_default(row) && context.is_subject(group);
+    parts.extend((!is_obvious).then(|| row.system.to_string()));
+    let mut named = context.named_in_label(group);
+    named.retain(|it| *it == Setting::Cpus || context.swept().any(|swept| swept.setting == *it));
+    parts.extend(named.iter().map(|it| it.label(row)));
+    parts.join(", ")
+}
+
+/// Returns the figure that the changes refer to, as the main table has it.
+fn figure(group: &Group<'_>) -> Option<String> {
+    Some(if group.is_open() {
+        format!(
+            "p50 {} ms",
+            sig3(cells::response_ms(group, main_op(group), 500)?)
+        )
+    } else {
+        format!("{} ops/s", sig3(group.ok_per_s(main_op(group))?))
+    })
+}

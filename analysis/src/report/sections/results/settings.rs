@@ -1,0 +1,206 @@
+//! The effects of settings: read modes, mailboxes, durability, targets, and a slower network or disk.
+
+use telegraft_formats::results::Operation;
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Kind;
+
+use super::replicas::{RATIO_COLUMNS, comparison, ratio_cells};
+use crate::groups::differences::differing;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::groups::settings::Aspect;
+use crate::input::op::Op;
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::cells::{self, estimate};
+use crate::report::wording::context::{Context, kind_of_trials};
+use crate::report::wording::{english, phrases};
+
+const READ_CAPTION: &str = "\
+`linearizable`: the leader confirms with a round of heartbeats that it still leads; all waiting \
+reads share one round. `lease`: the leader relies on its lease and needs no round. `local`: the \
+replica answers at once, so the answer may be old.";
+
+/// The maximum number of settings that may differ at once. Reads that need no leader are usually
+/// sent to any replica, so two settings change together.
+const MAX_CHANGES: usize = 2;
+
+/// Two groups, and the difference between their settings.
+pub(crate) struct SettingChange<'c, 'a> {
+    pub(crate) group: &'c Group<'a>,
+    pub(crate) base: &'c Group<'a>,
+    change: String,
+    /// Whether network or disk are slower. A plot shows these pairs.
+    is_condition: bool,
+}
+
+/// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
+/// suite's own configurations come first.
+pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
+    let mut found = Vec::new();
+    for (at, group) in context.groups.iter().enumerate() {
+        if group.is_baseline() {
+            continue;
+        }
+        let candidates = context.groups[..at].iter().filter_map(|base| {
+            let changed = differing(group, base)?;
+            let is_compared = |it| !matches!(it, Aspect::Of(Setting::Rate) | Aspect::WarmUp);
+            if !changed.iter().all(|(it, ..)| is_compared(*it)) {
+                return None;
+            }
+            // The number of connections follows the number of clients in a closed loop.
+            let named = changed.iter().filter(|(it, ..)| *it != Aspect::Connections);
+            let named: Vec<String> = named
+                .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
+                .collect();
+            (1..=MAX_CHANGES).contains(&named.len()).then(|| {
+                let pair = SettingChange {
+                    group,
+                    base,
+                    change: named.join(", "),
+                    is_condition: changed.iter().any(|(it, ..)| it.is(Setting::is_condition)),
+                };
+                (named.len(), pair)
+            })
+        });
+        let nearest = candidates.min_by_key(|(changes, _)| *changes);
+        found.extend(nearest.map(|(_, pair)| pair));
+    }
+    found
+}
+
+/// Compares each changed setting with the suite's own.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("workload", "workload"),
+        Column::text("op", "op"),
+        Column::text("system", "before"),
+        Column::text("change", "change"),
+    ];
+    let pairs = pairs(context);
+    let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
+    let columns = [&columns[..], &RATIO_COLUMNS].concat();
+    let caption = format!(
+        "The results with the changed setting divided by those without the change. The 95 % intervals come from {}. Open \
+         loops have a given rate, so only their response times are compared.",
+        kind_of_trials(&groups)
+    );
+    let mut table = context.table("settings", &caption, &groups, &columns);
+    for pair in pairs {
+        for op in pair.group.operations() {
+            let mut cells = cells::names(pair.base, op);
+            cells.push(Cell::text(&pair.change));
+            cells.extend(ratio_cells(pair.group, pair.base, op));
+            table.row(cells);
+        }
+    }
+    table.without_empty_columns()
+}
+
+/// The groups from which others differ only in the consistency and targets of reads.
+fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let groups = context.groups.iter().filter(|group| !group.is_baseline());
+    let several = groups.filter(|group| {
+        context.groups.iter().any(|other| {
+            let changed = differing(group, other).unwrap_or_default();
+            let names = || changed.iter().map(|(name, ..)| *name);
+            let [reads, targets] = [Setting::Consistency, Setting::Targets].map(Aspect::Of);
+            names().any(|name| name == reads)
+                && names().all(|name| name == reads || name == targets)
+        })
+    });
+    several.collect()
+}
+
+/// Compares the read modes of workloads that ran with several ones.
+pub(crate) fn read_modes(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("workload", "workload"),
+        Column::text("op", "op"),
+        Column::text("system", "system"),
+        Column::text("consistency", "reads"),
+        Column::text("targets", "targets"),
+        Column::number("typical_per_s", "throughput", "ops/s"),
+        Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
+        Column::number("p50_ms", "p50", "ms"),
+        Column::number("p99_ms", "p99", "ms"),
+        Column::text("trials", "trials"),
+    ];
+    let groups = with_read_modes(context);
+    let mut table = context.table("read-modes", READ_CAPTION, &groups, &columns);
+    let mut lacking = false;
+    for group in groups {
+        let row = group.any();
+        let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
+        let is_read = |op: &&Op| reads.iter().any(|read| **op == *read);
+        for op in group.operations().into_iter().filter(is_read) {
+            let [rate, interval] = estimate(group.throughput(op));
+            let pooled = group.latencies(op, "");
+            lacking |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
+            let at = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
+            table.row(vec![
+                Cell::text(&row.workload),
+                Cell::text(op),
+                cells::system(group),
+                Cell::text(&row.consistency),
+                Cell::text(&row.targets),
+                rate,
+                interval,
+                at(500),
+                at(990),
+                cells::trials(group),
+            ]);
+        }
+    }
+    table.notes.extend(cells::left_out_note(lacking));
+    table.without_empty_columns()
+}
+
+/// Returns the configuration that differs from `synced` only in that it does not wait for its disks.
+pub(crate) fn twin_without_syncs<'c, 'a>(
+    context: &'c Context<'a>,
+    synced: &Group<'_>,
+) -> Option<&'c Group<'a>> {
+    context.groups.iter().find(|group| {
+        let changed = differing(group, synced).unwrap_or_default();
+        matches!(changed.as_slice(), [(Aspect::Of(Setting::Durability), own, _)] if own == "none")
+    })
+}
+
+/// Compares a cluster that does not wait for its disks with the usual one.
+pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
+    context.usual_closed().into_iter().find_map(|usual| {
+        let not_synced = twin_without_syncs(context, usual)?;
+        let found = difference(not_synced, usual, phrases::main_op(usual), Metric::OkPerS)?;
+        let text = format!(
+            "Without syncs, {} {}",
+            phrases::with_verb(context, usual, "handle"),
+            phrases::operations(found)
+        );
+        let mut common = phrases::load(context, usual, &[]);
+        common.insert(0, phrases::mix(context, usual));
+        let trials = found.ratio.trials;
+        Some(phrases::ended_comparison(&text, &common, trials))
+    })
+}
+
+/// Returns a sentence for each compared setting. The experiments that have sections of their own get none, unless there are
+/// no others.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let mut pairs = pairs(context);
+    pairs.retain(|pair| !pair.is_condition);
+    if !pairs.iter().all(|pair| context.has_own_section(pair.group)) {
+        pairs.retain(|pair| !context.has_own_section(pair.group));
+    }
+    let sentences = pairs.into_iter().filter_map(|pair| {
+        let (own, other) = (pair.group.any(), pair.base.any());
+        let differs = |it: &Setting| it.of(own).zip(it.of(other)).is_some_and(|(a, b)| a != b);
+        let changed: Vec<Setting> = Setting::further().filter(differs).collect();
+        let change = match changed.as_slice() {
+            [] => format!("with {}", pair.change),
+            changed => english::change(changed, own, other),
+        };
+        comparison(context, [pair.group, pair.base], &change, &changed)
+    });
+    sentences.collect()
+}

@@ -1,0 +1,77 @@
+//! How much of the cost of more replicas comes from sharing one machine, where the followers take processor time from the leader.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::settings::Setting;
+
+use super::replicas;
+use crate::groups::group::Group;
+use crate::groups::limit::has_busy_processors;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::plots::Colour;
+use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
+use crate::report::document::{Figure, Text};
+use crate::report::wording::cells::{self, heading};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, main_op};
+use crate::report::wording::{site, trials};
+use crate::stats;
+
+/// Returns the leader's processor time for an operation, in microseconds.
+pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
+    let trials = group.per_trial(|run| {
+        let cores = run.cluster.as_ref()?.leader_cores?.per_s();
+        let seconds = run.any().duration_s;
+        Some((run.ok_per_s() * seconds, cores * seconds))
+    });
+    let per_cpu_s = stats::rate(&trials)?.value;
+    (per_cpu_s > 0.0).then(|| 1e6 / per_cpu_s)
+}
+
+/// Whether the replicas competed for the processors of one machine.
+pub(crate) fn competed(group: &Group<'_>) -> bool {
+    site::is_local(group.runs[0]) && has_busy_processors(&group.counted)
+}
+
+/// Plots the relative throughput of replicas with a share each, beside that on the whole machine.
+pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
+    let curves = <[_; 2]>::try_from(replicas::curves(context)).ok()?;
+    let first = Some(curves[0][0]).filter(|it| !it.is_open())?;
+    let sizes = curves.iter().flatten().map(|it| it.any().replicas);
+    let sizes = Vec::from_iter(BTreeSet::from_iter(sizes));
+    let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
+        place: sizes.partition_point(|it| *it < group.any().replicas),
+        value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
+            _ if std::ptr::eq(group, smallest) => PointValue::Known(DrawnEstimate {
+                value: 1.0,
+                interval: Some((1.0, 1.0)),
+            }),
+            found => cells::estimate_in_plot(found.map(|it| it.ratio)),
+        },
+        trials: Vec::new(),
+    };
+    let points = (curves.iter()).map(|curve| curve.iter().map(|it| point(it, curve[0])).collect());
+    let series = (curves.iter().zip(0..)).map(|(curve, nth)| {
+        (
+            phrases::setting(Setting::Cpus, curve[0].any()),
+            Colour::Hue(nth),
+        )
+    });
+    let plot = sweep::draw(&sweep::Sweep {
+        heading: heading("cost-replicas", "What more replicas cost"),
+        what: "Relative throughput by number of replicas".to_owned(),
+        axis: "replicas".to_owned(),
+        places: sizes.iter().map(usize::to_string).collect(),
+        bars: false,
+        series: series.collect(),
+        quantities: vec![Quantity {
+            axis: "throughput ratio".to_owned(),
+            points: points.collect(),
+            ..Quantity::default()
+        }],
+    });
+    let what = "Each curve is divided by the throughput of its smallest cluster. A share for each replica imitates a slow machine for each.";
+    let note = Text::plain(format!(" The workload is {}.", first.any().workload));
+    Some(Figure::from_plot(plot, what).noting(note.then(trials::in_caption(&curves.concat()))))
+}

@@ -1,0 +1,94 @@
+//! What the scripted situations of `stress --situations` have shown.
+
+use crate::input::situations::{Situation, Standing};
+use crate::lists::{distinct, listed};
+use crate::report::document::text::shortened;
+use crate::report::document::{Cell, Column, MARK, Table, Text};
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+Each situation is a script of faults that exposes certain mistakes inside Raft. It runs alone on a fresh cluster, and every \
+answer is checked. A situation that was *skipped* or *not reached* shows nothing.";
+
+const COLUMNS: [Column; 6] = [
+    Column::text("directory", "directory"),
+    Column::text("system", "system"),
+    Column::text("situation", "situation"),
+    Column::text("standing", "result"),
+    Column::text("text", "what happens").page_only(),
+    Column::text("finding", "finding"),
+];
+
+/// The most characters of a finding. `situations.json` has all of it.
+const LONGEST_FINDING: usize = 200;
+
+/// Returns a table with a row for each situation. It names the directories only if there are several.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let all = &context.data.situations;
+    let mut table = Table::new("situations", Text::parse(CAPTION), &COLUMNS);
+    for it in all {
+        let standing = Cell::text(it.standing.to_string());
+        table.row(vec![
+            Cell::text(&context.data.sources[it.source].name),
+            Cell::text(&it.system),
+            Cell::text(&it.name),
+            if is_wrong(it) {
+                standing.marked()
+            } else {
+                standing
+            },
+            Cell::text(&it.text),
+            finding(it).map_or(Cell::Unknown, Cell::Text),
+        ]);
+    }
+    if all.iter().all(|it| it.source == all[0].source) {
+        table.remove_column(0);
+    }
+    table.without_empty_columns()
+}
+
+/// Returns the first violation, or else why the script did not end.
+fn finding(it: &Situation) -> Option<String> {
+    let text = it.violations.first().or(it.reason.as_ref())?;
+    Some(shortened(text.lines().next()?, LONGEST_FINDING))
+}
+
+/// Returns the findings of the table as a list.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let named = |it: &Situation| Some(format!("{} ({}): {}", it.name, it.standing, finding(it)?));
+    let all = context.data.situations.iter();
+    all.filter_map(named).map(Text::plain).collect()
+}
+
+/// Returns whether the cluster kept its promises in all situations, and the same as a sentence. `None` without situations.
+pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
+    let all = &context.data.situations;
+    let mut standings = Vec::from_iter(all.iter().map(|it| it.standing));
+    standings.sort();
+    let counts = standings.chunk_by(Standing::eq).map(|same| match same[0] {
+        Standing::Unknown => "others unknown".to_owned(),
+        standing => format!("{} {standing}", same.len()),
+    });
+    let counts = format!("Situations: {}.", Vec::from_iter(counts).join(", "));
+    Some(if *standings.first()? == Standing::Violated {
+        let violated = all.iter().filter(|it| it.standing == Standing::Violated);
+        let names = distinct(violated.map(|it| match &context.data.sources[..] {
+            [_] => format!("{} ({})", it.name, it.system),
+            several => format!(
+                "{} ({}, in {})",
+                it.name, it.system, several[it.source].name
+            ),
+        }));
+        let names = listed(&names, "and");
+        let text = format!("{MARK} Violated: the cluster broke a promise in {names}. {counts}");
+        (Some(false), text)
+    } else if all.iter().any(is_wrong) || !standings.contains(&Standing::Passed) {
+        (None, format!("{MARK} Inconclusive. {counts}"))
+    } else {
+        (Some(true), counts)
+    })
+}
+
+fn is_wrong(situation: &Situation) -> bool {
+    situation.standing <= Standing::Failed || situation.standing == Standing::Unknown
+}

@@ -1,0 +1,171 @@
+//! Throughput.
+
+use super::transports;
+use crate::groups::group::{Group, ceiling};
+use crate::groups::metric::Metric;
+use crate::groups::pairing::{Difference, difference};
+use crate::input::op::{ALL, Op};
+use crate::lists::listed;
+use crate::report::document::{Cell, Column, Table, Text};
+use crate::report::wording::audit::Audit;
+use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{
+    self, PER_SECOND, ended_comparison, ended_with_extent, main_op, mix, plural, share_of_sends,
+};
+
+/// The maximum number of workloads in one sentence.
+const MAX_WORKLOADS: usize = 2;
+
+const CAPTION: &str = "\
+All successful operations divided by all measured time. *Of ceiling*: the share of what the same server \
+handles under that load without consensus. Open loops have a given rate and so no ceiling.";
+
+const COLUMNS: [Column; 11] = [
+    Column::text("workload", "workload"),
+    Column::text("op", "op"),
+    Column::text("system", "system"),
+    Column::number("typical_per_s", "throughput", "ops/s").also("pooled_per_s"),
+    Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
+    Column::interval("trials_per_s", "least–greatest", "ops/s").page_only(),
+    Column::number("of_null", "of ceiling", ""),
+    Column::interval("of_null_95", "95 % interval", ""),
+    Column::text("trials", "trials"),
+    Column::text("audit", "audit").page_only(),
+    Column::text("of_null_from", "of ceiling from").page_only(),
+];
+
+/// Throughput by workload, operation and system.
+pub(crate) fn throughput(context: &Context<'_>) -> Table {
+    let mut table = context.table("throughput", CAPTION, &context.all(), &COLUMNS);
+    for group in &context.groups {
+        for op in group.operations() {
+            let [rate, interval] = estimate(group.throughput(op));
+            let found = share_of_ceiling(group, op, context);
+            let [share, share_interval] = cells::ratio(found, cells::share);
+            let at = table.rows.len();
+            table.set_rates.extend(group.is_open().then_some(at));
+            table.row(vec![
+                Cell::text(&group.any().workload),
+                Cell::text(op),
+                cells::system(group),
+                rate,
+                interval,
+                cells::range(&group.ok_per_s_by_trial(op)),
+                share,
+                share_interval,
+                cells::trials(group),
+                Audit::of(group).cell(),
+                cells::own_figures(found),
+            ]);
+        }
+    }
+    table.without_empty_columns()
+}
+
+/// Returns a group's throughput as a fraction of that of the baseline under the same load. `None`
+/// for open loops.
+pub(crate) fn share_of_ceiling(
+    group: &Group<'_>,
+    op: &Op,
+    context: &Context<'_>,
+) -> Option<Difference> {
+    difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
+}
+
+/// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 against 20,000 in 5 shared
+/// trials)`.
+pub(crate) fn own_figures(share: Difference) -> String {
+    if share.has_own_figures {
+        format!(" ({})", cells::figures(share))
+    } else {
+        String::new()
+    }
+}
+
+/// Returns the usual closed loops that differ from the first one only in their workloads.
+fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let key = |it: &Group<'_>| {
+        let load = phrases::load(context, it, &[]);
+        (it.any().replicas, it.any().system.to_string(), load)
+    };
+    let mut groups = context.usual_closed();
+    let first = groups.first().map(|it| key(it));
+    groups.retain(|it| Some(key(it)) == first);
+    groups
+}
+
+/// Names the throughput of the usual cluster.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let mut groups = similar_closed(context);
+    let first = *groups.first()?;
+    groups.truncate(MAX_WORKLOADS);
+    let mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
+    let name = |nth: usize| match mixes.iter().filter(|mix| **mix == mixes[nth]).count() {
+        1 => &mixes[nth],
+        // Workloads with the same mix of operations are distinguished by their names.
+        _ => &groups[nth].any().workload,
+    };
+    let rate = |group: &Group<'_>| group.throughput(main_op(group)).map(rounded);
+    let parts = groups.iter().enumerate().filter_map(|(nth, group)| {
+        let unit = if nth == 0 { PER_SECOND } else { "" };
+        Some(format!("{}{unit} ({})", rate(group)?, name(nth)))
+    });
+    let text = format!(
+        "{} {}",
+        phrases::with_verb(context, first, "handle"),
+        listed(&parts.collect::<Vec<_>>(), "and")
+    );
+    Some(match transports::on_socket(context, first).and_then(rate) {
+        None => ended_with_extent(context, &text, &groups),
+        Some(rate) => format!(
+            "{} On a WebSocket, the cluster handles {rate} ({}) with as many clients.",
+            ended_with_extent(context, &format!("over HTTP, {text}"), &groups),
+            name(0)
+        ),
+    })
+}
+
+/// Compares the workload that has the fewest sends with the similar one that has the most.
+pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
+    let mut groups = similar_closed(context);
+    groups.sort_by(|one, other| {
+        share_of_sends(context, one).total_cmp(&share_of_sends(context, other))
+    });
+    let (reads, sends) = (groups.first()?, groups.last()?);
+    let [of_reads, of_sends] = [reads, sends].map(|group| mix(context, group));
+    let found = difference(reads, sends, ALL, Metric::OkPerS).filter(|_| of_reads != of_sends)?;
+    let text = format!(
+        "With {of_reads} instead of {of_sends}, {} {}",
+        phrases::with_verb(context, reads, "handle"),
+        phrases::operations(found)
+    );
+    let load = phrases::load(context, reads, &[]);
+    Some(ended_comparison(&text, &load, found.ratio.trials))
+}
+
+/// Names the throughput of each workload's usual cluster, and its share of the ceiling.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let usual = context.usual_groups();
+    let closed = usual.into_iter().filter(|group| !group.is_open());
+    closed.filter_map(|group| finding(group, context)).collect()
+}
+
+fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
+    let op = main_op(group);
+    let share = share_of_ceiling(group, op, context).map_or(String::new(), |share| {
+        let own = own_figures(share);
+        format!(
+            " That is {} % of the ceiling{own}.",
+            percent_of_ceiling(share.ratio)
+        )
+    });
+    Some(Text::plain(format!(
+        "In {}, {} {} {} a second{}.{share}",
+        group.any().workload,
+        phrases::with_verb(context, group, "handle"),
+        rounded(group.throughput(op)?),
+        plural(op),
+        phrases::with_clause(&phrases::load(context, group, &[])),
+    )))
+}

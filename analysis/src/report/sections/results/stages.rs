@@ -1,0 +1,108 @@
+//! The stages of a write in the leader, and how long they take.
+
+use telegraft_formats::results::{LatencyUs, StageRow};
+
+use crate::groups::group::Group;
+use crate::input::op::ALL;
+use crate::input::run::Run;
+use crate::plots::stages::StageMeans;
+use crate::report::document::{Cell, Column, Table};
+use crate::report::wording::cells::{self, ms};
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+Mean times over all writes of the trials. *Queue*: from the arrival in the leader's \
+mailbox to the proposal. *Commit*: until a majority has the entry. *Apply*: until the leader has \
+applied it. *Own log write*: one append to the leader's own log, which may carry many writes; it \
+is part of the commit time. *Commit p99*: the 99th percentile in the best and the worst trial, estimated from coarse buckets. \
+The rest of the response time is spent in HTTP and waiting for a processor.";
+
+const COLUMNS: [Column; 7] = [
+    Column::text("workload", "workload"),
+    Column::text("system", "system"),
+    Column::number("queue_mean_ms", "queue", "ms"),
+    Column::number("commit_mean_ms", "commit", "ms"),
+    Column::number("log_write_mean_ms", "own log write", "ms"),
+    Column::number("apply_mean_ms", "apply", "ms"),
+    Column::interval("commit_p99_ms", "commit p99", "ms"),
+];
+
+/// Returns the mean times of a group's valid trials.
+pub(crate) fn means(group: &Group<'_>) -> StageMeans {
+    StageMeans {
+        label: format!("{}, {}", group.any().workload, group.system()),
+        queue_ms: mean_ms(group, "queue"),
+        log_write_ms: mean_ms(group, "log_write"),
+        commit_ms: mean_ms(group, "commit"),
+        apply_ms: mean_ms(group, "apply"),
+    }
+}
+
+/// Returns the replica that led the longest: the one that committed the most of its own proposals.
+fn leader(stages: &[StageRow]) -> Option<u64> {
+    let commits = stages.iter().filter(|row| row.stage == "commit");
+    let most = commits.max_by_key(|row| row.count)?;
+    (most.count > 0).then_some(most.replica)
+}
+
+/// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log, so log writes are taken only
+/// from the replica that led the longest.
+fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
+    let (mut sum, mut count) = (0.0, 0.0);
+    for run in &group.counted {
+        let leader = leader(&run.stages);
+        let counts = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
+        let rows = run.stages.iter().filter(|row| row.stage == stage);
+        for row in rows.filter(counts) {
+            if let Some(mean_us) = row.mean_us {
+                sum += mean_us * row.count as f64;
+                count += row.count as f64;
+            }
+        }
+    }
+    (count > 0.0).then(|| sum / count / 1000.0)
+}
+
+/// The only stage that followers report too.
+const LOG_WRITE: &str = "log_write";
+
+/// The 99th percentile of the commit stage on the replica that led the longest.
+fn commit_p99_ms(run: &Run) -> Option<f64> {
+    let leader = leader(&run.stages)?;
+    let mut rows = run.stages.iter();
+    let commit = rows.find(|row| row.replica == leader && row.stage == "commit")?;
+    // The estimate may lie anywhere in its bucket, and no commit takes longer than its send.
+    let slowest_us = match run.row(ALL).map(|it| it.response_max_us) {
+        Some(LatencyUs::Known(us)) => us,
+        _ => u64::MAX,
+    };
+    commit.p99_us.map(|us| ms(us.min(slowest_us)))
+}
+
+/// The groups whose stages are known.
+pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let groups = context.groups.iter();
+    groups
+        .filter(|group| means(group).commit_ms.is_some())
+        .collect()
+}
+
+/// The stages by workload and system.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let all = with_stages(context);
+    let mut table = context.table("stages", CAPTION, &all, &COLUMNS);
+    for group in all {
+        let means = means(group);
+        let p99 = group.per_trial(commit_p99_ms);
+        table.row(vec![
+            Cell::text(&group.any().workload),
+            cells::system(group),
+            Cell::number(means.queue_ms),
+            Cell::number(means.commit_ms),
+            Cell::number(means.log_write_ms),
+            Cell::number(means.apply_ms),
+            cells::range(&p99),
+        ]);
+    }
+    table.without_empty_columns()
+}

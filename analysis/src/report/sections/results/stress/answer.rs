@@ -1,0 +1,409 @@
+//! Whether the cluster was consistent under stress, in sentences.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::results::stress::{FaultKind, StressVerdict};
+use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
+
+use super::violations::cut;
+use crate::input::run::sum;
+use crate::input::stress::{Stress, StressAnswer};
+use crate::lists::{distinct, listed};
+use crate::number::{all_digits, count, sig3};
+use crate::report::document::{Cell, MARK, Text};
+use crate::report::wording::conditions;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
+
+/// The maximum number of runs that are described individually.
+const MAX_TOLD: usize = 20;
+
+/// The rule that stale linearizable and lease reads break.
+const STALE: &str = "stale-read";
+
+/// The rule that differing replicas break.
+const DIGEST: &str = "digest";
+
+/// What a consistent run shows.
+const KEPT: &str =
+    "under faults, no acknowledged message was lost and no linearizable read was stale";
+
+/// Returns the conditions of all stress runs, for captions.
+pub(crate) fn conditions(context: &Context<'_>) -> String {
+    let runs = context.data.stress.iter();
+    let runs: Vec<_> = runs
+        .filter_map(|stress| context.data.run_of(stress))
+        .collect();
+    conditions::conditions(context.data, &runs)
+}
+
+/// Returns the most important findings: the answer, and how old reads were.
+pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
+    let stress = &context.for_answers().data.stress;
+    if stress.is_empty() {
+        return Vec::new();
+    }
+    let mut found = vec![answer(stress)];
+    found.extend(exceptions(stress));
+    found.push(Text::plain(extent(stress)));
+    let situations = verdicts(stress).flat_map(|it| &it.course);
+    let missed = distinct(situations.filter(|it| !it.1).map(|it| it.0.text()));
+    found.extend(
+        missed
+            .iter()
+            .map(|it| Text::plain(format!("{MARK} Not tested: {it}."))),
+    );
+    found.extend(on_fresh_reads(stress));
+    found.extend(on_local_reads(stress));
+    found
+}
+
+/// Returns whether all stress runs were consistent (`None` if some of them show too little), and the
+/// same as a sentence. Returns `None` without stress runs.
+pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
+    let stress = &context.for_answers().data.stress;
+    let any = |answer| runs_with(stress, answer).next().is_some();
+    let consistent = if any(StressAnswer::Violated) {
+        Some(false)
+    } else if any(StressAnswer::Inconclusive) {
+        None
+    } else {
+        Some(true)
+    };
+    (!stress.is_empty()).then(|| (consistent, answer(stress).terminal()))
+}
+
+/// Returns all findings.
+pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
+    let mut found = main_findings(context);
+    let stress = &context.for_answers().data.stress;
+    found.extend(on_unknown_sends(stress));
+    found.extend(digests(stress));
+    found.extend(outage(stress));
+    found
+}
+
+/// Returns the verdicts that could be read.
+pub(crate) fn verdicts(stress: &[Stress]) -> impl Iterator<Item = &StressVerdict> + Clone {
+    stress.iter().filter_map(|stress| stress.verdict.as_ref())
+}
+
+/// Returns the kinds of faults that had an effect in any run.
+pub(crate) fn effective_faults(stress: &[Stress]) -> BTreeSet<FaultKind> {
+    let faults = verdicts(stress).flat_map(|verdict| &verdict.faults);
+    let effective = faults.filter(|(_, tally)| tally.happened > 0);
+    effective.map(|(kind, _)| *kind).collect()
+}
+
+/// Adds up a figure of all verdicts.
+fn total(stress: &[Stress], figure: impl Fn(&StressVerdict) -> u64) -> u64 {
+    sum(verdicts(stress).map(figure))
+}
+
+/// Returns the number of faults that had an effect.
+fn effective_count(stress: &[Stress]) -> u64 {
+    total(stress, |it| sum(it.faults.values().map(|of| of.happened)))
+}
+
+fn runs(n: usize) -> String {
+    counted(n, "stress run")
+}
+
+/// Describes how much was checked.
+fn extent(stress: &[Stress]) -> String {
+    let sizes: BTreeSet<usize> = verdicts(stress).map(|it| it.replicas).collect();
+    let replicas = listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and");
+    let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
+    let acknowledged = total(stress, |it| it.check.acknowledged);
+    let of_one = match replicas.as_str() {
+        "1" => "1 replica".to_owned(),
+        replicas => format!("{replicas} replicas"),
+    };
+    format!(
+        "The check covers {} on {of_one}: {} s with {} operations and {} acknowledged messages, and {} faults of {} \
+         that had an effect.",
+        runs(stress.len()),
+        all_digits(seconds.round()),
+        count(sum(stress.iter().map(Stress::operations))),
+        count(acknowledged),
+        count(effective_count(stress)),
+        counted(effective_faults(stress).len(), "kind"),
+    )
+}
+
+fn runs_with(stress: &[Stress], answer: StressAnswer) -> impl Iterator<Item = &Stress> {
+    stress
+        .iter()
+        .filter(move |stress| stress.answer() == answer)
+}
+
+/// Returns the answer.
+fn answer(stress: &[Stress]) -> Text {
+    let many = |answer| runs_with(stress, answer).count();
+    let (violated, open) = (
+        many(StressAnswer::Violated),
+        many(StressAnswer::Inconclusive),
+    );
+    let all = stress.len();
+    let others = |rest: &[(usize, StressAnswer)]| {
+        let rest = rest.iter().filter(|(n, _)| *n > 0);
+        let rest: Vec<String> = rest.map(|(n, answer)| format!("{n} {answer}")).collect();
+        match rest.as_slice() {
+            [] => String::new(),
+            rest => format!(" Of the others, {}.", listed(rest, "and")),
+        }
+    };
+    let consistent = many(StressAnswer::Consistent);
+    Text::plain(match (violated, open) {
+        (0, 0) => match staleness(stress, |it| it.milliseconds).map(|ms| ms.max) {
+            None => format!("Consistent: {KEPT}."),
+            Some(0) => format!("Consistent: {KEPT}. No local read was behind either."),
+            Some(ms) => format!(
+                "Consistent, but not equal at all times: {KEPT}. A local read was up to {} behind.",
+                duration_text(ms)
+            ),
+        },
+        (0, open) => format!(
+            "{MARK} Inconclusive: {open} of {} {} less than {} to show. No recorded answer breaks a promise.{}",
+            runs(all),
+            if open == 1 { "shows" } else { "show" },
+            if open == 1 { "it was" } else { "they were" },
+            others(&[(consistent, StressAnswer::Consistent)])
+        ),
+        (violated, _) => format!(
+            "{MARK} Violated: in {violated} of {} the cluster broke a promise.{}",
+            runs(all),
+            others(&[
+                (consistent, StressAnswer::Consistent),
+                (open, StressAnswer::Inconclusive)
+            ])
+        ),
+    })
+}
+
+/// Returns the runs that were not consistent, with the reason for each.
+fn exceptions(stress: &[Stress]) -> Vec<Text> {
+    let mut worse: Vec<&Stress> = runs_with(stress, StressAnswer::Violated).collect();
+    worse.extend(runs_with(stress, StressAnswer::Inconclusive));
+    let mut sentences: Vec<Text> = worse
+        .iter()
+        .take(MAX_TOLD)
+        .map(|stress| {
+            let mut reasons = Vec::new();
+            if stress.answer() == StressAnswer::Violated {
+                reasons.push(broken(stress));
+            }
+            reasons.extend(stress.doubts());
+            let text = cut(&reasons.join("; "));
+            let name = stress.answer();
+            Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
+        })
+        .collect();
+    let more = worse.len().saturating_sub(MAX_TOLD);
+    if more > 0 {
+        sentences.push(Text::plain(format!(
+            "{MARK} {more} more runs: see the table."
+        )));
+    }
+    sentences
+}
+
+/// For example `rules broken: lost (1), stale-read (2)`.
+fn broken(stress: &Stress) -> String {
+    let Some(verdict) = &stress.verdict else {
+        return String::new();
+    };
+    let rules = verdict.check.violated.iter();
+    let mut rules: Vec<String> = rules
+        .map(|(rule, n)| format!("{rule} ({})", count(*n)))
+        .collect();
+    if verdict.wrong_answers > 0 {
+        rules.push(format!("wrong answers ({})", count(verdict.wrong_answers)));
+    }
+    if rules.is_empty() {
+        // If no rule was broken, the verdict gives its own reason.
+        verdict.reasons.first().cloned().unwrap_or_default()
+    } else {
+        format!("rules broken: {}", rules.join(", "))
+    }
+}
+
+fn violated(stress: &[Stress], rule: &str) -> u64 {
+    sum(verdicts(stress).filter_map(|verdict| verdict.check.violated.get(rule).copied()))
+}
+
+/// Describes the reads that must not be stale.
+fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
+    let operations = verdicts(stress).flat_map(|verdict| &verdict.check.operations);
+    let answered = |consistency| {
+        let of = operations.clone();
+        let of = of.filter(move |of| of.kind != Kind::Send && of.consistency == Some(consistency));
+        sum(of.map(|of| of.ok))
+    };
+    let linearizable = answered(Consistency::Linearizable);
+    let lease = answered(Consistency::Lease);
+    verdicts(stress).next()?;
+    if linearizable.saturating_add(lease) == 0 {
+        return Some(Text::plain(format!(
+            "{MARK} No linearizable read and no lease read was answered, so the run says nothing about them."
+        )));
+    }
+    let lease = String::from_iter((lease > 0).then(|| format!(" and {} lease", count(lease))));
+    let reads = format!(
+        "The replicas answered {} linearizable{lease} reads",
+        count(linearizable)
+    );
+    let stale = violated(stress, STALE);
+    let is_violated = runs_with(stress, StressAnswer::Violated).next().is_some();
+    Some(Text::plain(match (stale, is_violated) {
+        (0, false) => {
+            format!("{reads}. Each had every message that was acknowledged before it began.")
+        }
+        (0, true) => {
+            format!("{MARK} {reads}. None was stale, but the cluster broke other promises.")
+        }
+        (stale, _) => format!(
+            "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE}).",
+            count(stale)
+        ),
+    }))
+}
+
+/// For example `350 ms` or `8.4 s`.
+fn duration_text(ms: u64) -> String {
+    match ms {
+        ..1000 => format!("{ms} ms"),
+        _ => format!("{:.1} s", ms as f64 / 1e3),
+    }
+}
+
+/// Returns how far local reads were behind: the highest value of each percentile over all runs.
+fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Option<Percentiles> {
+    let all = verdicts(stress).map(|verdict| &verdict.check.staleness);
+    let all = all.filter(|staleness| staleness.reads > 0).map(measure);
+    // Percentiles of different runs cannot be combined into one of all reads.
+    all.reduce(|one, other| Percentiles {
+        p50: one.p50.max(other.p50),
+        p90: one.p90.max(other.p90),
+        p99: one.p99.max(other.p99),
+        max: one.max.max(other.max),
+    })
+}
+
+/// Describes the reads that may be stale.
+fn on_local_reads(stress: &[Stress]) -> Option<Text> {
+    let reads = total(stress, |it| it.check.staleness.reads);
+    if reads == 0 {
+        return verdicts(stress).next().is_some().then(|| {
+            Text::plain(format!(
+                "{MARK} No local read of a room was answered: how far such reads are behind is not known."
+            ))
+        });
+    }
+    let ms = staleness(stress, |it| it.milliseconds)?;
+    let several = match stress.len() {
+        1 => "",
+        _ => " Each figure is that of the worst run.",
+    };
+    let messages = staleness(stress, |it| it.messages)?;
+    let shares = [
+        ("99 %", messages.p99),
+        ("90 %", messages.p90),
+        ("half", messages.p50),
+    ];
+    let most = format!("99 % were at most {} behind", duration_text(ms.p99));
+    let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
+        Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed no message"),
+        Some((share, _)) => format!("at least {share} missed no message, and {most}"),
+        None => format!(
+            "half were at most {} behind, and {most}",
+            duration_text(ms.p50)
+        ),
+    };
+    Some(Text::plain(format!(
+        "A local read returns what one replica has, which may be old. Of {} such reads, {behind}. A read \
+         missed up to {} messages of its room.{several}",
+        count(reads),
+        count(messages.max),
+    )))
+}
+
+/// Returns the main figures of all stress runs, with their names in `values.tex`.
+pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
+    let stress = &context.for_answers().data.stress;
+    let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
+        return Vec::new();
+    };
+    let behind = staleness(stress, |it| it.milliseconds);
+    let counts = [
+        ("Operations", sum(stress.iter().map(Stress::operations))),
+        ("Acknowledged", total(stress, |it| it.check.acknowledged)),
+        ("Faults", effective_count(stress)),
+        ("Violations", sum(stress.iter().map(Stress::violations))),
+        ("Outage", outage_ns / 1_000_000),
+        ("LocalReads", total(stress, |it| it.check.staleness.reads)),
+    ];
+    let mut values = Vec::from(counts.map(|(name, count)| (name, Cell::count(count))));
+    let cell = |of: fn(Percentiles) -> u64| behind.map(of).map_or(Cell::Unknown, Cell::count);
+    values.push(("BehindPNinetyNine", cell(|ms| ms.p99)));
+    values.push(("BehindMax", cell(|ms| ms.max)));
+    values
+}
+
+/// Describes the sends whose outcome is unknown.
+pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
+    let sends = total(stress, |it| it.check.unknown_sends);
+    let appeared = total(stress, |it| it.check.unknown_appeared);
+    let implied = total(stress, |it| it.check.unknown_implied);
+    verdicts(stress).next()?;
+    if sends == 0 {
+        return Some(Text::plain("Every send had a known outcome."));
+    }
+    let stored = appeared.saturating_add(implied).min(sends);
+    Some(Text::plain(format!(
+        "{} sends got no definite answer, so their clients could not know the outcome. The cluster stored {} of them, and no \
+         read saw the other {}. Both outcomes are correct.",
+        count(sends),
+        count(stored),
+        count(sends - stored),
+    )))
+}
+
+/// Describes the comparison of the replicas' digests.
+fn digests(stress: &[Stress]) -> Option<Text> {
+    verdicts(stress).next()?;
+    let compared = total(stress, |it| it.check.digests_compared);
+    Some(Text::plain(match (compared, violated(stress, DIGEST)) {
+        (0, _) => format!("{MARK} The states of the replicas were never compared."),
+        (compared, 0) => format!(
+            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests.",
+            count(compared)
+        ),
+        (compared, differ) => format!(
+            "{MARK} In {} comparisons of digests, replicas with the same log entries differed {} times.",
+            count(compared),
+            count(differ)
+        ),
+    }))
+}
+
+/// Returns the longest time without a successful send: `4.27 s`.
+pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
+    let outages = verdicts(stress).map(|it| it.check.longest_outage_ns);
+    Some(format!("{} s", sig3(outages.max()? as f64 / 1e9)))
+}
+
+/// Describes the longest outage, and the time to heal.
+fn outage(stress: &[Stress]) -> Option<Text> {
+    let longest = longest_outage(stress)?;
+    let healed = verdicts(stress).filter_map(|verdict| verdict.heal_ms);
+    let healed = healed.reduce(f64::max).map_or(String::new(), |ms| {
+        format!(
+            " After the last fault and the end of the load, all replicas caught up within {} s.",
+            sig3(ms / 1e3)
+        )
+    });
+    Some(Text::plain(format!(
+        "Writes stopped for {longest} at most. Some faults stop a majority, and then no write can succeed.{healed}"
+    )))
+}

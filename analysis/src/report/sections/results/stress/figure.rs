@@ -1,0 +1,261 @@
+//! Plots of stress runs over time, with their faults.
+
+use std::collections::BTreeMap;
+
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::results::{EventKind, EventRow, Word as _};
+
+use super::tables::marked;
+use crate::input::cluster::ReplicaSecond;
+use crate::input::op::SEND;
+use crate::input::run::Run;
+use crate::input::stress::Stress;
+use crate::plots::replica_lanes::{Replica, Second};
+use crate::plots::{Heading, faults};
+use crate::report::document::Figure;
+use crate::report::wording::colours;
+use crate::report::wording::context::Context;
+
+/// The maximum number of plots. Runs with violations come first.
+const MAX_DRAWN: usize = 6;
+
+/// The kinds of faults that hit single replicas, with their letters in the lanes of these.
+const LETTERS: [(FaultKind, char); 6] = [
+    (FaultKind::Kill, 'K'),
+    (FaultKind::Pause, 'P'),
+    (FaultKind::Restart, 'R'),
+    (FaultKind::Partition, 'C'),
+    (FaultKind::DiskFull, 'D'),
+    (FaultKind::Members, 'M'),
+];
+
+/// Plots some runs over time.
+pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
+    let runs = context.data.stress.iter();
+    let runs = runs.filter_map(|stress| Some((stress, context.data.run_of(stress)?)));
+    let mut runs: Vec<(&Stress, &Run)> = runs
+        .filter(|(_, run)| run.timeline.is_some() || !run.events.is_empty())
+        .collect();
+    runs.sort_by_key(|(stress, _)| stress.answer());
+    runs.truncate(MAX_DRAWN);
+    let drawn = runs.into_iter().map(|(stress, run)| {
+        let input = plot_input(stress, run);
+        let faults = || input.replicas.iter().flat_map(|replica| &replica.faults);
+        let used = LETTERS.iter().filter(|(_, letter)| faults().any(|fault| fault.2 == *letter));
+        let explained = |(kind, letter): &(FaultKind, char)| match kind {
+            FaultKind::Partition => format!(" {letter}: a partition cut the replica off from some or all others."),
+            kind => format!(" {letter}: {kind}."),
+        };
+        let letters: String = used.map(explained).collect();
+        let lanes = if input.lanes.is_empty() { "" } else { " The other faults have a row each, below the replicas." };
+        let what = match input.replicas.as_slice() {
+            [] => "The faults by kind, above the successful sends.".to_owned(),
+            _ => format!(
+                "Each replica has three rows. The first shows its role and term once a second, with a gap where it did \
+                 not answer. The second shows its faults.{letters} The third shows how many entries it is behind the \
+                 foremost replica, on the logarithmic scale at the right. Dark bars count the entries that its log \
+                 lacks, and light bars all that it has not applied. Both leave out entries that no replica has applied yet.{lanes}"
+            ),
+        };
+        Figure::from_plot(faults::draw(&input), &what)
+    });
+    drawn.collect()
+}
+
+fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
+    let end_s = run.any().duration_s;
+    let replicas = replicas(run);
+    let series = run.timeline.iter().flat_map(|timeline| {
+        let operations = timeline.operations.iter().filter(|(op, _)| *op == SEND);
+        operations.map(move |(op, seconds)| faults::Series {
+            label: op.to_string(),
+            colour: colours::of_operation(op),
+            seconds: seconds
+                .iter()
+                .filter_map(|second| Some((f64::from(second.second), second.ok_per_s(end_s)?)))
+                .collect(),
+            // The lanes of replicas have whole seconds too, and the bursts before faults would dwarf the rest.
+            tenths: timeline
+                .tenths(op, end_s)
+                .filter(|_| timeline.replicas.is_empty())
+                .unwrap_or_default(),
+        })
+    });
+    let kinds = FaultKind::ALL
+        .iter()
+        .filter(|kind| replicas.is_empty() || LETTERS.iter().all(|(own, _)| own != *kind))
+        .map(|kind| (kind.begin(), kind.end()));
+    let lanes = kinds
+        .chain([(EventKind::Died, EventKind::Start)])
+        .map(|(begin, end)| faults::Lane {
+            label: begin.name().to_owned(),
+            bands_s: bands(run.events.iter(), begin, end, end_s),
+        });
+    let leaders = run
+        .events
+        .iter()
+        .filter(|event| replicas.is_empty() && event.event == EventKind::Leader);
+    faults::Faults {
+        heading: Heading {
+            name: format!("stress-{}", run.name),
+            title: format!("Under faults: {}", marked(stress)),
+        },
+        series: series.collect(),
+        lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
+        leaders_s: leaders.map(|event| event.at_s).collect(),
+        end_s,
+        replicas,
+    }
+}
+
+/// Returns the lanes of the replicas. Older results have no seconds of replicas, and so no lanes.
+fn replicas(run: &Run) -> Vec<Replica> {
+    let Some(timeline) = &run.timeline else {
+        return Vec::new();
+    };
+    let mut highest: BTreeMap<u32, u64> = BTreeMap::new();
+    for seen in timeline.replicas.values().flatten() {
+        let index = highest.entry(seen.second).or_default();
+        *index = seen.applied_index.unwrap_or(0).max(*index);
+    }
+    let second = |seen: &ReplicaSecond| {
+        let unapplied = highest[&seen.second] - seen.applied_index?;
+        Some(Second {
+            begins_s: f64::from(seen.second),
+            leads: seen.leads(),
+            term: seen.term?,
+            lag: seen.lag_entries.unwrap_or(0).min(unapplied) as f64,
+            unapplied: unapplied as f64,
+        })
+    };
+    let lane = |(id, seconds): (&u64, &Vec<ReplicaSecond>)| {
+        let mut faults = Vec::new();
+        for (kind, letter) in LETTERS {
+            let own = run.events.iter().filter(|event| concerns(event, *id));
+            let bands = bands(own, kind.begin(), kind.end(), run.any().duration_s);
+            faults.extend(bands.into_iter().map(|(from, to)| (from, to, letter)));
+        }
+        faults.sort_by(|one, other| one.0.total_cmp(&other.0));
+        Replica {
+            label: format!("replica {id}"),
+            seconds: seconds.iter().filter_map(second).collect(),
+            faults,
+        }
+    };
+    timeline.replicas.iter().map(lane).collect()
+}
+
+/// Whether an event belongs into a replica's lane. A partition belongs to the replicas that lose the most links, which
+/// are the smaller side. Its detail lists the links: `1–2 3→1`.
+fn concerns(event: &EventRow, id: u64) -> bool {
+    if event.replica != 0 {
+        return event.replica == id;
+    }
+    let links = event
+        .detail
+        .split(' ')
+        .filter_map(|word| word.split_once(['–', '→']));
+    let mut lost: BTreeMap<u64, usize> = BTreeMap::new();
+    for end in links
+        .flat_map(<[&str; 2]>::from)
+        .filter_map(|end| end.parse().ok())
+    {
+        *lost.entry(end).or_default() += 1;
+    }
+    // The end of a fault lists no links, and so reaches every lane.
+    lost.get(&id) == lost.values().max()
+}
+
+/// Returns when faults of one kind began and ended, in seconds. The event that ends a replica's
+/// fault has the replica's id; the one that ends a fault of links has a detail with which the
+/// detail of its beginning starts. Faults without an end lasted until the load was over.
+fn bands<'a>(
+    events: impl Iterator<Item = &'a EventRow>,
+    begin: EventKind,
+    end: EventKind,
+    end_s: f64,
+) -> Vec<(f64, f64)> {
+    let mut open: Vec<&EventRow> = Vec::new();
+    let mut bands = Vec::new();
+    for event in events {
+        if event.event == begin {
+            open.push(event);
+        } else if event.event == end {
+            let ends = |begun: &&EventRow| {
+                let of_links = begun.replica == 0 && begun.detail.starts_with(&event.detail);
+                begun.replica == event.replica && (begun.replica > 0 || of_links)
+            };
+            if let Some(at) = open.iter().position(ends) {
+                bands.push((open.remove(at).at_s, event.at_s));
+            }
+        }
+    }
+    bands.extend(open.iter().map(|begun| (begun.at_s, end_s.max(begun.at_s))));
+    bands.sort_by(|one, other| one.0.total_cmp(&other.0));
+    bands
+}
+
+#[cfg(test)]
+mod tests {
+    use telegraft_formats::results::SCHEMA_VERSION;
+
+    use super::*;
+
+    fn event(at_s: f64, event: &str, replica: u64, detail: &str) -> EventRow {
+        EventRow {
+            schema_version: SCHEMA_VERSION,
+            run_id: "r".to_owned(),
+            at_s,
+            event: event.into(),
+            replica,
+            detail: detail.to_owned(),
+        }
+    }
+
+    #[test]
+    fn a_partition_is_shown_at_its_smaller_side() {
+        for (links, expected) in [
+            ("2→1 3→1 4→1 5→1", &[1][..]),
+            ("1–2 1–3 1–5 2–4 3–4 4–5", &[1, 4]),
+            ("4–5", &[4, 5]),
+        ] {
+            let cut = event(
+                1.0,
+                "partition",
+                0,
+                &format!("partition: in silence: {links} (2 leads)"),
+            );
+            let shown: Vec<u64> = (1..=5).filter(|id| concerns(&cut, *id)).collect();
+            assert_eq!(shown, expected, "{links}");
+        }
+    }
+
+    #[test]
+    fn faults_are_matched_with_their_own_ends() {
+        let events = [
+            event(1.0, "kill", 1, "kill -9 of the leader: replica 1 (1 leads)"),
+            event(1.5, "loss", 0, "loss on all links: 20 %: 1–2 (2 leads)"),
+            event(2.0, "kill", 2, "kill -9 of a follower: replica 2 (3 leads)"),
+            event(
+                2.5,
+                "partition",
+                0,
+                "partition: a ring, in silence: 1–3 (3 leads)",
+            ),
+            event(3.0, "start", 2, ""),
+            event(3.5, "mend", 0, "partition: a ring, in silence"),
+            event(4.0, "start", 1, ""),
+            event(5.0, "pause", 3, "pause of the leader: replica 3 (3 leads)"),
+        ];
+        let of = |begin, end| bands(events.iter(), begin, end, 10.0);
+        assert_eq!(
+            of(EventKind::Kill, EventKind::Start),
+            [(1.0, 4.0), (2.0, 3.0)]
+        );
+        assert_eq!(of(EventKind::Partition, EventKind::Mend), [(2.5, 3.5)]);
+        // The end of the fault is missing.
+        assert_eq!(of(EventKind::Loss, EventKind::Mend), [(1.5, 10.0)]);
+        assert_eq!(of(EventKind::Pause, EventKind::Resume), [(5.0, 10.0)]);
+        assert!(of(EventKind::Delay, EventKind::Mend).is_empty());
+    }
+}

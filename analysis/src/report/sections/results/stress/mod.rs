@@ -1,0 +1,58 @@
+//! Whether all replicas are consistent at any time under stress, according to the runs of
+//! `telegraft stress`.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `answer.rs` | the answer in sentences, with the facts behind it |
+//! | `tables.rs` | runs, faults, operations, staleness |
+//! | `violations.rs` | broken rules, with lines of the history |
+//! | `figure.rs` | the replicas, the faults and the sends over time |
+
+mod answer;
+mod figure;
+mod tables;
+mod violations;
+
+pub(crate) use answer::{
+    effective_faults, longest_outage, main_findings, on_unknown_sends, values, verdict,
+};
+
+use super::situations;
+use crate::report::document::{Section, Text};
+use crate::report::wording::context::Context;
+
+/// What the check compares.
+const CHECKED: &str = "\
+*What is checked.* Clients record each operation before they send it and after it is answered. \
+At the end all faults are healed, and every room is read from every replica that can be read. The check looks for \
+one order of all messages that explains every answer. In this order each acknowledged message \
+appears exactly once, without gaps in its room, and after every message that was acknowledged \
+before it was sent. No read returns a message that nobody sent, or whose send had failed. Every \
+page and inbox is the part of the order that it claims to be. Linearizable and lease reads miss \
+nothing that was acknowledged before they began. The digests of replicas are equal at equal log \
+indexes. Local reads may be old; their age is measured. The threats to validity say what the \
+check cannot see.";
+
+/// Returns the section, which is empty without stress runs and situations.
+pub(crate) fn section(context: &Context<'_>) -> Section {
+    let title = "Are all replicas consistent at any time?";
+    let mut section = Section::new("stress", title);
+    let mut scripted = Section::new("situations", "Scripted situations");
+    let verdict = situations::verdict(context.for_answers());
+    scripted.list(Vec::from_iter(verdict.map(|it| Text::plain(it.1))));
+    scripted.table(situations::table(context));
+    section.section(scripted);
+    if context.data.stress.is_empty() {
+        return section;
+    }
+    section.list(answer::findings(context));
+    section.figures(figure::figures(context));
+    section.table(tables::staleness(context));
+    section.table(tables::runs(context));
+    // These tables add up the runs, and name no system.
+    section.table(tables::faults(context.for_answers()));
+    section.table(tables::operations(context.for_answers()));
+    section.paragraph(Text::parse(CHECKED));
+    section.section(violations::section(context));
+    section
+}

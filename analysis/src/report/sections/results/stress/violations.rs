@@ -1,0 +1,150 @@
+//! Violations, with the lines of the history that contradict each other.
+
+use telegraft_formats::results::stress::StressVerdict;
+use telegraft_history::{Excerpt, USUAL_CAUSE, Violation};
+
+use super::tables::marked;
+use crate::input::stress::{Stress, StressAnswer};
+use crate::number::count;
+use crate::report::document::{Block, Cell, Column, Picture, Section, Table, Text};
+use crate::report::wording::cells::warning;
+use crate::report::wording::context::Context;
+
+/// The maximum number of violations per run that are shown with their lines. The verdict file has
+/// all of them.
+const MAX_SHOWN: usize = 3;
+
+/// The maximum number of lines in an excerpt.
+const MAX_LINES: usize = 40;
+
+/// The maximum number of characters in a line of an excerpt, or in a reason.
+const MAX_LINE: usize = 240;
+
+const CAPTION: &str = "\
+Violations by rule. *Explained*: how many of them the run's verdict file explains with lines of \
+the history.";
+
+/// Returns a section with a table of the broken rules, and the first violations of each run.
+pub(super) fn section(context: &Context<'_>) -> Section {
+    let mut section = Section::new("violations", "What was broken");
+    let stress = context.data.stress.iter();
+    let violated = stress.filter(|stress| stress.answer() == StressAnswer::Violated);
+    let violated = Vec::from_iter(violated.filter_map(|it| Some((it, it.verdict.as_ref()?))));
+    section.table(table(&violated));
+    for (stress, verdict) in violated {
+        if verdict.wrong_answers > 0 {
+            let examples = verdict.wrong_examples.iter().take(MAX_SHOWN);
+            let name = &stress.name;
+            let wrong = |text| warning(format!("{name}: a wrong answer: {text}"));
+            let examples = examples.map(|text| wrong(first_line(text)));
+            section.warnings(examples.collect());
+        }
+        for (nth, violation) in verdict.check.violations.iter().take(MAX_SHOWN).enumerate() {
+            add_violation(stress, nth, violation, &mut section);
+        }
+        let more = verdict.check.violations.len().saturating_sub(MAX_SHOWN);
+        if more > 0 {
+            section.paragraph(
+                Text::plain(format!("{more} more of {} are explained in ", stress.name))
+                    .then(Text::code(format!("verdict/{}.json", stress.run_id)))
+                    .then(Text::plain(".")),
+            );
+        }
+    }
+    section
+}
+
+fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
+    let columns = [
+        Column::text("run", "run"),
+        Column::text("rule", "rule"),
+        Column::number("violations", "violations", ""),
+        Column::number("explained", "explained", ""),
+    ];
+    let mut table = Table::new("stress-violations", Text::parse(CAPTION), &columns);
+    for (stress, verdict) in violated {
+        let mut row = |rule: &str, n: u64, explained: usize| {
+            table.row(vec![
+                Cell::text(marked(stress)),
+                Cell::text(rule),
+                Cell::count(n),
+                Cell::count(explained as u64),
+            ]);
+        };
+        for (rule, n) in &verdict.check.violated {
+            row(rule, *n, explained(verdict, rule));
+        }
+        if verdict.wrong_answers > 0 {
+            let examples = verdict.wrong_examples.len();
+            row("wrong answer", verdict.wrong_answers, examples);
+        }
+    }
+    table
+}
+
+fn explained(verdict: &StressVerdict, rule: &str) -> usize {
+    let violations = verdict.check.violations.iter();
+    violations
+        .filter(|violation| violation.rule == rule)
+        .count()
+}
+
+fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &mut Section) {
+    let what = first_line(&violation.text);
+    let text = format!("{}: {}: {what}", stress.name, violation.rule);
+    section.warnings(vec![warning(text)]);
+    let lines = lines(violation);
+    if !lines.is_empty() {
+        section.code("text", lines);
+    }
+    let picture = stress.pictures.iter().find(|picture| picture.nth == nth);
+    section.blocks.extend(picture.map(|picture| {
+        Block::Picture(Picture {
+            file: picture.file.clone(),
+            alt: format!("The operations of this violation over time: {what}"),
+            svg: picture.svg.clone(),
+        })
+    }));
+}
+
+fn first_line(text: &str) -> &str {
+    text.lines().next().unwrap_or_default()
+}
+
+pub(super) fn cut(line: &str) -> String {
+    if line.chars().count() > MAX_LINE {
+        line.chars().take(MAX_LINE).collect::<String>() + "…"
+    } else {
+        line.to_owned()
+    }
+}
+
+/// Returns the lines of the excerpt with the usual cause, or the rest of the violation's text if there is none.
+fn lines(violation: &Violation) -> String {
+    let all: Vec<String> = match violation.excerpt.as_slice() {
+        [] => violation.text.lines().skip(1).map(cut).collect(),
+        excerpt => excerpt.iter().map(|line| cut(&of_excerpt(line))).collect(),
+    };
+    let mut shown = all[..all.len().min(MAX_LINES)].to_vec();
+    if all.len() > shown.len() {
+        shown.push(format!("… and {} more lines", all.len() - shown.len()));
+    }
+    if !violation.excerpt.is_empty() {
+        let text = violation.text.lines().map(str::trim_start);
+        shown.extend(text.filter(|line| line.starts_with(USUAL_CAUSE)).map(cut));
+    }
+    shown.join("\n")
+}
+
+/// For example `   4,711   12.345678 s  process 3   ok      read of room 7: …`.
+fn of_excerpt(line: &Excerpt) -> String {
+    let seconds = line.at_ns as f64 / 1e9;
+    let who = line.process.map(|process| format!("process {process}"));
+    let who = who.unwrap_or_default();
+    let number = count(line.line as u64);
+    let text = &line.text;
+    format!(
+        "{number:>9} {seconds:>12.6} s  {who:<13} {:<6} {text}",
+        line.kind
+    )
+}

@@ -1,0 +1,213 @@
+//! Several systems side by side.
+
+use telegraft_formats::results::{Operation, ReadConsistency};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::Promise;
+use telegraft_formats::workload::Kind;
+
+use crate::groups::differences::same_but_system;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::input::system::is_default;
+use crate::lists::{distinct, grouped_by_fit, listed};
+use crate::number::{Number, spread};
+use crate::report::document::{Cell, Column, Table, Text, are_unknown};
+use crate::report::wording::cells::{self, estimate, rounded};
+use crate::report::wording::context::{Context, kind_of_trials};
+use crate::report::wording::phrases::{self, PER_SECOND, main_op, mix};
+use crate::report::wording::trials;
+
+const CAPTION: &str = "\
+*Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
+counted; *unknown* if the counts do not tell. *Not used here*: what these runs do without, although the system may offer it: an \
+*order* of a room's messages, that a message is there only *once* if it is sent again after an error, or *fresh reads* that see \
+every acknowledged message. A *ratio* divides the throughput by that of the row that it is *compared with*";
+
+/// The fewest flushes for each write of a system that syncs first.
+const SYNCED: f64 = 0.9;
+/// The most flushes for each write of a system that does not. Other programs sync sometimes, too.
+const NOT_SYNCED: f64 = 0.5;
+
+/// Returns the configurations of other systems that ran the same load as `one`.
+pub(crate) fn beside<'c, 'a>(
+    context: &'c Context<'a>,
+    one: &'c Group<'a>,
+) -> impl Iterator<Item = &'c Group<'a>> {
+    let groups = context.groups.iter();
+    groups.filter(move |other| same_but_system(one, other))
+}
+
+/// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this key does not depend on the
+/// order of the runs.
+fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
+    let unusual = Setting::further().filter(|it| it.is_unusual(group.any()));
+    (unusual.count(), &group.any().config_hash)
+}
+
+/// Returns the configuration of the default system with which another system is compared. Several fit if they differ in a
+/// setting that the other system lacks, such as the transport.
+fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
+    let ours = beside(context, group).filter(|it| is_default(it.any()));
+    ours.min_by_key(|it| plainest_first(it))
+}
+
+/// Sorts by workload, and puts configurations that differ only in the system next to each other.
+/// The default system comes first.
+pub(crate) fn side_by_side<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Vec<&'c Group<'a>>> {
+    // The grouping below puts each configuration into the first set that fits. Sort the default system's plainest configuration
+    // first, so that other systems land beside the one that they are compared with.
+    let mut groups = groups.to_vec();
+    for of_workload in groups.chunk_by_mut(|one, other| one.any().workload == other.any().workload)
+    {
+        of_workload.sort_by_key(|group| (!is_default(group.any()), plainest_first(group).0));
+    }
+    grouped_by_fit(groups, |set, group| {
+        set.iter().all(|it| same_but_system(it, group))
+    })
+}
+
+/// Returns whether a system syncs a write before it acknowledges it. This uses the median of the trials, because other
+/// programs' flushes can distort a single count.
+pub(crate) fn synced(group: &Group<'_>) -> &'static str {
+    let runs = group.runs.iter();
+    match spread(runs.filter_map(|run| run.any().flushes_per_write)) {
+        Some(counts) if counts.median >= SYNCED => "yes",
+        Some(counts) if counts.median <= NOT_SYNCED => "no",
+        _ => "unknown",
+    }
+}
+
+/// Lists the promises that a configuration does without.
+fn not_used(group: &Group<'_>) -> String {
+    let (row, promises) = (group.any(), group.any().promises());
+    let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
+    let has_reads = group
+        .operations()
+        .into_iter()
+        .any(|op| reads.iter().any(|read| op == read));
+    let is_fresh = promises.has(Promise::FreshReads) && row.consistency != ReadConsistency::Local;
+    let all = [
+        ("order", promises.has(Promise::Order)),
+        ("once", promises.has(Promise::Once)),
+        ("fresh reads", is_fresh || !has_reads),
+    ];
+    let missing = all.iter().filter(|(_, has)| !has).map(|(name, _)| *name);
+    match missing.collect::<Vec<&str>>().as_slice() {
+        [] => "–".to_owned(),
+        names => names.join(", "),
+    }
+}
+
+/// Compares the subject with other systems in one sentence.
+pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    let rate = |group: &Group<'_>| group.throughput(main_op(group)).map(rounded);
+    let usual = context.usual_groups().into_iter();
+    let closed = usual.filter(|group| !group.is_open() && context.is_subject(group));
+    for usual in closed {
+        let all: Vec<_> = std::iter::once(usual)
+            .chain(beside(context, usual))
+            .collect();
+        let mut rates: Vec<(String, _)> = all
+            .iter()
+            .filter_map(|group| Some((group.any().system.to_string(), rate(group)?)))
+            .collect();
+        if rates.len() < 2 {
+            continue;
+        }
+        rates.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
+        let rates = rates
+            .iter()
+            .enumerate()
+            .map(|(nth, (name, rate))| match nth {
+                0 => format!("{name} handles {rate}{PER_SECOND}"),
+                _ => format!("{name} {rate}"),
+            });
+        let mut load = phrases::load(context, usual, &[]);
+        load.insert(0, mix(context, usual));
+        return Some(format!(
+            "On {} ({}), {}, in {}.",
+            Setting::Replicas.phrase(usual.any()),
+            load.join(", "),
+            listed(&rates.collect::<Vec<_>>(), "and"),
+            trials::extent(&all)?
+        ));
+    }
+    None
+}
+
+/// Lists the systems with their results and promises.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("workload", "workload"),
+        Column::text("system", "system"),
+        Column::number("ops_per_s", "operations/s", ""),
+        Column::interval("ops_per_s_95", "95 % interval", ""),
+        Column::number("p50_ms", "p50", "ms"),
+        Column::number("p99_ms", "p99", "ms"),
+        Column::text("synced", "synced"),
+        Column::text("not_used_here", "not used here"),
+        Column::number("ops_per_s_ratio", "ratio", ""),
+        Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
+        Column::text("ops_per_s_ratio_to", "compared with"),
+        Column::text("ops_per_s_ratio_from", "ratio from"),
+    ];
+    // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
+    // settings.
+    let is_compared = |group: &&Group<'_>| {
+        let rows = context
+            .groups
+            .iter()
+            .filter(|it| !it.is_baseline())
+            .map(Group::any);
+        let mut others = rows.filter(|row| !is_default(row));
+        !group.is_baseline() && others.any(|row| row.workload == group.any().workload)
+    };
+    let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
+    let groups = side_by_side(&groups).concat();
+    let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
+    let mut table = context.table("systems", &caption, &groups, &columns);
+    let others = groups
+        .iter()
+        .map(|it| it.any())
+        .filter(|row| !is_default(row));
+    let versions = distinct(
+        others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
+    );
+    for group in groups {
+        let row = group.any();
+        let op = main_op(group);
+        let [rate, interval] = estimate(group.throughput(op));
+        let at = |per_mille| cells::latency(cells::response(group, op, per_mille));
+        let ours = reference(context, group);
+        let found = ours.and_then(|ours| difference(group, ours, op, Metric::OkPerS));
+        let [ratio, ratio_interval] = cells::ratio(found, Number::sig3);
+        let nth = table.rows.len();
+        table.set_rates.extend(group.is_open().then_some(nth));
+        table.row(vec![
+            Cell::text(&row.workload),
+            cells::system(group),
+            rate,
+            interval,
+            at(500),
+            at(990),
+            Cell::text(synced(group)),
+            Cell::text(not_used(group)),
+            ratio,
+            ratio_interval,
+            found
+                .and(ours)
+                .map_or(Cell::Unknown, |it| Cell::text(it.system())),
+            cells::own_figures(found),
+        ]);
+    }
+    if !versions.is_empty() {
+        let versions = listed(&versions, "and");
+        table
+            .notes
+            .push(Text::plain(format!("Versions: {versions}.")));
+    }
+    table.without_columns(|column, cells| {
+        column.key.starts_with("ops_per_s_ratio") && are_unknown(cells)
+    })
+}

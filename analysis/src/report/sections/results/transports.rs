@@ -1,0 +1,126 @@
+//! Throughput over HTTP and on a WebSocket, each beside its own ceiling.
+
+use telegraft_formats::settings::Setting;
+
+use super::speed::{own_figures, share_of_ceiling};
+use crate::groups::differences::differing;
+use crate::groups::group::{Group, ceiling};
+use crate::groups::settings::Aspect;
+use crate::lists::listed;
+use crate::report::document::{Cell, Column, Table};
+use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::{self, is_socket, main_op, over_transport};
+
+const CAPTION: &str = "\
+Over HTTP, each client has a connection of its own. On a WebSocket, up to 1,024 clients share one. *Ceiling*: what the same \
+server handles without consensus and log, with the same clients and the same transport.";
+
+const COLUMNS: [Column; 10] = [
+    Column::text("workload", "workload"),
+    Column::text("transport", "transport"),
+    Column::text("replicas", "replicas"),
+    Column::number("ops_per_s", "throughput", "ops/s"),
+    Column::interval("ops_per_s_95", "95 % interval", "ops/s"),
+    Column::number("ceiling_per_s", "ceiling", "ops/s"),
+    Column::number("of_ceiling_percent", "of ceiling", "%"),
+    Column::number("p50_ms", "p50", "ms"),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::text("of_ceiling_from", "of ceiling from").page_only(),
+];
+
+/// Returns the configuration that has the load of `usual` on a WebSocket, if it has a ceiling.
+pub(crate) fn on_socket<'c, 'a>(
+    context: &'c Context<'a>,
+    usual: &Group<'_>,
+) -> Option<&'c Group<'a>> {
+    let is_transport =
+        |aspect| matches!(aspect, Aspect::Of(Setting::Transport) | Aspect::Connections);
+    context.groups.iter().find(|group| {
+        differing(group, usual).is_some_and(|changed| changed.iter().all(|it| is_transport(it.0)))
+            && is_socket(group)
+            && !is_socket(usual)
+            && ceiling(group, &context.groups).is_some()
+    })
+}
+
+/// Returns the usual configurations that have a ceiling, and then their loads on a WebSocket.
+pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let mut usual = context.usual_groups();
+    usual.retain(|group| ceiling(group, &context.groups).is_some());
+    let sockets: Vec<_> = usual
+        .iter()
+        .filter_map(|it| on_socket(context, it))
+        .collect();
+    [usual, sockets].concat()
+}
+
+/// Returns a table without rows, unless both transports were measured.
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let mut groups = with_ceilings(context);
+    if groups
+        .iter()
+        .all(|it| is_socket(it) == is_socket(groups[0]))
+    {
+        groups.clear();
+    }
+    let mut table = context.table("transports", CAPTION, &groups, &COLUMNS);
+    for group in groups {
+        let (row, op) = (group.any(), main_op(group));
+        let [rate, interval] = estimate(group.throughput(op));
+        let [most, _] = estimate(ceiling(group, &context.groups).and_then(|it| it.throughput(op)));
+        let share = share_of_ceiling(group, op, context);
+        let pooled = group.latencies(op, "");
+        table.row(vec![
+            Cell::text(&row.workload),
+            Cell::text(Setting::Transport.amount(row)),
+            Cell::text(row.replicas.to_string()),
+            rate,
+            interval,
+            most,
+            share.map_or(Cell::Unknown, |share| {
+                Cell::Number(percent_of_ceiling(share.ratio))
+            }),
+            cells::pooled(pooled.as_deref(), 500),
+            cells::pooled(pooled.as_deref(), 990),
+            cells::own_figures(share),
+        ]);
+    }
+    table.without_empty_columns()
+}
+
+/// Returns a sentence for each transport: its ceiling, and how close the cluster comes to it.
+pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
+    let groups = with_ceilings(context);
+    let sentence = |same: &[&Group<'_>]| {
+        let (mut rates, mut shares) = (Vec::new(), Vec::new());
+        for group in same {
+            let op = main_op(group);
+            let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);
+            let unit = if rates.is_empty() {
+                " operations a second"
+            } else {
+                ""
+            };
+            let clients = Setting::Clients.phrase(group.any());
+            rates.push(format!(
+                "{rate}{unit} ({}, {clients})",
+                group.any().workload
+            ));
+            let share = share_of_ceiling(group, op, context)?;
+            shares.push(format!(
+                "{} %{}",
+                percent_of_ceiling(share.ratio),
+                own_figures(share)
+            ));
+        }
+        Some(phrases::capitalised(&format!(
+            "{}, the ceiling is {}, and the cluster reaches {} of it.",
+            over_transport(same[0]),
+            listed(&rates, "and"),
+            listed(&shares, "and")
+        )))
+    };
+    let by_transport = groups.chunk_by(|one, other| is_socket(one) == is_socket(other));
+    by_transport.filter_map(sentence).collect()
+}

@@ -1,0 +1,216 @@
+//! Tables with a row for each run or directory.
+
+use telegraft_formats::results::RunRow;
+use telegraft_formats::results::cause::Cause;
+
+use crate::groups::limit::{Limit, limit, limiting_host};
+use crate::input::data::Data;
+use crate::input::run::{Run, unusual_values};
+use crate::report::document::{Cell, Column, MARK, Table, Text, UNKNOWN};
+use crate::report::wording::cells::{marked, ms};
+use crate::report::wording::context::Context;
+
+const RUNS_CAPTION: &str = "\
+The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ count in \
+no other table.";
+
+const VALIDITY_CAPTION: &str = "\
+99th percentiles. *Schedule lag*: how late operations were released. *Queue*: how long \
+operations that were due waited for a connection. *Generator delay*: how late the generator's \
+own runtime was. *Machine*: the share of all processors' time that the busiest machine used, and \
+that the host of a virtual machine gave to others (⚠ if it was more than a tenth). *Limited by*: the scarce resource, and \
+the share of the time for which it was used. An open loop that did all that it was offered was \
+limited by nothing. For shards, the highest value of any generator.";
+
+const SLO_CAPTION: &str = "Whether each run met what its workload requires. A configuration is judged on its valid trials together, so it can meet an SLO that one run missed.";
+
+const SHARDS_CAPTION: &str = "\
+Several generators shared the load of these runs. Their counts and histograms are added, and \
+percentiles are taken from the sum. Rates count from the start of the first generator to the end \
+of the last, or over the longest run if only their own clocks say that they started far apart. Runs that lack a shard \
+are marked ⚠ and count in no other table.";
+
+const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
+
+/// Returns the distinct values of a column in a run's rows.
+fn distinct_values<'a>(run: &'a Run, value: impl Fn(&'a RunRow) -> &'a str) -> String {
+    unusual_values(run.rows.iter().map(|row| value(row)), "")
+}
+
+/// The results of the runs that have SLOs.
+pub(super) fn slos(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("run", "run"),
+        Column::text("slo", "SLO"),
+        Column::text("verdict", "verdict"),
+    ];
+    let mut table = Table::new("slos", Text::parse(SLO_CAPTION), &columns);
+    for run in &context.data.runs {
+        let results = distinct_values(run, |row| row.slo.as_str());
+        if !results.is_empty() {
+            // Rows that missed an SLO have a text that is no known word.
+            let missed = run.rows.iter().any(|row| !row.slo.is_known());
+            let mark = if missed { "⚠ " } else { "" };
+            table.row(vec![
+                Cell::text(marked(run)),
+                Cell::text(format!("{mark}{results}")),
+                Cell::text(run.verdict()),
+            ]);
+        }
+    }
+    table
+}
+
+/// The measurements that decide whether a run is valid.
+pub(super) fn validity(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("run", "run"),
+        Column::text("verdict", "verdict"),
+        Column::number("schedule_lag_ms", "schedule lag", "ms"),
+        Column::number("queue_ms", "queue", "ms"),
+        Column::number("generator_delay_ms", "generator delay", "ms"),
+        Column::number("generator_cpu_cores", "generator CPU", "cores"),
+        Column::number("machine_busy_percent", "machine", "%"),
+        Column::number("machine_stolen_percent", "taken by the host", "%"),
+        Column::text("limit", "limited by"),
+        Column::text("steady", "steady"),
+    ];
+    let mut table = Table::new("validity", Text::parse(VALIDITY_CAPTION), &columns);
+    let mut measured = false;
+    for run in &context.data.runs {
+        let longest =
+            |value: fn(&RunRow) -> Option<u64>| run.rows.iter().filter_map(|row| value(row)).max();
+        let found = [
+            longest(|row| row.schedule_lag_p99_us),
+            longest(|row| row.queue_p99_us),
+            longest(|row| row.generator_delay_p99_us),
+        ];
+        let steady = distinct_values(run, |row| row.steady.as_str());
+        measured |= found.iter().any(Option::is_some) || !steady.is_empty();
+        let mut cells = vec![Cell::text(marked(run)), Cell::text(run.verdict())];
+        cells.extend(found.map(|us| Cell::number(us.map(ms))));
+        let row = run.any();
+        cells.push(Cell::number(Some(row.generator_cpu_cores)));
+        let shares = [row.machine_busy, row.machine_stolen];
+        measured |= shares.iter().any(Option::is_some);
+        let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
+        cells.extend([
+            busy,
+            if run.causes().iter().any(|it| matches!(it, Cause::Host(_))) {
+                stolen.marked()
+            } else {
+                stolen
+            },
+        ]);
+        cells.push(match limit(run) {
+            Some(Limit::By(resource, share)) => {
+                let host =
+                    limiting_host(run, resource).map_or(String::new(), |it| format!(" of {it}"));
+                Cell::text(format!("{resource}{host} ({:.0} %)", share * 100.0))
+            }
+            Some(Limit::Connections) => Cell::text("connections"),
+            Some(Limit::Nothing) => Cell::text("nothing"),
+            None => Cell::Unknown,
+        });
+        let is_short = !run.is_long() && steady.starts_with("not judged");
+        cells.push(if steady.is_empty() || is_short {
+            Cell::Unknown
+        } else {
+            Cell::text(steady)
+        });
+        table.row(cells);
+    }
+    if !measured {
+        table.rows.clear();
+    }
+    table.without_empty_columns()
+}
+
+/// The runs whose load came from several generators.
+pub(super) fn shards(data: &Data) -> Table {
+    let columns = [
+        Column::text("run", "run"),
+        Column::text("shards", "shards"),
+        Column::text("from", "from"),
+        Column::text("wrong", "what is wrong"),
+    ];
+    let mut table = Table::new("shards", Text::parse(SHARDS_CAPTION), &columns);
+    for run in &data.runs {
+        let Some(shares) = &run.shares else { continue };
+        let from = shares.found.iter();
+        let from = from.map(|(number, directory)| format!("{number}: {directory}"));
+        let apart = shares.apart;
+        let apart = apart.map(|apart| format!("they began {:.1} s apart", apart.seconds));
+        let wrong = (!shares.complete()).then(|| shares.wrong());
+        let wrong: Vec<String> = wrong.into_iter().chain(apart).collect();
+        let wrong = match wrong.as_slice() {
+            [] => UNKNOWN.to_owned(),
+            wrong => format!("{MARK} {}", wrong.join("; ")),
+        };
+        table.row(vec![
+            Cell::text(marked(run)),
+            Cell::text(shares.count()),
+            Cell::text(from.collect::<Vec<String>>().join(", ")),
+            Cell::text(wrong),
+        ]);
+    }
+    table
+}
+
+/// The directories, if there are several.
+pub(super) fn directories(data: &Data) -> Table {
+    let columns = [
+        Column::text("directory", "directory"),
+        Column::text("started", "started"),
+        Column::text("runs", "runs"),
+    ];
+    let mut table = Table::new("directories", Text::parse(DIRECTORIES_CAPTION), &columns);
+    for source in data.sources.iter().filter(|_| data.sources.len() > 1) {
+        let started = source.environment.as_ref().map(|e| e.started_at.clone());
+        table.row(vec![
+            Cell::text(&source.name),
+            Cell::text(started.unwrap_or(UNKNOWN.to_owned())),
+            Cell::text(source.runs.to_string()),
+        ]);
+    }
+    table
+}
+
+/// A row for each run.
+pub(super) fn runs(context: &Context<'_>) -> Table {
+    let columns = [
+        Column::text("run", "run"),
+        Column::text("verdict", "verdict"),
+        Column::text("audit", "audit"),
+        Column::number("ok_per_s", "throughput", "ops/s"),
+        Column::number("ok", "ok", ""),
+        Column::number("failed", "failed", ""),
+        Column::number("unknown", "unknown", ""),
+        Column::number("unfinished", "unfinished", ""),
+        Column::number("retries", "retries", ""),
+    ];
+    let mut caption = Text::parse(RUNS_CAPTION);
+    if !context.data.stress.is_empty() {
+        caption = caption.then(Text::plain(
+            " Stress runs are judged by their histories instead, and all of them count in the tables about stress.",
+        ));
+    }
+    let mut table = Table::new("every-run", caption, &columns);
+    for run in &context.data.runs {
+        table.row(vec![
+            Cell::text(marked(run)),
+            Cell::text(run.verdict()),
+            Cell::text(unusual_values(
+                run.rows.iter().map(|row| row.audit.as_str()),
+                "ok",
+            )),
+            Cell::number(Some(run.ok_per_s())),
+            Cell::count(run.total(|row| row.ok)),
+            Cell::count(run.total(|row| row.failed)),
+            Cell::count(run.total(|row| row.unknown)),
+            Cell::count(run.total(|row| row.unfinished)),
+            Cell::count(run.total(|row| row.retries)),
+        ]);
+    }
+    table
+}

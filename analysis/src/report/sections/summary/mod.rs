@@ -1,0 +1,93 @@
+//! The answer in short, which is the same in all formats.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `verdict.rs` | whether the replicas kept what was acknowledged |
+//! | `rows.rs` | the compared configurations |
+//! | `notes.rs` | how to read the rows |
+//! | `layout.rs` | where the warnings stand, and the tables behind the answers |
+
+mod layout;
+mod notes;
+mod rows;
+mod verdict;
+
+pub(crate) use layout::Layout;
+pub(crate) use notes::CEILING;
+pub(crate) use rows::Milliseconds;
+pub use rows::Row;
+use serde::Serialize;
+
+use super::answers::{Answer, Question};
+use super::results::replica_costs;
+use super::{topics, warnings};
+use crate::report::document::{Block, Figure, Section, Table, Text};
+use crate::report::wording::context::Context;
+
+/// The answer of a report in short: a verdict, a table, and one sentence for each question.
+///
+/// As JSON, numbers have all measured digits, and unknown values are `null`.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Summary {
+    /// Whether the replicas kept every acknowledged message; `None` if nobody checked.
+    pub consistent: Option<bool>,
+    /// The same as a sentence, with the number of runs that were checked.
+    pub verdict: String,
+    /// Problems that readers must not overlook, for example runs that do not count.
+    pub warnings: Vec<String>,
+    /// The compared configurations: one curve of the swept setting after the other.
+    pub rows: Vec<Row>,
+    /// One sentence for each question that the data answers.
+    pub answers: Vec<Answer>,
+    /// How to read the rows, and under which conditions they were measured.
+    pub notes: Vec<String>,
+}
+
+impl Summary {
+    pub(crate) fn new(context: &Context<'_>) -> Self {
+        let (consistent, verdict) = verdict::verdict(context);
+        let warnings = warnings::marked_sentences(context).into_iter();
+        let rows = rows::rows(context);
+        Summary {
+            consistent,
+            verdict,
+            warnings: warnings.map(|text| text.terminal()).collect(),
+            notes: notes::notes(context, &rows),
+            rows,
+            answers: topics::answers(context),
+        }
+    }
+
+    /// Returns the rows as a table.
+    pub(crate) fn table(&self) -> Table {
+        Table {
+            caption: Text::plain(self.notes.join(" ")),
+            ..rows::table(&self.rows)
+        }
+    }
+
+    /// Returns the summary for the start of a document. The plots are about the first answer.
+    pub(crate) fn blocks(&self, context: &Context<'_>, plots: Vec<Figure>) -> Vec<Block> {
+        let warnings = Layout::new(context).split(&self.warnings);
+        let [above, below] = warnings.map(|it| it.iter().map(Text::plain).collect());
+        let unfolded = |table: Table| (!table.is_empty()).then_some(Block::Table(table));
+        let mut answers = self.answers.iter().map(|answer| Text::plain(&answer.text));
+        let mut lead = Section::new("", "");
+        lead.blocks.push(Block::Answer(Text::plain(&self.verdict)));
+        lead.warnings(above);
+        lead.blocks.extend(unfolded(self.table()));
+        lead.blocks.extend(answers.next().map(Block::Answer));
+        lead.blocks.extend(unfolded(replica_costs::table(context)));
+        lead.list(answers.collect());
+        lead.warnings(below);
+        lead.figures(plots);
+        lead.blocks
+    }
+
+    /// Returns the answers to a question.
+    pub(crate) fn answers_to(&self, question: Question) -> impl Iterator<Item = &str> {
+        let answers = self.answers.iter();
+        let found = answers.filter(move |answer| answer.question == question);
+        found.map(|answer| answer.text.as_str())
+    }
+}

@@ -1,0 +1,233 @@
+//! The table of a summary.
+
+use serde::{Serialize, Serializer};
+use telegraft_formats::results::{LatencyUs, Percentile, SettingValue};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::systems::System;
+
+use crate::groups::differences::same_but_replicas;
+use crate::groups::group::Group;
+use crate::input::op::seen;
+use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, Text};
+use crate::report::sections::results::speed::share_of_ceiling;
+use crate::report::sections::results::systems;
+use crate::report::wording::audit::Audit;
+use crate::report::wording::cells::{self, estimate, ms, percent_of_ceiling};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::main_op;
+use crate::stats::Estimate;
+
+/// A row of a summary: one configuration with all its operations.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Row {
+    /// The name of the workload.
+    pub workload: String,
+    /// The system's name.
+    pub system: String,
+    /// The number of replicas; 0 for the baseline, which stores nothing.
+    pub replicas: usize,
+    /// Whether operations are due at their own times (an open loop). Then the rate is given, and
+    /// only the latencies depend on the system.
+    pub open_loop: bool,
+    /// The successful operations of all trials, divided by their seconds.
+    pub ops_per_s: Option<Estimate>,
+    /// `ops_per_s` as a fraction of what the baseline reaches under the same load.
+    pub of_ceiling: Option<Estimate>,
+    /// The median response time over all trials. In JSON, it is in milliseconds.
+    #[serde(rename = "p50_ms", serialize_with = "milliseconds")]
+    pub p50: LatencyUs,
+    /// The 99th percentile.
+    #[serde(rename = "p99_ms", serialize_with = "milliseconds")]
+    pub p99: LatencyUs,
+    /// The percentiles that the table shows.
+    #[serde(flatten, serialize_with = "further_percentiles")]
+    pub(crate) percentiles: Vec<(Percentile, LatencyUs)>,
+    /// The median time from a send until a member has the message, if it was measured.
+    #[serde(
+        rename = "seen_p50_ms",
+        serialize_with = "milliseconds",
+        skip_serializing_if = "is_unknown"
+    )]
+    pub(crate) seen_p50: LatencyUs,
+    /// The number of valid trials.
+    pub trials: usize,
+    /// The result of the audits.
+    pub audit: Audit,
+    /// The settings in which rows of one workload differ. All rows have the same ones.
+    pub(crate) settings: Vec<RowSetting>,
+    /// Whether these settings are those of the workload's usual configuration.
+    #[serde(skip)]
+    pub(crate) is_usual: bool,
+}
+
+/// A setting of a row.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(crate) struct RowSetting {
+    #[serde(rename = "name", serialize_with = "key")]
+    pub(crate) setting: Setting,
+    /// `None` if the row's system has no such setting.
+    pub(crate) value: Option<SettingValue>,
+    /// The name and the value: `8 clients`.
+    #[serde(skip)]
+    pub(crate) phrase: String,
+    /// Whether a label must name the value, because readers would not assume it.
+    #[serde(skip)]
+    pub(crate) is_named: bool,
+}
+
+fn key<S: Serializer>(setting: &Setting, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str(setting.names().key)
+}
+
+/// Writes the percentiles that have no field of their own.
+fn further_percentiles<S: Serializer>(
+    all: &[(Percentile, LatencyUs)],
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let fields = all
+        .iter()
+        .map(|(at, us)| (Column::percentile("", *at).key, Milliseconds(*us)));
+    serializer.collect_map(fields.filter(|it| !["p50_ms", "p99_ms"].contains(&it.0)))
+}
+
+/// A latency as JSON has it.
+#[derive(Debug, Serialize)]
+pub(crate) struct Milliseconds(#[serde(serialize_with = "milliseconds")] pub(crate) LatencyUs);
+
+fn is_unknown(latency: &LatencyUs) -> bool {
+    *latency == LatencyUs::None
+}
+
+fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::Ok, S::Error> {
+    match latency {
+        LatencyUs::Known(us) => serializer.serialize_f64(ms(*us)),
+        LatencyUs::BeyondTimeout => serializer.serialize_str(BEYOND_TIMEOUT),
+        LatencyUs::None => serializer.serialize_none(),
+    }
+}
+
+/// Returns for each workload the usual configuration, and those that differ only in the number of replicas or in
+/// the system. If only the baseline was measured, returns its groups.
+fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
+    let usual = context.usual_groups();
+    if usual.is_empty() {
+        return vec![context.groups.iter().filter(|g| g.is_baseline()).collect()];
+    }
+    let curve = |usual: &&'c Group<'a>| {
+        let groups = context.groups.iter();
+        let similar = groups.filter(|group| same_but_replicas(group, usual));
+        similar.chain(systems::beside(context, usual)).collect()
+    };
+    usual.iter().map(curve).collect()
+}
+
+/// Returns the groups of a summary: the curves of the swept settings, and then the usual ones.
+pub(super) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
+    let curves = swept.flat_map(|varied| context.curves(varied));
+    let mut found: Vec<&Group<'_>> = Vec::new();
+    for group in curves.chain(usual_curves(context)).flatten() {
+        if !found.iter().any(|known| std::ptr::eq(*known, group)) {
+            found.push(group);
+        }
+    }
+    found
+}
+
+pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
+    let groups = groups(context);
+    let usual: Vec<&Group<'_>> = usual_curves(context).concat();
+    let varies = |setting: &Setting| {
+        groups.iter().any(|one| {
+            let rows = groups.iter().map(|other| other.any());
+            setting.varies(rows.filter(|other| other.workload == one.any().workload))
+        })
+    };
+    let columns: Vec<Setting> = Setting::further().filter(varies).collect();
+    let row = |&group: &&Group<'_>| {
+        let op = main_op(group);
+        let setting = |setting: &Setting| RowSetting {
+            setting: *setting,
+            value: setting.of(group.any()),
+            phrase: setting.phrase(group.any()),
+            is_named: context.named(group).contains(setting),
+        };
+        let shown = context.data.percentiles_or(&[500, 990]).into_iter();
+        Row {
+            workload: group.any().workload.clone(),
+            system: group.any().system.to_string(),
+            replicas: group.any().replicas,
+            open_loop: group.is_open(),
+            ops_per_s: group.throughput(op),
+            of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
+            p50: cells::response(group, op, 500),
+            p99: cells::response(group, op, 990),
+            percentiles: shown
+                .map(|at| (at, cells::response(group, op, at)))
+                .collect(),
+            seen_p50: cells::response(group, &seen(), 500),
+            trials: group.counted.len(),
+            audit: Audit::of(group),
+            settings: columns.iter().map(setting).collect(),
+            is_usual: usual.iter().any(|it| std::ptr::eq(*it, group)),
+        }
+    };
+    groups.iter().map(row).collect()
+}
+
+/// Returns the rows as a table. It names the system only if there are others than the default.
+pub(super) fn table(rows: &[Row]) -> Table {
+    let mut columns = vec![
+        Column::text("workload", "workload"),
+        Column::text("system", "system"),
+        Column::text("replicas", "replicas"),
+    ];
+    let settings = rows.first().into_iter().flat_map(|row| &row.settings);
+    let names = settings.map(|it| it.setting.names());
+    columns.extend(names.map(|names| Column::text(names.key, names.head)));
+    columns.extend([
+        Column::number("seen_p50_ms", "seen p50", "ms"),
+        Column::number("ops_per_s", "operations/s", ""),
+        Column::interval("ops_per_s_95", "95 % interval", ""),
+        Column::number("of_ceiling_percent", "of ceiling", "%"),
+    ]);
+    let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);
+    columns.extend(shown.map(|it| Column::percentile("", it.0)));
+    columns.push(Column::text("audit", "audit"));
+    let mut table = Table::new("summary", Text::default(), &columns);
+    let others = rows
+        .iter()
+        .any(|row| row.system != System::default().to_string());
+    for row in rows {
+        let [rate, interval] = estimate(row.ops_per_s);
+        let mut cells = vec![
+            Cell::text(&row.workload),
+            if others {
+                Cell::text(&row.system)
+            } else {
+                Cell::Unknown
+            },
+            match row.replicas {
+                0 => Cell::Unknown,
+                n => Cell::text(n.to_string()),
+            },
+        ];
+        let values = row.settings.iter().map(|it| it.value.as_ref());
+        cells.extend(values.map(|it| it.map_or(Cell::Unknown, |it| Cell::text(it.to_string()))));
+        cells.extend([
+            cells::latency(row.seen_p50),
+            rate,
+            interval,
+            row.of_ceiling.map_or(Cell::Unknown, |share| {
+                Cell::Number(percent_of_ceiling(share))
+            }),
+        ]);
+        cells.extend(row.percentiles.iter().map(|it| cells::latency(it.1)));
+        cells.push(row.audit.cell());
+        let at = table.rows.len();
+        table.usual_rows.extend(row.is_usual.then_some(at));
+        table.set_rates.extend(row.open_loop.then_some(at));
+        table.row(cells);
+    }
+    table.without_empty_columns()
+}

@@ -1,0 +1,101 @@
+//! Whether the replicas kept what was acknowledged.
+
+use telegraft_formats::results::AuditResult;
+
+use crate::input::run::Run;
+use crate::report::document::MARK;
+use crate::report::sections::results::{situations, stress};
+use crate::report::wording::audit::{finding, systems_audited_in_part};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
+
+/// Returns the verdict of a report. That on a user's program sees only its results, and then names each other system that failed.
+pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
+    let (mut consistent, mut text) = judged(context.for_answers());
+    if context.data.of_program.is_some() {
+        for other in context.data.of_others() {
+            if let (Some(false), found) = judged(&Context::new(&other)) {
+                text += &format!(" Another system, {}, failed. {found}", other.subject.name());
+                consistent = Some(false);
+            }
+        }
+    }
+    (consistent, text)
+}
+
+/// Returns whether the replicas kept what was acknowledged, and the same in sentences. The worst evidence decides, and leads.
+fn judged(context: &Context<'_>) -> (Option<bool>, String) {
+    let (data, stressed) = (context.data, stress::verdict(context));
+    let has_failed = data
+        .runs
+        .iter()
+        .any(|run| !run.is_stress() && !run.audit_fine());
+    // The history of a stress run shows more than an audit after the load.
+    let audits_matter = has_failed || stressed.is_none() && !data.runs.is_empty();
+    let mut found = Vec::from_iter(audits_matter.then(|| audits(context)));
+    found.extend(stressed);
+    if let Some(row) = data.failed_audits.first()
+        && found.iter().all(|it| it.0 != Some(false))
+    {
+        let (run, finding) = (&row.run_id, &row.audit);
+        let text = format!("{MARK} Inconsistent: the audit of {run} failed: {finding}.");
+        found.push((Some(false), text));
+    }
+    found.extend(situations::verdict(context));
+    found.sort_by_key(|it| (it.0 != Some(false), it.0));
+    let Some(&(worst, _)) = found.first() else {
+        return audits(context);
+    };
+    let texts = found.into_iter().filter(|it| it.0 == worst).map(|it| it.1);
+    (worst, Vec::from_iter(texts).join(" "))
+}
+
+fn audits(context: &Context<'_>) -> (Option<bool>, String) {
+    let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
+    let clusters = || runs().filter(|run| run.has_replicas_to_audit());
+    if clusters().next().is_none() {
+        let why = match runs().next() {
+            Some(_) => "No cluster was measured, so there was nothing to audit.",
+            None => "There are no results.",
+        };
+        return (None, why.to_owned());
+    }
+    let wrong: Vec<&Run> = clusters().filter(|run| !run.audit_fine()).collect();
+    let audited = clusters().filter(|run| run.audited()).count();
+    let is_impossible = |run: &Run| finding(run).starts_with(AuditResult::IMPOSSIBLE);
+    // What an audit has found matters more than that another could not be made.
+    if let Some(run) = wrong.iter().min_by_key(|run| is_impossible(run)) {
+        let found = finding(run);
+        let (answer, word) = if is_impossible(run) {
+            (None, "Unknown")
+        } else {
+            (Some(false), "Inconsistent")
+        };
+        let (failed, all) = (wrong.len(), wrong.len() + audited);
+        let text = format!(
+            "{MARK} {word}: {failed} of {all} audits failed. {}: {found}",
+            run.name
+        );
+        return (answer, text);
+    }
+    if audited == 0 {
+        let text = "No run was audited, so it is unknown what the replicas hold.";
+        return (None, format!("{MARK} {text}"));
+    }
+    let replicas = match clusters().filter_map(Run::audited_in_part).min() {
+        None => "every replica".to_owned(),
+        Some((read, all)) => match systems_audited_in_part(clusters()) {
+            Some(names) => format!("each audited replica ({read} of {all} for {names})"),
+            None => format!("each audited replica ({read} of {all})"),
+        },
+    };
+    let runs = counted(audited, "audited run");
+    let skipped = clusters().count() - audited;
+    let skipped = match skipped {
+        0 => String::new(),
+        1 => " One run was not audited.".to_owned(),
+        n => format!(" {n} runs were not audited."),
+    };
+    let text = format!("Consistent: {replicas} kept every acknowledged message ({runs}).{skipped}");
+    (Some(true), text)
+}

@@ -1,0 +1,221 @@
+//! The threats to validity: at most five, the gravest first.
+
+use telegraft_formats::results::LogStorage;
+use telegraft_formats::results::stress::FaultKind;
+use telegraft_formats::systems::Promise;
+
+use super::results::stress::effective_faults;
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::input::system::is_baseline;
+use crate::lists::{distinct, listed};
+use crate::number::{sig3, spread};
+use crate::report::document::Text;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
+use crate::report::wording::site::{self, is_local};
+use crate::report::wording::{hosts, trials};
+use crate::stats::MIN_TRIALS;
+
+/// The ratio between trials of one configuration from which on their spread is reported.
+const SPREAD: f64 = 1.1;
+
+const SIMULATED: &str = "\
+Slow networks, far sites and slow disks are delays that Telegraft adds. These lack the congestion and the stalls of real ones.";
+
+const SHARES: &str = "\
+A replica with a share of a processor is stopped whenever it has used that up, and all its measured times include these stops. \
+No run on separate machines has confirmed the ratios that such shares give.";
+
+const CLOCKS: &str = "Lease reads are safe only if all clocks run at nearly the same speed, and no fault changed a clock.";
+
+/// A title, and the sentences below it. A threat without sentences does not apply to the results.
+type Threat = (&'static str, Vec<String>);
+
+/// Returns the threats that apply, each with its title.
+pub(crate) fn threats(context: &Context<'_>) -> Vec<Text> {
+    let is_simulated = context.data.runs.iter().any(site::is_simulated);
+    let simulated = Vec::from_iter(is_simulated.then(|| SIMULATED.to_owned()));
+    let mut all = vec![
+        machines(context),
+        short_trials(context),
+        ("Simulated networks and disks", simulated),
+        faults(context),
+        checks(context),
+    ];
+    all.retain(|(_, sentences)| !sentences.is_empty());
+    let text = |(title, sentences): Threat| {
+        Text::parse(&format!("*{title}.* ")).then(Text::plain(sentences.join(" ")))
+    };
+    all.into_iter().map(text).collect()
+}
+
+fn machines(context: &Context<'_>) -> Threat {
+    let (data, runs) = (context.data, &context.data.runs);
+    let mut found = distinct(runs.iter().map(|run| site::sentence(data, run)));
+    let has_local = runs.iter().any(is_local);
+    if has_local {
+        found.push("So the numbers do not predict a cluster on several machines.".to_owned());
+    }
+    if runs.iter().any(|run| run.any().cpus().is_some()) {
+        found.push(SHARES.to_owned());
+    }
+    found.extend(generator(runs));
+    found.extend(stalling_disk(context));
+    found.extend(hosts::limits(data));
+    found.extend(directories(runs).map(str::to_owned));
+    (
+        if has_local {
+            "One machine"
+        } else {
+            "The machines"
+        },
+        found,
+    )
+}
+
+/// Reports the largest share of processor time that the generator used.
+fn generator(runs: &[Run]) -> Option<String> {
+    let ours = |run: &&Run| run.valid() && !is_baseline(run.any()) && is_local(run);
+    let rows = runs.iter().filter(ours).map(Run::any);
+    let shares =
+        rows.map(|it| it.generator_cpu_cores / (it.generator_cpu_cores + it.cluster_cpu_cores));
+    let most = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
+    let percent = sig3(most * 100.0);
+    Some(format!(
+        "The generator took up to {percent} % of the used processor time."
+    ))
+}
+
+/// Reports a disk that stalls even without load, if replicas synced to it.
+pub(super) fn stalling_disk(context: &Context<'_>) -> Option<String> {
+    let syncs_here = |run: &&Run| is_local(run) && run.any().durability == LogStorage::Fsync;
+    let runs = context.data.runs.iter().filter(syncs_here);
+    let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);
+    // A single stall may be an accident.
+    let stalls = probes.find(|stalls| stalls.count() > 1)?;
+    Some(format!(
+        "This disk stalls by itself: a bare loop of syncs stood still {} times in {} s, for about {} ms each. Such stalls can set \
+         the p99 of every system that syncs.",
+        stalls.count(),
+        sig3(stalls.seconds()),
+        sig3(stalls.median_us()? / 1e3)
+    ))
+}
+
+fn directories(runs: &[Run]) -> Option<&'static str> {
+    let first = runs.first()?;
+    if runs
+        .iter()
+        .any(|run| run.machine_and_build != first.machine_and_build)
+    {
+        return Some(
+            "The directories come from different machines, file systems or builds, which may explain their differences.",
+        );
+    }
+    // The shards of a run count for the directory of the first.
+    runs.iter().any(|run| run.source != first.source).then_some(
+        "The directories were measured at different times. If a number combines or compares several of them, it includes \
+         what changed on the machine in between.",
+    )
+}
+
+fn short_trials(context: &Context<'_>) -> Threat {
+    let mut groups = context.all();
+    groups.retain(|group| !group.is_stress());
+    let extent = trials::extent(&groups);
+    let subject = if groups.len() < context.groups.len() {
+        "Apart from stress runs, a"
+    } else {
+        "A"
+    };
+    let mut found = Vec::from_iter(extent.map(|it| format!("{subject} configuration has {it}.")));
+    let is_young = |run: &&Run| !run.is_long() && !run.is_external();
+    let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
+    if are_young && !found.is_empty() {
+        found.push(
+            "Effects that grow slowly (logs, memory, caches) do not show so soon.".to_owned(),
+        );
+    }
+    found.extend(noise(&groups));
+    let has_few = |group: &&&Group<'_>| group.counted.len() < MIN_TRIALS;
+    if let few @ 1.. = groups.iter().filter(has_few).count() {
+        let (all, verb) = (groups.len(), if few == 1 { "has" } else { "have" });
+        found.push(format!(
+            "{few} of {all} configurations {verb} fewer than {MIN_TRIALS} valid trials and therefore no interval."
+        ));
+    }
+    (
+        if are_young {
+            "Short trials"
+        } else {
+            "Few trials"
+        },
+        found,
+    )
+}
+
+/// Reports the widest spread between the rates of one closed loop.
+fn noise(groups: &[&Group<'_>]) -> Option<String> {
+    let closed = groups.iter().filter(|group| !group.is_open());
+    let rates = closed.filter_map(|group| spread(group.per_trial(|run| Some(run.ok_per_s()))));
+    let ratios = rates.filter(|it| it.min > 0.0).map(|it| it.max / it.min);
+    let widest = sig3(ratios.filter(|it| *it >= SPREAD).reduce(f64::max)?);
+    Some(format!(
+        "Trials of one configuration differ in their rates by a factor of up to {widest}."
+    ))
+}
+
+/// Says which faults the stress runs did not try.
+fn faults(context: &Context<'_>) -> Threat {
+    let stress = &context.data.stress;
+    let mut found = Vec::new();
+    if !stress.is_empty() {
+        let runs = counted(stress.len(), "stress run");
+        found.push(format!(
+            "The results have {runs}, and other seeds give other faults. No machine lost power or corrupted a write, so a \
+             missing sync would not show."
+        ));
+        let mut rows = context.data.runs.iter().map(Run::any);
+        let has_lease = rows.any(|row| row.promises().has(Promise::Lease));
+        found.extend(has_lease.then(|| CLOCKS.to_owned()));
+        let effective = effective_faults(stress);
+        let absent = FaultKind::ALL.iter().filter(|it| !effective.contains(it));
+        let absent = absent.map(|it| it.name().to_owned());
+        let absent = absent.reduce(|all, next| all + ", " + &next);
+        found.extend(absent.map(|it| {
+            format!("These kinds of faults were in no stress run, or had no effect: {it}.")
+        }));
+    }
+    ("Untried faults", found)
+}
+
+/// Says what audits and stress runs cannot see.
+fn checks(context: &Context<'_>) -> Threat {
+    let runs = context.data.runs.iter().filter(|run| !run.is_stress());
+    let clusters: Vec<_> = runs.map(Run::any).filter(|row| !is_baseline(row)).collect();
+    let mut found = Vec::new();
+    if !clusters.is_empty() {
+        found.push(
+            "An audit compares what it reads back after the load with what was acknowledged. It does not check \
+             the order of all operations, as a stress run does under faults."
+                .to_owned(),
+        );
+    }
+    // Older results of Telegraft promise metrics, but do not list the digest.
+    let digests = [Promise::Digest, Promise::Metrics];
+    let rows = clusters.iter();
+    let without = rows.filter(|row| !digests.iter().any(|it| row.promises().has(*it)));
+    let without = listed(&distinct(without.map(|row| row.system.to_string())), "and");
+    if !without.is_empty() {
+        found.push(format!(
+            "The audit compares no digests of replicas for {without}."
+        ));
+    }
+    if !context.data.stress.is_empty() {
+        found.push(
+            "A stress run misses a wrong state that no read showed, unless the replicas have digests that reveal it.".to_owned(),
+        );
+    }
+    ("Gaps in the checks", found)
+}

@@ -1,0 +1,307 @@
+//! The topics of a report, in their order: what each answers, and what its section shows.
+
+use telegraft_formats::settings::Setting;
+
+use super::answers::{Answer, Question};
+use super::results::{
+    actors, delivery, efficiency, elections, failover, find_max, floor, growth, latency, places,
+    replicas, settings, slos, speed, stages, sweep, systems, transports,
+};
+use super::{figures, original, over_time, runs, sweep_figures, threats};
+use crate::report::document::{Block, Figure, Section, Text};
+use crate::report::wording::context::Context;
+use crate::report::wording::varied::Varied;
+
+/// A question of a report. It has a section if the results say anything about it.
+struct Topic {
+    anchor: &'static str,
+    title: &'static str,
+    /// The sentences that begin the section. The summary has them too. The first context has the results that answers may see.
+    /// The second has all results, for ranks and for comparisons that name each system.
+    answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
+    /// Adds the rest of the section.
+    content: fn(&Context<'_>, &mut Section),
+}
+
+/// An answer with its rank in the summary.
+type Ranked = (Rank, Answer);
+
+/// The order of the answers in the summary. Answers of equal rank keep the order of their topics.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    /// The results are about nothing else, so the report has no answers of other ranks.
+    Alone,
+    /// The results are mainly about this.
+    Subject,
+    /// The answer is about the `nth` swept setting. It may have to follow another answer about that.
+    Swept {
+        nth: usize,
+        follows: bool,
+    },
+    Usual,
+    /// Only the topic's section has the answer.
+    Detail,
+}
+
+const TOPICS: [Topic; 11] = [
+    Topic {
+        anchor: "speed",
+        title: "How fast is the cluster?",
+        answers: |context, _| {
+            [
+                ranked(Rank::Usual, Question::Speed, speed::answer(context)),
+                // A search sweeps the rate only to find the limit.
+                ranked(Rank::Subject, Question::Limit, find_max::answer(context)),
+            ]
+            .concat()
+        },
+        content: |context, section| {
+            section.list(speed::findings(context));
+            section.table(transports::table(context));
+            section.table(speed::throughput(context));
+            section.table(efficiency::table(context));
+            section.table(find_max::table(context));
+            let timelines = blocks(over_time::timelines(context));
+            section.folded("Throughput over time, run by run", timelines);
+        },
+    },
+    Topic {
+        anchor: "latency",
+        title: "How long does an operation take?",
+        answers: |context, _| {
+            let rank = subject_if(delivery::is_the_subject(context));
+            ranked(rank, Question::Latency, latency::answer(context))
+        },
+        content: |context, section| {
+            section.table(delivery::table(context));
+            let mut findings = latency::findings(context);
+            findings.extend(threats::stalling_disk(context).map(Text::plain));
+            section.list(findings);
+            section.figures(figures::offered(context));
+            section.table(latency::response(context));
+            let percentiles = blocks(figures::percentiles(context));
+            section.folded("Response time by percentile", percentiles);
+            section.appendix(latency::intervals(context));
+            section.table(latency::open(context));
+            section.appendix(latency::service(context));
+            section.table(stages::table(context));
+            let stages = blocks(figures::stage_means(context));
+            section.folded("Stages of a write, as a plot", stages);
+            section.list(slos::findings(context));
+            section.appendix(runs::slos(context));
+        },
+    },
+    Topic {
+        anchor: "replicas",
+        title: "What do more replicas change?",
+        answers: |context, all| {
+            let rank = swept(all, Setting::Replicas);
+            ranked(rank, Question::Replicas, replicas::answer(context))
+        },
+        content: |context, section| {
+            section.figures(plots(context, |it| it.setting == Setting::Replicas));
+            section.list(replicas::findings(context));
+            section.table(replicas::table(context));
+        },
+    },
+    Topic {
+        anchor: "settings",
+        title: "What do the workload and the settings change?",
+        answers: |context, all| {
+            let sweeps = context.swept().filter(|it| is_further(it)).flat_map(|it| {
+                let rank = swept(all, it.setting);
+                ranked(rank, Question::Sweep, sweep::answer(context, it))
+            });
+            let has_no_sweep = swept(context, Setting::Durability) == Rank::Usual;
+            let disk = settings::without_syncs(context).filter(|_| has_no_sweep);
+            [
+                sweeps.collect(),
+                ranked(Rank::Usual, Question::Workload, speed::by_workload(context)),
+                ranked(Rank::Usual, Question::Disk, disk),
+                ranked(Rank::Usual, Question::Conditions, floor::answer(context)),
+            ]
+            .concat()
+        },
+        content: |context, section| {
+            section.figures(plots(context, |it| it.is_swept && is_further(it)));
+            section.figures(floor::figures(context));
+            section.table(floor::table(context));
+            section.list(settings::findings(context));
+            section.table(settings::table(context));
+            section.table(settings::read_modes(context));
+        },
+    },
+    Topic {
+        anchor: "places",
+        title: "What do places change?",
+        answers: |context, _| {
+            let texts = places::answers(context);
+            let is_alone = texts.len() > 1 && places::is_the_subject(context);
+            let rank = if is_alone { Rank::Alone } else { Rank::Detail };
+            ranked(rank, Question::Conditions, texts)
+        },
+        content: |context, section| {
+            section.warnings(places::warnings(context));
+            section.table(places::table(context));
+        },
+    },
+    Topic {
+        anchor: "failover",
+        title: "How long do writes fail after a fault?",
+        answers: |context, all| {
+            // If systems are compared, this answer compares them too, and follows the one on their speed.
+            let rank = match swept(all, Setting::System) {
+                Rank::Swept { nth, .. } => Rank::Swept { nth, follows: true },
+                usual => usual,
+            };
+            let text = failover::comparison(all).or_else(|| failover::answer(context));
+            ranked(rank, Question::Failover, text)
+        },
+        content: |context, section| {
+            section.list(failover::findings(context));
+            section.figures(failover::figure(context));
+            section.table(failover::table(context));
+        },
+    },
+    Topic {
+        anchor: "elections",
+        title: "How long does an election take?",
+        answers: |context, _| {
+            // `Question` cannot grow, and an election is a part of a fail-over.
+            let rank = subject_if(elections::is_the_subject(context));
+            ranked(rank, Question::Failover, elections::answer(context))
+        },
+        content: |context, section| {
+            section.figures(elections::figure(context));
+            section.table(elections::table(context));
+        },
+    },
+    Topic {
+        anchor: "actors",
+        title: "How does the actor model serve Raft?",
+        // The experiment varies the settings of the actor.
+        answers: |context, _| ranked(Rank::Usual, Question::Sweep, actors::answer(context)),
+        content: |context, section| {
+            section.list(actors::findings(context));
+            section.figures(actors::figure(context));
+            section.table(actors::table(context));
+        },
+    },
+    Topic {
+        anchor: "growth",
+        title: "What does a large log cost?",
+        answers: |context, _| ranked(Rank::Usual, Question::Latency, growth::answer(context)),
+        content: |context, section| {
+            section.list(growth::findings(context));
+            section.table(growth::table(context));
+        },
+    },
+    Topic {
+        anchor: "systems",
+        title: "How do other systems compare?",
+        answers: |_, all| {
+            let rank = swept(all, Setting::System);
+            ranked(rank, Question::Systems, systems::answer(all))
+        },
+        content: |context, section| {
+            section.figures(plots(context, |it| it.setting == Setting::System));
+            section.table(systems::table(context));
+        },
+    },
+    Topic {
+        anchor: "original",
+        title: "How does it compare with the original?",
+        answers: |_, _| Vec::new(),
+        content: |context, section| section.table(original::table(context)),
+    },
+];
+
+/// Returns the answers of the summary, the most important one first.
+pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
+    let mut all = by_topic(context).concat();
+    all.retain(|(rank, _)| *rank != Rank::Detail);
+    all.sort_by_key(|(rank, _)| *rank);
+    // Programs that read the summary expect one answer on latency.
+    let mut answers: Vec<Answer> = Vec::new();
+    for (_, answer) in all {
+        let is_same = |it: &&mut Answer| [it.question, answer.question] == [Question::Latency; 2];
+        match answers.iter_mut().find(is_same) {
+            Some(first) => first.text = format!("{} {}", first.text, answer.text),
+            None => answers.push(answer),
+        }
+    }
+    answers
+}
+
+/// Returns a section for each topic. It begins with the topic's answers.
+pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
+    let section = |(topic, answers): (&Topic, Vec<Ranked>)| {
+        let mut section = Section::new(topic.anchor, topic.title);
+        let mut texts = answers.into_iter().map(|(_, it)| Text::plain(it.text));
+        section.blocks.extend(texts.next().map(Block::Answer));
+        section.list(texts.collect());
+        let is_of_others = context.data.of_program.is_some() && section.is_empty();
+        if is_of_others && !(topic.answers)(context, context).is_empty() {
+            let name = context.data.subject.name();
+            section.paragraph(Text::plain(format!(
+                "The runs of {name} do not answer this question. Those of other systems follow."
+            )));
+        }
+        (topic.content)(context, &mut section);
+        section
+    };
+    TOPICS.iter().zip(by_topic(context)).map(section).collect()
+}
+
+/// Whether a section is that of a topic.
+pub(crate) fn is_topic(section: &Section) -> bool {
+    TOPICS.iter().any(|topic| topic.anchor == section.anchor)
+}
+
+fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
+    let mut all = TOPICS.map(|topic| (topic.answers)(context.for_answers(), context));
+    let is_alone = |(rank, _): &Ranked| *rank == Rank::Alone;
+    if all.iter().flatten().any(is_alone) {
+        all.iter_mut().for_each(|answers| answers.retain(is_alone));
+    }
+    all
+}
+
+fn ranked(rank: Rank, question: Question, texts: impl IntoIterator<Item = String>) -> Vec<Ranked> {
+    let answer = |text| (rank, Answer { question, text });
+    texts.into_iter().map(answer).collect()
+}
+
+fn subject_if(is_subject: bool) -> Rank {
+    if is_subject {
+        Rank::Subject
+    } else {
+        Rank::Usual
+    }
+}
+
+/// Returns the rank of an answer about a setting.
+fn swept(context: &Context<'_>, setting: Setting) -> Rank {
+    let nth = context.swept().position(|it| it.setting == setting);
+    let follows = false;
+    nth.map_or(Rank::Usual, |nth| Rank::Swept { nth, follows })
+}
+
+/// Whether a setting has no topic of its own.
+fn is_further(varied: &Varied) -> bool {
+    !matches!(varied.setting, Setting::System | Setting::Replicas)
+}
+
+/// Plots the varied settings that are wanted. The plots of the main one are at the top of the report instead.
+fn plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
+    let main = context.swept().next().map(|varied| varied.setting);
+    let varied = context.varied.iter();
+    varied
+        .filter(|it| Some(it.setting) != main && is_wanted(it))
+        .flat_map(|it| sweep_figures::figures(context, it))
+        .collect()
+}
+
+fn blocks(figures: impl IntoIterator<Item = Figure>) -> Vec<Block> {
+    figures.into_iter().map(Block::Figure).collect()
+}

@@ -1,0 +1,178 @@
+//! Warnings, which say that a figure may be wrong or that a goal was missed.
+
+use telegraft_formats::results::cause::Cause;
+use telegraft_formats::results::{EventKind, LogStorage};
+use telegraft_formats::workload::FaultTarget;
+
+use super::results::{delivery, slos};
+use super::{disturbed, precision};
+use crate::groups::causes::{mixed_rates, summarise};
+use crate::input::run::Run;
+use crate::lists::{distinct, listed};
+use crate::report::document::Text;
+use crate::report::wording::cells::{has_many_invalid, warning};
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases;
+use crate::report::wording::reader::Reader;
+
+/// With fewer clients, a slow leader would often wait for its followers.
+const FEWEST_CLIENTS_FOR_SHARES: usize = 8;
+
+/// Returns the warnings of a report.
+pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
+    let sentences = sentences(context, Reader::User);
+    sentences.into_iter().map(warning).collect()
+}
+
+/// Returns the warnings without their marks.
+pub(crate) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
+    [misleading(context, reader), after_answers(context, reader)].concat()
+}
+
+/// Returns the warnings without which the summary's table would mislead. They stand above it.
+fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
+    let runs = &context.data.runs;
+    let total = runs.len();
+    let mut found = Vec::new();
+    if total == 0 && context.data.stress.is_empty() && context.data.situations.is_empty() {
+        found.push("There is no run to report.".to_owned());
+    }
+    // An overload explains most other warnings.
+    let mut overloads = summarise(runs.iter());
+    overloads.retain(|it| matches!(it.0, Cause::Overload(_)));
+    found.extend(overloads.iter().map(|it| reader.cause(it, total)));
+    found.extend(elections(runs, reader));
+    found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalised(&text) + "."));
+    if lost_many(context) {
+        let invalid = runs.iter().filter(|run| !run.valid()).count();
+        let verb = if invalid == 1 { "does" } else { "do" };
+        let see = reader.reference("see “Which runs count”");
+        found.push(format!("{invalid} of {total} runs {verb} not count{see}."));
+    }
+    found.extend(runs.iter().filter_map(staggered_shards));
+    found.extend(no_fail_over(runs));
+    found.extend(few_clients(context));
+    found.extend(delivery::missed(context));
+    found.extend(context.data.warnings());
+    for source in &context.data.sources {
+        let builds = source.environment.iter();
+        for slow in builds.filter(|it| it.profile != "release") {
+            found.push(format!(
+                "{} was measured with a {} build, which is much slower than a release build.",
+                source.name, slow.profile
+            ));
+        }
+    }
+    let is_in_memory = |run: &&Run| run.any().durability == LogStorage::Tmpfs;
+    if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
+        found.push(format!(
+            "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
+        ));
+    }
+    found
+}
+
+/// Returns the warnings that follow the summary's answers.
+pub(super) fn after_answers(context: &Context<'_>, reader: Reader) -> Vec<String> {
+    let imprecise = precision::shortfalls(context.data).into_iter();
+    let mut found = Vec::from_iter(imprecise.map(|it| phrases::capitalised(&it.text) + "."));
+    let judged = slos::judged(context);
+    if let missed @ 1.. = judged.iter().filter(|it| !it.misses.is_empty()).count() {
+        let all = context.groups.len();
+        found.push(format!("{missed} of {all} configurations missed an SLO."));
+    }
+    found.extend(disturbed::warnings(context, reader));
+    found
+}
+
+/// Whether the leader changed more often than a planned fault hit it.
+fn has_unplanned_election(run: &Run) -> bool {
+    let faults = run
+        .events
+        .iter()
+        .filter(|it| it.event.is_fault() && it.event != EventKind::Died);
+    let planned = faults.filter(|it| it.detail.parse() == Ok(FaultTarget::Leader));
+    // Without events.csv, the number of faults is unknown.
+    let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
+    !is_unknown && run.leader_changes() > planned.count() as u64
+}
+
+/// Warns of elections that nobody planned.
+fn elections(runs: &[Run], reader: Reader) -> Option<String> {
+    let hit = Vec::from_iter(runs.iter().filter(|run| has_unplanned_election(run)));
+    let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
+    let advice = match (reader, worst.any().cpus()) {
+        (Reader::Examiner, _) => "",
+        (Reader::User, Some(_)) => " Take a larger --cpus or fewer --clients.",
+        (Reader::User, None) => {
+            " The leader stood still or died, or the election timeout is too short for this load."
+        }
+    };
+    Some(format!(
+        "In {} of {} runs, the replicas held an election that nobody planned, so the figures are not those of a steady cluster{}.{advice}",
+        hit.len(),
+        runs.len(),
+        reader.reference(&worst.name)
+    ))
+}
+
+/// Warns of shares with few clients. A follower that has not used up its share answers at full speed, unlike a slow machine.
+fn few_clients(context: &Context<'_>) -> Option<String> {
+    let closed = context.groups.iter().filter(|it| !it.is_open());
+    let mut limited = closed
+        .map(|it| it.any())
+        .filter(|it| it.cpus().is_some() && it.replicas > 1);
+    limited.any(|it| it.clients < FEWEST_CLIENTS_FOR_SHARES).then(|| {
+        format!(
+            "With fewer than {FEWEST_CLIENTS_FOR_SHARES} clients, shares of a processor hide the wait for the followers, so more \
+             replicas seem to cost too little."
+        )
+    })
+}
+
+/// Whether a warning tells of the invalid runs. Otherwise a note does.
+fn lost_many(context: &Context<'_>) -> bool {
+    context.groups.iter().any(has_many_invalid)
+}
+
+/// Says how many runs are left out without being named in another warning.
+pub(crate) fn left_out(context: &Context<'_>) -> Option<String> {
+    let runs = &context.data.runs;
+    let invalid = runs.iter().filter(|run| !run.valid()).count();
+    (invalid > 0 && !lost_many(context))
+        .then(|| format!("Left out of {} runs: {invalid} invalid.", runs.len()))
+}
+
+/// Warns of runs in which writes never succeeded again after a fault.
+fn no_fail_over(runs: &[Run]) -> Option<String> {
+    let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
+    let down = runs.iter().filter(stayed_down);
+    let systems = distinct(down.map(|run| run.any().system.to_string()));
+    (!systems.is_empty()).then(|| {
+        format!(
+            "In a run of {}, no write succeeded after the fault. No other replica took over, or the run was too short.",
+            listed(&systems, "and")
+        )
+    })
+}
+
+/// Warns about shards of a run that did not start together.
+fn staggered_shards(run: &Run) -> Option<String> {
+    let apart = run.shares.as_ref()?.apart?;
+    let started = format!(
+        "The shards of {} started {:.1} s apart",
+        run.name, apart.seconds
+    );
+    Some(if apart.is_certain {
+        format!(
+            "{started} by the cluster's clock, so the cluster did not get their whole load at once. The rates count from \
+             the first start to the last end."
+        )
+    } else {
+        format!(
+            "{started} by the clocks of their generators, and none ran longer than {:.1} s. The rates are computed as if \
+             all had run at the same time. That is right only if the clocks differ: compare them.",
+            run.any().duration_s
+        )
+    })
+}

@@ -1,0 +1,88 @@
+//! The result of a configuration's audits.
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::lists::{distinct, listed};
+use crate::report::document::{Cell, MARK};
+
+/// The result of a configuration's audits, which compare what each replica holds with what was
+/// acknowledged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Audit {
+    /// All audits passed.
+    Ok,
+    /// An audit failed.
+    Failed,
+    /// Only some runs were audited, and their audits passed.
+    Partly {
+        /// The number of audited runs.
+        audited: usize,
+        /// The number of all runs.
+        of: usize,
+    },
+    /// There was no audit.
+    Skipped,
+}
+
+impl Audit {
+    /// Returns the result of all trials, valid or not.
+    pub(crate) fn of(group: &Group<'_>) -> Self {
+        let audited = group.runs.iter().filter(|run| run.audited()).count();
+        let of = group.runs.len();
+        if group.runs.iter().any(|run| !run.audit_fine()) {
+            Audit::Failed
+        } else if audited == 0 {
+            Audit::Skipped
+        } else if audited == of {
+            Audit::Ok
+        } else {
+            Audit::Partly { audited, of }
+        }
+    }
+
+    /// Returns a cell, with a mark if something is wrong or missing.
+    pub(crate) fn cell(self) -> Cell {
+        match self {
+            Audit::Ok | Audit::Skipped => Cell::text(self.to_string()),
+            Audit::Failed | Audit::Partly { .. } => Cell::text(format!("{MARK} {self}")),
+        }
+    }
+}
+
+impl fmt::Display for Audit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Audit::Ok => f.write_str("ok"),
+            Audit::Failed => f.write_str("failed"),
+            Audit::Partly { audited, of } => write!(f, "ok in {audited}/{of}"),
+            Audit::Skipped => f.write_str("skipped"),
+        }
+    }
+}
+
+impl Serialize for Audit {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+/// Returns what the audit of a run found; empty if it passed.
+pub(crate) fn finding(run: &Run) -> &str {
+    let mut audits = run.rows.iter().map(|row| &row.audit);
+    let found = audits.find(|audit| !audit.is_known());
+    found.map_or("", |audit| audit.as_str())
+}
+
+/// Names the systems whose audits read only some replicas, if the runs have other systems too.
+pub(crate) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
+    let audited: Vec<&Run> = runs.filter(|run| run.audited()).collect();
+    let name = |run: &&Run| run.any().system.to_string();
+    let in_part = audited.iter().filter(|run| run.audited_in_part().is_some());
+    let in_part = distinct(in_part.map(name));
+    let has_others = audited.iter().any(|run| !in_part.contains(&name(run)));
+    (has_others && !in_part.is_empty()).then(|| listed(&in_part, "and"))
+}

@@ -1,0 +1,92 @@
+//! What a reader must know before quoting the figures of some configurations.
+//!
+//! Each table gets the caveats of its configurations when it is made. The paper prints them with the table's question, and each
+//! of its lessons has those of its own configurations.
+
+use super::context::Context;
+use super::phrases;
+use crate::groups::causes::summarise;
+use crate::groups::group::Group;
+use crate::input::run::Run;
+use crate::number::{count, sig3};
+
+/// A replica is far behind if it lacks the writes of so many seconds.
+const FAR_BEHIND_S: f64 = 0.5;
+
+/// Returns a sentence or two for each caveat.
+pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
+    // A cause that hit few of its trials has hardly shaped a figure. The threats to validity count all.
+    let causes = groups.iter().flat_map(|group| {
+        let trials = group.counted.len();
+        let found = summarise(group.counted.iter().copied()).into_iter();
+        found
+            .filter(move |it| it.1 * 2 > trials)
+            .map(move |(cause, hit, _)| {
+                (
+                    cause,
+                    format!(
+                        "In {hit} of {trials} trials of {}, {cause:#}.",
+                        workload_and_load(context, group)
+                    ),
+                )
+            })
+    });
+    let mut causes = Vec::from_iter(causes);
+    causes.sort_by(|one, other| {
+        other
+            .0
+            .partial_cmp(&one.0)
+            .expect("measurements are finite")
+    });
+    // Only the worst case of each cause is named.
+    causes.dedup_by(|later, first| later.0.is_like(first.0));
+    let causes = causes.into_iter().map(|(_, text)| text);
+    far_behind(context, groups)
+        .into_iter()
+        .chain(causes)
+        .collect()
+}
+
+/// For example `overload (three replicas, 10,000 clients)`.
+fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> String {
+    let mut words = vec![phrases::replicas(context, group)];
+    words.extend(phrases::load(context, group, &[]));
+    format!("{} ({})", group.any().workload, words.join(", "))
+}
+
+/// Returns the most entries that a replica lacked at the end of a second.
+pub(crate) fn lag(run: &Run) -> Option<u64> {
+    let replicas = run.cluster.as_ref()?.replicas.values();
+    replicas.filter_map(|it| Some(it.lag_entries?.max)).max()
+}
+
+/// Names the configuration in which a replica was furthest behind without a fault, if any was far behind.
+pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
+    let mut far = Vec::new();
+    for group in groups.iter().filter(|it| !it.is_stress()) {
+        for run in group.counted.iter().filter(|it| !it.has_faults()) {
+            // Even a replica that keeps up may lack the entries of all open requests.
+            let entries = lag(run).filter(|entries| *entries > group.any().clients as u64);
+            let behind = entries.map(|entries| (entries, entries as f64 / run.ok_per_s()));
+            let behind = behind.filter(|(_, seconds)| (FAR_BEHIND_S..f64::MAX).contains(seconds));
+            far.extend(behind.map(|(entries, seconds)| (*group, entries, seconds)));
+        }
+    }
+    let (group, entries, seconds) = far.iter().max_by(|one, other| one.2.total_cmp(&other.2))?;
+    let hit = far.iter().filter(|it| std::ptr::eq(it.0, *group)).count();
+    let others = match far.len() - hit {
+        0 => String::new(),
+        others => format!(
+            " So did one in {} of other configurations.",
+            phrases::counted(others, "trial")
+        ),
+    };
+    Some(format!(
+        "In {hit} of {} trials of {}, a replica fell far behind: it lacked up to {} entries, or those of {} s.{others} \
+         A commit needs only a majority, so such a trial does not show a rate that all replicas can keep.",
+        group.counted.len(),
+        workload_and_load(context, group),
+        count(*entries),
+        sig3(*seconds)
+    ))
+}

@@ -1,0 +1,241 @@
+//! Cells, phrases and numbers that several parts of a report share.
+
+use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, Word as _};
+
+use crate::groups::group::{Group, Pooled};
+use crate::groups::metric::Metric;
+use crate::groups::pairing::Difference;
+use crate::input::op::Op;
+use crate::input::run::Run;
+use crate::number::{Number, spread};
+use crate::plots::sweep::{DrawnEstimate, PointValue};
+use crate::plots::{Heading, Latency};
+use crate::report::document::{Cell, MARK, Text};
+use crate::stats::Estimate;
+
+/// Whether more than one in five trials is `lost`. The remaining trials may then not be representative.
+fn is_many(lost: usize, all: usize) -> bool {
+    lost * 5 > all
+}
+
+/// Whether many of a group's trials are invalid.
+pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
+    let invalid = group.runs.iter().filter(|run| !run.valid());
+    is_many(invalid.count(), group.runs.len())
+}
+
+/// Returns a group's system, with a mark if many of its trials are invalid.
+pub(crate) fn system(group: &Group<'_>) -> Cell {
+    let replicas = group.any().replicas as u64;
+    let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
+    if has_many_invalid(group) {
+        cell.marked()
+    } else {
+        cell
+    }
+}
+
+/// Returns the cells that say what a row is about: workload, operation and system.
+pub(crate) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
+    let workload = Cell::text(&group.any().workload);
+    vec![workload, Cell::text(op), system(group)]
+}
+
+/// Returns a run's name, with a mark if it does not count.
+pub(crate) fn marked(run: &Run) -> String {
+    if run.valid() {
+        run.name.clone()
+    } else {
+        format!("{MARK} {}", run.name)
+    }
+}
+
+/// Returns the reason why a run is invalid.
+pub(crate) fn why_not(run: &Run) -> String {
+    match (run.verdict(), run.audit_fine()) {
+        (verdict, false) if verdict == RunVerdict::Valid.name() => "its audit failed".to_owned(),
+        (verdict, _) => verdict,
+    }
+}
+
+/// Returns `text` with the warning mark before it.
+pub(crate) fn warning(text: impl Into<String>) -> Text {
+    Text::plain(format!("{MARK} {}", text.into()))
+}
+
+/// Returns a cell with the number of valid trials, out of all trials.
+pub(crate) fn trials(group: &Group<'_>) -> Cell {
+    trials_of(group.counted.len(), group)
+}
+
+/// The number of `counted` trials, out of all trials.
+pub(crate) fn trials_of(counted: usize, group: &Group<'_>) -> Cell {
+    let all = group.runs.len();
+    let cell = Cell::Of(counted as u64, all as u64);
+    match all.saturating_sub(counted) {
+        0 => Cell::text(all.to_string()),
+        lost if is_many(lost, all) => cell.marked(),
+        _ => cell,
+    }
+}
+
+/// A percentile in milliseconds.
+pub(crate) fn latency(latency: LatencyUs) -> Cell {
+    match latency {
+        LatencyUs::Known(us) => Cell::number(Some(ms(us))),
+        LatencyUs::BeyondTimeout => Cell::BeyondTimeout,
+        LatencyUs::None => Cell::Unknown,
+    }
+}
+
+/// A percentile of all trials together, with a mark if some trials are missing.
+pub(crate) fn pooled(pooled: Option<&Pooled>, at: impl Into<Percentile>) -> Cell {
+    let Some(pooled) = pooled else {
+        return Cell::Unknown;
+    };
+    match (latency(pooled.at(at)), pooled.left_out) {
+        (cell, 0) | (cell @ Cell::Unknown, _) => cell,
+        (cell, _) => cell.marked(),
+    }
+}
+
+/// Returns a percentile of the response times of all trials together.
+pub(crate) fn response(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> LatencyUs {
+    let pooled = group.latencies(op, "");
+    pooled.map_or(LatencyUs::None, |it| it.at(at))
+}
+
+/// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond the timeout.
+pub(crate) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Option<f64> {
+    match response(group, op, at) {
+        LatencyUs::Known(us) => Some(ms(us)),
+        LatencyUs::BeyondTimeout | LatencyUs::None => None,
+    }
+}
+
+/// Explains the marks on percentiles.
+pub(crate) fn left_out_note(lacking: bool) -> Option<Text> {
+    lacking.then(|| {
+        Text::plain(format!(
+            "{MARK} A number so marked lacks trials whose histograms are missing or bad. If all are, it is the median trial's."
+        ))
+    })
+}
+
+/// Returns the value with the digits that it has in tables.
+pub(crate) fn rounded(estimate: Estimate) -> Number {
+    Number::sig3(estimate.value)
+}
+
+/// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at least two digits.
+pub(crate) fn share(value: f64) -> Number {
+    let decimals = (Number::sig3(value).decimals - 1).max(2);
+    Number { value, decimals }
+}
+
+/// Returns the value and the interval as cells.
+pub(crate) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
+    with_digits(estimate, Number::sig3)
+}
+
+/// Returns a ratio and its interval as cells. Rounding never makes the interval seem to include 1.
+pub(crate) fn ratio(found: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
+    let ratio = found.map(|it| it.ratio);
+    let [_, interval] = with_digits(ratio, |end| digits(end).apart_from(1.0));
+    let [value, _] = with_digits(ratio, digits);
+    [value, interval]
+}
+
+fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {
+    let interval = estimate.and_then(|it| it.interval);
+    [
+        estimate.map_or(Cell::Unknown, |it| Cell::Number(digits(it.value))),
+        interval.map_or(Cell::Unknown, |it| {
+            Cell::Interval(digits(it.low), digits(it.high))
+        }),
+    ]
+}
+
+/// Returns the two figures of a ratio, and the unit that follows them.
+pub(crate) fn both_figures(found: Difference) -> ([Number; 2], &'static str) {
+    let (divisor, unit) = match found.metric {
+        Metric::OkPerS => (1.0, ""),
+        Metric::Response(_) => (1e3, " ms"),
+    };
+    (found.figures.map(|it| Number::sig3(it / divisor)), unit)
+}
+
+/// Names the two figures of a ratio and their trials: `9,600 against 11,800 in 5 shared trials`.
+pub(crate) fn figures(found: Difference) -> String {
+    let ([of, to], unit) = both_figures(found);
+    format!("{of} against {to}{unit} in {}", found.trials())
+}
+
+/// Returns the figures of a ratio that is not the quotient of its rows.
+pub(crate) fn own_figures(found: Option<Difference>) -> Cell {
+    let own = found.filter(|it| it.has_own_figures);
+    own.map_or(Cell::Unknown, |it| Cell::Text(figures(it)))
+}
+
+pub(crate) fn ms(us: u64) -> f64 {
+    us as f64 / 1000.0
+}
+
+/// The smallest and the largest value, if there are several.
+pub(crate) fn range(values: &[f64]) -> Cell {
+    match spread(values.iter().copied()) {
+        Some(spread) if values.len() > 1 => {
+            Cell::Interval(Number::sig3(spread.min), Number::sig3(spread.max))
+        }
+        _ => Cell::Unknown,
+    }
+}
+
+/// The mean; unknown if there are no values.
+pub(crate) fn mean(values: &[f64]) -> Cell {
+    Cell::number((!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64))
+}
+
+/// The name and title of a plot.
+pub(crate) fn heading(name: impl Into<String>, title: impl Into<String>) -> Heading {
+    Heading {
+        name: name.into(),
+        title: title.into(),
+    }
+}
+
+/// Converts a percentile for a plot.
+pub(crate) fn latency_in_plot(latency: LatencyUs) -> Latency {
+    match latency {
+        LatencyUs::Known(us) => Latency::Ms(ms(us)),
+        LatencyUs::BeyondTimeout => Latency::BeyondTimeout,
+        LatencyUs::None => Latency::Unknown,
+    }
+}
+
+/// Returns the name of the file of the plot with the index `nth` among several of a kind.
+pub(crate) fn numbered(name: &str, nth: usize) -> String {
+    match nth {
+        0 => name.to_owned(),
+        nth => format!("{name}-{}", nth + 1),
+    }
+}
+
+/// Returns a share of the ceiling in percent.
+pub(crate) fn percent_of_ceiling(of_ceiling: Estimate) -> Number {
+    let share = share(of_ceiling.value);
+    Number {
+        value: of_ceiling.value * 100.0,
+        decimals: share.decimals - 2,
+    }
+}
+
+/// Converts an estimate for a plot.
+pub(crate) fn estimate_in_plot(estimate: Option<Estimate>) -> PointValue {
+    estimate.map_or(PointValue::Unknown, |estimate| {
+        PointValue::Known(DrawnEstimate {
+            value: estimate.value,
+            interval: estimate.interval.map(|it| (it.low, it.high)),
+        })
+    })
+}

@@ -1,0 +1,127 @@
+//! The colours of plots: each has one meaning in the whole report, as long as the lines of a plot differ.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::workload::Kind;
+
+use super::context::Context;
+use crate::groups::group::Group;
+use crate::input::op::Op;
+use crate::lists::distinct;
+use crate::plots::Colour;
+
+/// Returns the colour of a workload, by the report's order of workloads.
+pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
+    let groups = context.groups.iter();
+    let mut workloads: Vec<&str> = groups.map(|group| group.any().workload.as_str()).collect();
+    // The groups of a workload follow each other.
+    workloads.dedup();
+    let at = workloads.iter().position(|other| *other == workload);
+    Colour::Hue(at.unwrap_or(workloads.len()))
+}
+
+/// Returns the colour of a group's system: that of its number of replicas, or that of the baseline.
+pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
+    if group.is_baseline() {
+        return Colour::Baseline;
+    }
+    let systems = context.groups.iter().filter(|other| !other.is_baseline());
+    let replicas: BTreeSet<usize> = systems.map(|other| other.any().replicas).collect();
+    Colour::Shade(replicas.range(..group.any().replicas).count())
+}
+
+/// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the plot `is_split` into panels,
+/// because the shades within a panel may then look alike. The first baseline stays grey.
+pub(crate) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
+    let mut colours: Vec<&mut Colour> = colours.collect();
+    if !is_split && distinct(&colours).len() == colours.len() {
+        return;
+    }
+    let null = colours
+        .iter()
+        .position(|colour| **colour == Colour::Baseline);
+    for (nth, colour) in colours.iter_mut().enumerate() {
+        if Some(nth) != null {
+            **colour = Colour::Hue(nth);
+        }
+    }
+}
+
+/// Returns the colour of an operation.
+pub(crate) fn of_operation(op: &Op) -> Colour {
+    Colour::Hue(match op {
+        OrOther::Known(Operation::Kind(kind)) => kind.index(),
+        _ => Kind::ALL.len(),
+    })
+}
+
+/// Returns the colour of a replica with this id. Ids begin with 1.
+pub(crate) fn of_replica(id: u64) -> Colour {
+    Colour::Hue(usize::try_from(id.saturating_sub(1)).unwrap_or(usize::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::path::Path;
+
+    use crate::input::data::Data;
+    use crate::report::document;
+
+    /// Returns the class of the legend's symbol before `label`.
+    fn class<'a>(svg: &'a str, label: &str) -> Option<&'a str> {
+        let (before, _) = svg.split_once(&format!(">{label}</text>"))?;
+        let (_, symbol) = before.rsplit('\n').nth(1)?.split_once("class=\"")?;
+        symbol
+            .split('"')
+            .next()?
+            .split_once('-')
+            .map(|(_, class)| class)
+    }
+
+    #[test]
+    fn a_colour_has_one_meaning_in_all_plots() {
+        let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
+        let data = Data::read(&[data]).expect("the data can be read");
+        let document = document(&data);
+        for (kind, labels) in [
+            ("replicas", &["write-heavy", "read-only"][..]),
+            ("percentiles", &["null"]),
+            ("timeline", &["send", "read"]),
+        ] {
+            let mut classes: BTreeMap<&str, &str> = BTreeMap::new();
+            let mut found = 0;
+            let figures = document.figures().into_iter();
+            for figure in figures.filter(|figure| figure.name.contains(kind)) {
+                for label in labels {
+                    let Some(class) = class(&figure.svg, label) else {
+                        continue;
+                    };
+                    found += 1;
+                    let known = *classes.entry(label).or_insert(class);
+                    assert_eq!(known, class, "{label} in {}", figure.name);
+                }
+            }
+            assert_eq!(classes.len(), labels.len(), "{kind}: {classes:?}");
+            assert!(found > labels.len(), "{kind}: only one plot has {labels:?}");
+            let mut different: Vec<&str> = classes.into_values().collect();
+            different.sort_unstable();
+            different.dedup();
+            assert_eq!(different.len(), labels.len(), "{kind}: {different:?}");
+        }
+    }
+
+    #[test]
+    fn lines_with_equally_many_replicas_have_different_colours() {
+        let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
+        let document = document(&Data::read(&[data]).expect("the data can be read"));
+        let mut figures = document.figures().into_iter();
+        let figure = figures
+            .find(|it| it.name == "percentiles-write-heavy")
+            .expect("it is drawn");
+        let labels = ["telegraft ×1", "telegraft ×3", "telegraft ×3, fifo", "null"];
+        let classes = labels.map(|label| class(&figure.svg, label).expect("it is in the legend"));
+        assert_eq!(super::distinct(classes), classes);
+    }
+}

@@ -1,0 +1,265 @@
+//! The data that all parts of a report are made from.
+
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::Workload;
+
+use super::cells::why_not;
+use super::conditions::conditions;
+use super::phrases::main_op;
+use super::varied::{Varied, varied};
+use super::{caveats, trials};
+use crate::groups::group::{Group, groups};
+use crate::groups::settings::Aspect;
+use crate::input::data::{Data, Source};
+use crate::input::run::Run;
+use crate::input::system::is_default;
+use crate::lists::distinct;
+use crate::report::document::{Column, MARK, Table, Text};
+
+/// The number of replicas whose results the findings describe, if it was measured: the smallest one
+/// that survives the loss of a replica.
+pub(crate) const USUAL_REPLICAS: usize = 3;
+
+/// A note lists up to this many invalid runs by name. Above that, it only counts them.
+const MOST_NAMED_RUNS: usize = 4;
+
+/// The data of a report, and its runs grouped by configuration.
+#[derive(Debug)]
+pub(crate) struct Context<'a> {
+    pub(crate) data: &'a Data,
+    pub(crate) groups: Vec<Group<'a>>,
+    /// The settings with several values. The report begins with the first, if it is swept.
+    pub(crate) varied: Vec<Varied>,
+    /// The settings of the load that vary within a workload, with its name.
+    varied_loads: Vec<(&'a str, Setting)>,
+    /// The context of [`Data::of_program`].
+    of_program: Option<Box<Context<'a>>>,
+}
+
+impl<'a> Context<'a> {
+    pub(crate) fn new(data: &'a Data) -> Self {
+        let groups = groups(data);
+        let mut varied_loads = Vec::new();
+        for similar in by_workload(&groups) {
+            let varies = |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::any));
+            let workload = similar[0].any().workload.as_str();
+            varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
+        }
+        let mut context = Context {
+            data,
+            varied: varied(&groups),
+            groups,
+            varied_loads,
+            of_program: data.of_program.as_deref().map(Context::new).map(Box::new),
+        };
+        for at in 0..context.groups.len() {
+            // A stress run has no default to differ from.
+            if !context.groups[at].is_stress() {
+                context.groups[at].label = context.whole_label(&context.groups[at]);
+            }
+        }
+        context
+    }
+
+    /// Returns the results that answers and verdicts may see. If a user's program was measured, they are only its own.
+    pub(crate) fn for_answers(&self) -> &Context<'a> {
+        self.of_program.as_deref().unwrap_or(self)
+    }
+
+    /// Whether a group measured the system that the answers are about.
+    pub(crate) fn is_subject(&self, group: &Group<'_>) -> bool {
+        group.any().system.as_str() == self.data.subject.name()
+    }
+
+    /// Returns a group's label with all settings that must be named. The first of several similar groups gets its settings too.
+    fn whole_label(&self, group: &Group<'_>) -> String {
+        let (row, parts) = (group.any(), format!("{}, ", group.label));
+        let is_missing = |setting: &Setting| {
+            let part = Aspect::Of(*setting).label(&setting.text(row));
+            !parts.contains(&format!(", {part}, "))
+        };
+        let missing = self.named_in_label(group).into_iter().filter(is_missing);
+        missing
+            .map(|setting| format!(", {}", setting.label(row)))
+            .collect::<String>()
+            + &group.label
+    }
+
+    /// Returns the settings that a sentence about a group must name: those that differ from the default, and
+    /// those of the load that differ from a neighbour's.
+    pub(crate) fn named(&self, group: &Group<'_>) -> Vec<Setting> {
+        let is_named = |it: &Setting| it.is_unusual(group.any()) || self.load_varies(group, *it);
+        Setting::further().filter(is_named).collect()
+    }
+
+    /// Returns the settings that a label must name. A label appears beside the workload's name, which already implies the load.
+    pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
+        let mut named = self.named(group);
+        let is_implied = |it: Setting| it.is_load() && it != Setting::Reads;
+        named.retain(|it| !is_implied(*it) || self.load_varies(group, *it));
+        named
+    }
+
+    /// Returns the `settings` that have the same value in all groups of this workload. A sentence need not name them.
+    pub(crate) fn constant(&self, group: &Group<'_>, settings: &[Setting]) -> Vec<Setting> {
+        let settings = settings.iter().copied();
+        settings
+            .filter(|it| !self.load_varies(group, *it))
+            .collect()
+    }
+
+    fn load_varies(&self, group: &Group<'_>, setting: Setting) -> bool {
+        let row = group.any();
+        setting.of(row).is_some() && self.varied_loads.contains(&(&row.workload, setting))
+    }
+
+    /// Returns the swept settings, the main one first.
+    pub(crate) fn swept(&self) -> impl Iterator<Item = &Varied> {
+        self.varied.iter().filter(|varied| varied.is_swept)
+    }
+
+    /// Returns the groups of each curve of a varied setting.
+    pub(crate) fn curves(&self, varied: &Varied) -> Vec<Vec<&Group<'a>>> {
+        let groups = |curve: &Vec<usize>| curve.iter().map(|at| &self.groups[*at]).collect();
+        varied.curves.iter().map(groups).collect()
+    }
+
+    /// Returns the curves of a setting; none if it has only one value.
+    pub(crate) fn curves_of(&self, setting: Setting) -> Vec<Vec<&Group<'a>>> {
+        let varied = self.varied.iter().filter(|it| it.setting == setting);
+        varied.flat_map(|it| self.curves(it)).collect()
+    }
+
+    /// Returns the first directory that has one of a group's runs.
+    pub(crate) fn source(&self, group: &Group<'_>) -> &'a Source {
+        &self.data.sources[group.directory()]
+    }
+
+    /// Returns a group's workload as `suite.toml` describes it, if it does.
+    pub(crate) fn workload(&self, group: &Group<'_>) -> Option<&'a Workload> {
+        let mut workloads = self.source(group).workloads.iter();
+        workloads.find(|workload| workload.name == group.any().workload)
+    }
+
+    /// Whether a group's workload is meant to be too much for the replicas.
+    pub(crate) fn is_overload(&self, group: &Group<'_>) -> bool {
+        self.workload(group)
+            .is_some_and(|workload| workload.overload)
+    }
+
+    /// Whether a group belongs to an experiment on actors, elections, places or shares, and so does not show the usual cluster.
+    pub(crate) fn has_own_section(&self, group: &Group<'_>) -> bool {
+        let row = group.any();
+        let is_elsewhere = row.places().is_some() || row.cpus().is_some();
+        self.is_overload(group) || group.has_elections() || is_elsewhere
+    }
+
+    /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of the groups' valid runs, or of all their runs if
+    /// none is valid. A note names their runs that do not count.
+    pub(crate) fn table(
+        &self,
+        name: &'static str,
+        caption: &str,
+        groups: &[&Group<'_>],
+        columns: &[Column],
+    ) -> Table {
+        let all = || groups.iter().flat_map(|group| group.runs.iter().copied());
+        let mut runs: Vec<&Run> = all().filter(|run| run.valid()).collect();
+        if runs.is_empty() {
+            runs = all().collect();
+        }
+        Table {
+            conditions: conditions(self.data, &runs),
+            notes: not_counted(groups),
+            caveats: caveats::sentences(self, groups),
+            ..Table::new(
+                name,
+                Text::parse(caption).then(trials::in_caption(groups)),
+                columns,
+            )
+        }
+    }
+
+    /// All groups.
+    pub(crate) fn all(&self) -> Vec<&Group<'a>> {
+        self.groups.iter().collect()
+    }
+
+    /// Returns the usual configurations with closed loops, whose throughput depends on the system. They are those of the
+    /// first directory that has any.
+    pub(crate) fn usual_closed(&self) -> Vec<&Group<'a>> {
+        let mut usual = self.usual_groups();
+        usual.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
+        of_first_directory(usual, |group| group.directory())
+    }
+
+    /// Returns the configuration of each workload that the findings describe: the subject or else
+    /// the default system, with the usual number of replicas if it was measured. Stress runs have none, because they do not
+    /// measure what a workload can reach.
+    pub(crate) fn usual_groups<'c>(&'c self) -> Vec<&'c Group<'a>> {
+        let is_plain = |it: &Group<'_>| !it.is_stress() && !self.has_own_section(it);
+        let has_plain = self.groups.iter().any(is_plain);
+        let is_compared =
+            |it: &&Group<'_>| !it.is_baseline() && !it.is_stress() && (is_plain(it) || !has_plain);
+        let rank = |group: &&Group<'_>| {
+            let row = group.any();
+            (
+                !self.is_subject(group),
+                group.directory(),
+                !is_default(row),
+                row.replicas != USUAL_REPLICAS,
+                Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
+            )
+        };
+        let usual = |same: &'c [Group<'a>]| {
+            same.iter().find(is_compared)?;
+            // The first one of equal rank.
+            same.iter().filter(|it| !it.is_baseline()).min_by_key(rank)
+        };
+        let mut found: Vec<_> = by_workload(&self.groups).filter_map(usual).collect();
+        found.sort_by_key(|group| !self.is_subject(group));
+        found
+    }
+}
+
+/// Splits the groups of a report, in which those of a workload follow each other.
+pub(crate) fn by_workload<'c, 'a>(
+    groups: &'c [Group<'a>],
+) -> impl Iterator<Item = &'c [Group<'a>]> {
+    groups.chunk_by(|one, other| one.any().workload == other.any().workload)
+}
+
+/// Says what the ratios between these groups come from. Trials from different directories did not run side by side.
+pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
+    match distinct(groups.iter().map(|group| group.directory())).len() {
+        0 | 1 => "paired trials",
+        _ => "trials that are paired only within a directory",
+    }
+}
+
+/// Keeps the items from the first directory that has any. That directory decides the answers of a report.
+pub(crate) fn of_first_directory<T>(mut items: Vec<T>, directory: impl Fn(&T) -> usize) -> Vec<T> {
+    let first = items.iter().map(&directory).min();
+    items.retain(|item| Some(directory(item)) == first);
+    items
+}
+
+/// Returns a note on the groups' runs that do not count, with the reasons. It explains the marks in a table.
+fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
+    let runs = groups.iter().flat_map(|group| &group.runs);
+    let invalid = runs.filter(|run| !run.valid());
+    let invalid = distinct(invalid.map(|run| (&run.name, why_not(run))));
+    let parts: Vec<String> = if invalid.len() <= MOST_NAMED_RUNS {
+        let named = |(name, why): &(&String, String)| format!("{name} ({why})");
+        invalid.iter().map(named).collect()
+    } else {
+        let reasons = || invalid.iter().map(|(_, why)| why);
+        let counted = |why: &String| match reasons().filter(|it| *it == why).count() {
+            1 => format!("1 run ({why})"),
+            runs => format!("{runs} runs ({why})"),
+        };
+        distinct(reasons()).into_iter().map(counted).collect()
+    };
+    let note = || Text::plain(format!("{MARK} Not counted: {}.", parts.join(", ")));
+    (!parts.is_empty()).then(note).into_iter().collect()
+}

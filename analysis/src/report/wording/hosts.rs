@@ -1,0 +1,115 @@
+//! The hosts that runs were measured on.
+
+use telegraft_formats::results::{Environment, Testbed, TestbedHost};
+
+use super::phrases::counted;
+use crate::input::data::Data;
+use crate::input::hosts::names;
+use crate::lists::{distinct, listed, span};
+use crate::number::sig3;
+use crate::report::document::{Cell, Column, Table, Text};
+
+const CAPTION: &str = "\
+Medians, measured before the first run on the idle hosts. A round trip is that of one byte over TCP.";
+
+/// Returns the round trips from a host to the others, in milliseconds.
+fn to_others_ms(host: &TestbedHost) -> impl Iterator<Item = (&String, f64)> {
+    let others = host.round_trips_us.iter();
+    let others = others.filter(|(name, _)| **name != host.name);
+    others.map(|(name, us)| (name, us / 1e3))
+}
+
+fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
+    to_others_ms(host).map(|(_, ms)| ms)
+}
+
+fn sync_ms(host: &TestbedHost) -> f64 {
+    let e = &host.environment;
+    e.fdatasync_overwrite.unwrap_or(e.fdatasync).p50_us / 1e3
+}
+
+/// Describes the hosts in one line.
+pub(crate) fn one_line_description(testbed: &Testbed) -> String {
+    let hosts = || testbed.hosts.iter();
+    let processors = distinct(hosts().map(|host| processor(&host.environment)));
+    let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
+    let count = counted(hosts().len(), "host");
+    let machines = format!("{count}: {}", processors.join("; "));
+    let mut parts = vec![machines, listed(&file_systems, "and")];
+    parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
+    let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
+    parts.extend(round_trips.map(|ms| format!("round trip {ms} ms")));
+    parts.join(" · ")
+}
+
+/// A row for each host.
+pub(crate) fn table(data: &Data) -> Table {
+    let columns = [
+        Column::text("host", "host"),
+        Column::text("processor", "processor"),
+        Column::text("memory", "memory"),
+        Column::text("file_system", "file system"),
+        Column::number("fdatasync_ms", "fdatasync", "ms"),
+        Column::number("generator_rtt_ms", "round trip from the generator", "ms"),
+        Column::number("farthest_rtt_ms", "to the farthest host", "ms"),
+        Column::text("round_trips_ms", "to each host (ms)"),
+        Column::text("address", "address"),
+    ];
+    let mut table = Table::new("hosts", Text::parse(CAPTION), &columns);
+    for source in &data.sources {
+        let later = (2..).zip(&source.later_testbeds);
+        let later = later.map(|(n, it)| (format!(" (hosts-{n}.json)"), it));
+        let first = source.testbed.iter().map(|it| (String::new(), it));
+        for (file, testbed) in first.chain(later) {
+            for host in &testbed.hosts {
+                let from_generator = testbed.round_trips_us.get(&host.name);
+                let to_others = to_others_ms(host).map(|(to, ms)| format!("{to}: {}", sig3(ms)));
+                table.row(vec![
+                    Cell::text(match data.sources.len() {
+                        1 => format!("{}{file}", host.name),
+                        _ => format!("{}/{}{file}", source.name, host.name),
+                    }),
+                    Cell::text(processor(&host.environment)),
+                    Cell::text(memory(&host.environment)),
+                    Cell::text(&host.environment.file_system),
+                    Cell::number(Some(sync_ms(host))),
+                    Cell::number(from_generator.map(|us| us / 1e3)),
+                    Cell::number(round_trips_ms(host).reduce(f64::max)),
+                    Cell::text(Vec::from_iter(to_others).join(", ")),
+                    Cell::text(host.address.to_string()),
+                ]);
+            }
+        }
+    }
+    table.without_empty_columns()
+}
+
+/// Says what the hosts share, because it makes them less than separate machines.
+pub(crate) fn limits(data: &Data) -> Vec<String> {
+    let mut found = Vec::new();
+    let shared = data.runs.iter().map(|run| names(run.any()));
+    let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
+    if let Some(fewest) = shared.map(|names| names.len()).min() {
+        found.push(format!(
+            "In clusters of {fewest} or more replicas, several replicas share a host, and so its processors and its disk."
+        ));
+    }
+    for source in &data.sources {
+        let testbed = source.testbed.iter();
+        for together in testbed.flat_map(|it| it.sharing_kernels(source.environment.as_ref())) {
+            found.push(format!(
+                "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
+                listed(&together, "and")
+            ));
+        }
+    }
+    distinct(found)
+}
+
+pub(crate) fn memory(e: &Environment) -> String {
+    format!("{} GiB", sig3(e.memory_bytes as f64 / f64::from(1 << 30)))
+}
+
+pub(crate) fn processor(e: &Environment) -> String {
+    format!("{}, {} usable", e.cpu, counted(e.cpus, "CPU"))
+}

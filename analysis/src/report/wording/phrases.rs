@@ -1,0 +1,327 @@
+//! Phrases that the sentences of a report share.
+
+use telegraft_formats::results::{Operation, OrOther};
+use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::{Kind, Workload, weight_of};
+
+use super::context::Context;
+pub(crate) use super::english::setting;
+use super::{cells, trials};
+use crate::groups::group::Group;
+use crate::groups::pairing::Difference;
+use crate::input::op::{ALL, Op, SEND};
+use crate::input::system::{is_baseline, is_default};
+use crate::lists::{distinct, listed};
+use crate::number::{TIMES, count, percent_off, times};
+use crate::stats::{MIN_TRIALS, Verdict};
+
+/// The numbers that are written as words.
+const WORDS: [&str; 11] = [
+    "no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten",
+];
+
+/// Returns a small number as a word, and others as digits.
+pub(crate) fn number(n: usize) -> String {
+    WORDS
+        .get(n)
+        .map_or_else(|| n.to_string(), |word| (*word).to_owned())
+}
+
+/// For example `1 run` or `1,200 runs`.
+pub(crate) fn counted(number: usize, noun: &str) -> String {
+    let plural = if number == 1 { "" } else { "s" };
+    format!("{} {noun}{plural}", count(number as u64))
+}
+
+/// Returns the plural of an operation's name.
+pub(crate) fn plural(op: &Op) -> String {
+    match op {
+        OrOther::Known(Operation::All) => "operations".to_owned(),
+        OrOther::Known(Operation::Kind(Kind::Inbox)) => "inbox reads".to_owned(),
+        op => format!("{op}s"),
+    }
+}
+
+/// Names a configuration: `three replicas`. It names the system too, unless all clusters of the report are Telegraft's.
+pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
+    let row = group.any();
+    let plural = if row.replicas == 1 { "" } else { "s" };
+    let replicas = format!("{} replica{plural}", number(row.replicas));
+    let mut clusters = context.groups.iter().map(Group::any);
+    let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_baseline(row));
+    match (row.replicas, is_obvious) {
+        (0, _) => row.system.to_string(),
+        (_, true) => replicas,
+        (_, false) => format!("{replicas} of {}", row.system),
+    }
+}
+
+/// The operation that represents a group: all operations together, or the only one.
+pub(crate) fn main_op<'a>(group: &Group<'a>) -> &'a Op {
+    group.operations().last().copied().unwrap_or(ALL)
+}
+
+/// Names the settings that a sentence about a group must name, except those in `said`.
+pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
+    let named = context.named(group).into_iter();
+    // Elections are timed after the load, so their number does not affect the load's figures.
+    let named = named.filter(|it| !said.contains(it) && *it != Setting::Elections);
+    named.map(|it| setting(it, group.any())).collect()
+}
+
+/// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends on them.
+pub(crate) fn load(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
+    let needs_clients = !group.is_open() && !said.contains(&Setting::Clients);
+    let clients = needs_clients.then(|| setting(Setting::Clients, group.any()));
+    distinct(clients.into_iter().chain(settings(context, group, said)))
+}
+
+/// Ends a sentence about a configuration. It names the settings except those in `said`, and the number of trials
+/// if they are too few for an interval.
+pub(crate) fn ended_with_load(
+    context: &Context<'_>,
+    text: &str,
+    group: &Group<'_>,
+    said: &[Setting],
+) -> String {
+    let trials = few_trials(group.counted.len()).unwrap_or_default();
+    let with = with_clause(&load(context, group, said));
+    capitalised(&format!("{text}{with}{trials}."))
+}
+
+/// Ends a sentence with the rates of configurations. It names the settings of the first, and the trials of all.
+pub(crate) fn ended_with_extent(
+    context: &Context<'_>,
+    text: &str,
+    groups: &[&Group<'_>],
+) -> String {
+    let extent = trials::extent(groups).map_or(String::new(), |it| format!(", in {it}"));
+    let with = with_clause(&load(context, groups[0], &[]));
+    capitalised(&format!("{text}{with}{extent}."))
+}
+
+/// For example ` with 64 clients and no syncs`. Empty without settings.
+pub(crate) fn with_clause(settings: &[String]) -> String {
+    match settings {
+        [] => String::new(),
+        settings => format!(" with {}", listed(settings, "and")),
+    }
+}
+
+/// Ends a comparison of so many `trials`. What both sides have in `common` follows in parentheses.
+pub(crate) fn ended_comparison(text: &str, common: &[String], trials: usize) -> String {
+    let mut notes = vec![common.join(", ")];
+    notes.extend(
+        few_trials(trials).map(|few| few.replacen(", in ", "", 1) + ", too few for a test"),
+    );
+    notes.retain(|note| !note.is_empty());
+    match notes.as_slice() {
+        [] => capitalised(&format!("{text}.")),
+        notes => capitalised(&format!("{text} ({}).", notes.join("; "))),
+    }
+}
+
+fn few_trials(trials: usize) -> Option<String> {
+    match trials {
+        1 => Some(", in one trial".to_owned()),
+        2..MIN_TRIALS => Some(format!(", in {} trials", number(trials))),
+        _ => None,
+    }
+}
+
+/// Returns the remark that a comparison has too few trials for a statistical test. It is empty if there are enough.
+pub(crate) fn untested(trials: usize) -> String {
+    few_trials(trials).map_or(String::new(), |few| few + " (too few for a test)")
+}
+
+/// Returns the ending of a verb whose subject is the group: `s` for one replica, as in `one replica handles`.
+pub(crate) fn verb_ending(group: &Group<'_>) -> &'static str {
+    if group.any().replicas > 1 { "" } else { "s" }
+}
+
+/// Names a configuration as the subject of `verb`: `one replica handles`, `three replicas handle`.
+pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) -> String {
+    format!("{} {verb}{}", replicas(context, group), verb_ending(group))
+}
+
+/// Starts a sentence with a capital letter.
+pub(crate) fn capitalised(text: &str) -> String {
+    let mut chars = text.chars();
+    match chars.next() {
+        Some(first) => first.to_uppercase().collect::<String>() + chars.as_str(),
+        None => String::new(),
+    }
+}
+
+/// Describes a workload by its most frequent operations: `90 % sends`.
+pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
+    let operations = group.operations();
+    if Setting::Reads.is_unusual(group.any()) {
+        // The sentence names the share among its settings.
+        return group.any().workload.clone();
+    }
+    if let [only] = operations.as_slice() {
+        return format!("only {}", plural(only));
+    }
+    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
+    let sends = share_of_sends(context, group);
+    match (of(ALL) > 0.0, sends >= 0.5) {
+        (false, _) => group.any().workload.clone(),
+        (true, true) => format!("{:.0} % sends", sends * 100.0),
+        (true, false) => format!("{:.0} % reads", (1.0 - sends) * 100.0),
+    }
+}
+
+/// Returns the fraction of a workload's operations that are sends.
+pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
+    share_of(context, group, SEND)
+}
+
+/// Returns the share of an operation: by the weights of a closed loop, or else as measured.
+pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
+    let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.any());
+    let workload = context.workload(group).filter(|_| has_own_weights);
+    if let OrOther::Known(Operation::Kind(kind)) = op
+        && let Some(share) = workload.and_then(|it| share_by_weight(it, *kind))
+    {
+        return share;
+    }
+    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
+    match of(ALL) {
+        all if all > 0.0 => of(op) / all,
+        _ => 0.0,
+    }
+}
+
+/// Returns the share of an operation in a workload's weights; `None` if these do not decide the mix.
+fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
+    let all = &workload.operations;
+    let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
+    let sum: f64 = Kind::ALL.map(weight).iter().sum();
+    let decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
+    decide.then(|| weight(kind) / sum)
+}
+
+/// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.
+fn change(difference: Difference, [less, more, much]: [&str; 3]) -> String {
+    match difference.ratio.value {
+        ratio @ TIMES.. => format!("{} times as {much}", times(ratio)),
+        ratio @ 1.0.. => format!("{} % {more}", percent_off(ratio)),
+        ratio => format!("{} % {less}", percent_off(ratio)),
+    }
+}
+
+/// Returns the clause that says that two figures show no difference, with their interval. Returns `None` if they do differ.
+pub(crate) fn unseen(difference: Difference) -> Option<String> {
+    let range = difference.unseen_range()?;
+    Some(match difference.verdict() {
+        Verdict::WithinNoise => format!(", which is no difference that matters ({range})"),
+        _ => format!(", which is no clear difference ({range})"),
+    })
+}
+
+/// Returns a clause with the two figures behind a ratio: `, at 7.78 against 11.9 ms in a typical trial`. It is empty if the
+/// tables already show these figures.
+pub(crate) fn basis(difference: Difference) -> String {
+    if difference.has_own_figures {
+        format!(", at {}", figures(difference, "", ""))
+    } else {
+        String::new()
+    }
+}
+
+/// Names the two figures of a ratio, with `unit` after the first and `other` after the second. It names their trials unless these are those of the tables.
+fn figures(difference: Difference, unit: &str, other: &str) -> String {
+    let ([of, to], ms) = cells::both_figures(difference);
+    let trials = match (difference.has_own_figures, difference.is_typical) {
+        (false, _) => String::new(),
+        (true, true) => " in a typical trial".to_owned(),
+        (true, false) => format!(" in {}", difference.trials()),
+    };
+    format!("{of}{unit} against {to}{ms}{other}{trials}")
+}
+
+/// The unit of throughputs in a sentence.
+pub(crate) const PER_SECOND: &str = " operations a second";
+
+/// Describes the ratio of two throughputs, after `handles`: `32 % fewer operations a second`.
+pub(crate) fn operations(difference: Difference) -> String {
+    throughput(difference, PER_SECOND, None)
+}
+
+/// Like [`operations`], but with another `unit`. It may name the `other` side: `32 % fewer than one`.
+pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
+    let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
+    if let Some(unseen) = unseen(difference) {
+        return figures(difference, unit, &other("with")) + &unseen;
+    }
+    let change = change(difference, ["fewer", "more", "many"]);
+    let than = other(if change.ends_with("many") {
+        "as"
+    } else {
+        "than"
+    });
+    format!("{change}{unit}{than}{}", basis(difference))
+}
+
+/// Describes the ratio of two latencies, after `the p99 is`: `27 % lower`.
+pub(crate) fn latency(difference: Difference) -> String {
+    match unseen(difference) {
+        Some(unseen) => figures(difference, "", "") + &unseen,
+        None => change(difference, ["lower", "higher", "high"]) + &basis(difference),
+    }
+}
+
+pub(crate) fn is_socket(group: &Group<'_>) -> bool {
+    Setting::Transport.is_unusual(group.any())
+}
+
+/// Returns `over HTTP` or `on a WebSocket`.
+pub(crate) fn over_transport(group: &Group<'_>) -> &'static str {
+    if is_socket(group) {
+        "on a WebSocket"
+    } else {
+        "over HTTP"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::metric::{Metric, TrialValue};
+    use crate::groups::pairing::Shared;
+    use crate::stats::NOISE;
+
+    /// Describes paired trials with these ratios.
+    fn described(ratios: &[f64]) -> String {
+        let trials = |values: &[f64]| -> Vec<_> {
+            let trial = |(nth, value): (u32, &f64)| ((0, nth), TrialValue::Known(*value));
+            (1..).zip(values).map(trial).collect()
+        };
+        let (of, to) = (trials(ratios), trials(&vec![1.0; ratios.len()]));
+        let found = Shared::of([&of, &to])
+            .difference(None, Metric::OkPerS, NOISE)
+            .unwrap();
+        operations(found).replace(" operations a second", "") + &untested(ratios.len())
+    }
+
+    #[test]
+    fn a_difference_is_shown_or_not_shown_or_untested() {
+        for (ratios, expected) in [
+            (&[0.67, 0.68, 0.69][..], "32 % fewer"),
+            (
+                &[0.34, 0.68, 1.36],
+                "0.680 against 1.00, which is no clear difference (−88 to +280 %)",
+            ),
+            (&[0.68], "32 % fewer, in one trial (too few for a test)"),
+            (&[0.51, 0.58, 0.67], "42 % fewer"),
+            (
+                &[1.009, 1.01, 1.011],
+                "1.01 against 1.00, which is no difference that matters (+0.8 to +1.2 %)",
+            ),
+            (&[0.0030, 0.0031, 0.0032], "99.7 % fewer"),
+        ] {
+            assert_eq!(described(ratios), expected);
+        }
+    }
+}
