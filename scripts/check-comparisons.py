@@ -55,8 +55,9 @@ def write_sides(place: Path) -> list[list[Row]]:
             table = csv.DictWriter(file, list(rows[0]))
             table.writeheader()
             table.writerows(content)
-        for log in {f"latency/{row['run_id']}.total.hlog" for row in content}:
-            (place / name / log).write_bytes((EXAM / log).read_bytes())
+        tags = tuple(f"Tag={row['run_id']}/" for row in content)
+        lines = (EXAM / "latency/totals.hlog").read_text().splitlines(keepends=True)
+        (place / name / "latency/totals.hlog").write_text("".join(it for it in lines if it.startswith(("#", *tags))))
     return sides
 
 

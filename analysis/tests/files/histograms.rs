@@ -185,3 +185,40 @@ fn service_times_and_totals_are_checked_too() {
     assert!(row("send").ends_with("| 4,500 |"), "{}", row("send"));
     assert!(row("all").ends_with("| 5,000 |"), "{}", row("all"));
 }
+
+/// Moves the histograms of [`RUN`] into the packed log, and returns the path of that log.
+fn pack(dir: &Path) -> PathBuf {
+    let (own, packed) = (
+        fs::read_to_string(path(dir)).unwrap(),
+        dir.join("latency/totals.hlog"),
+    );
+    fs::write(&packed, own.replace("Tag=", &format!("Tag={RUN}/"))).unwrap();
+    fs::remove_file(path(dir)).unwrap();
+    packed
+}
+
+#[test]
+fn packed_histograms_give_the_same_report() {
+    let copy = copy("well");
+    let before = report(copy.path());
+    pack(copy.path());
+    assert_eq!(report(copy.path()), before);
+}
+
+#[test]
+fn a_damaged_packed_log_is_reported_and_a_runs_own_log_comes_first() {
+    let copy = copy("well");
+    let own = fs::read(path(copy.path())).unwrap();
+    let packed = pack(copy.path());
+    let text = fs::read_to_string(&packed).unwrap();
+    fs::write(&packed, text.replace("/send,", "/send,x")).unwrap();
+    let found = missing(&report(copy.path())).join("\n");
+    assert!(found.starts_with("latency/totals.hlog:"), "{found}");
+    assert!(
+        found.contains(&format!("totals.hlog: for {RUN}, it has 0 latencies")),
+        "{found}"
+    );
+
+    fs::write(path(copy.path()), own).unwrap();
+    assert_eq!(missing(&report(copy.path())).len(), 1);
+}

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use telegraft_formats::results::{
-    ClusterRow, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
+    ClusterRow, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
     SERVICE_SUFFIX,
 };
 
@@ -23,6 +23,9 @@ use crate::input::timeline::Timeline;
 /// of this program's logs.
 const MAX_HLOG_BYTES: u64 = 64 << 20;
 
+/// The histograms of many runs in one log, which `scripts/commit-run` writes. Its tags are `RUN/TAG`.
+const PACKED: &str = "latency/totals.hlog";
+
 /// The most threads that decode histograms. Each has the latencies of one run in memory.
 const MAX_DECODERS: usize = 8;
 
@@ -30,6 +33,7 @@ const MAX_DECODERS: usize = 8;
 pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let Some(dir) = &directory.dir else { return };
     let (runs, by_id) = (&directory.runs, &directory.by_id);
+    let packed = read_packed(dir, by_id, &mut directory.problems);
     let next = AtomicUsize::new(0);
     let decoders = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {
@@ -53,7 +57,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
                 let Some(run) = runs.get(at) else {
                     return decoded;
                 };
-                decoded.push((at, Decoded::read(dir, run)));
+                decoded.push((at, Decoded::read(dir, run, packed.get(&at))));
             }
         };
         let threads = decoders.clamp(1, MAX_DECODERS);
@@ -253,8 +257,35 @@ impl<'a> Seconds<'a> {
     }
 }
 
+/// Returns the histograms in [`PACKED`] by the index of their run. It skips those of other runs, as it would their files.
+fn read_packed(
+    dir: &ResultDir,
+    by_id: &HashMap<String, usize>,
+    problems: &mut Vec<Problem>,
+) -> HashMap<usize, Decoded> {
+    let mut runs: HashMap<usize, Decoded> = HashMap::new();
+    let keep = |interval: HlogInterval| {
+        if let Some((id, tag)) = interval.tag.split_once('/')
+            && let Some(at) = by_id.get(id)
+        {
+            let run = runs.entry(*at).or_default();
+            run.start = Some(interval.start);
+            run.add(tag, &interval);
+        }
+    };
+    if exists(dir.path(), PACKED) {
+        let log = check_file(dir.path(), PACKED, MAX_HLOG_BYTES)
+            .and_then(|()| Ok(Hlog::for_each(&dir.path().join(PACKED), keep)?));
+        for mut problem in log.map_or_else(|problem| vec![problem], |log| log.problems) {
+            PACKED.clone_into(&mut problem.file);
+            problems.push(problem);
+        }
+    }
+    runs
+}
+
 /// The histograms of a whole run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Decoded {
     start: Option<Duration>,
     /// By tag.
@@ -265,23 +296,31 @@ struct Decoded {
 }
 
 impl Decoded {
-    fn read(dir: &ResultDir, run: &Run) -> Decoded {
-        let mut decoded = Decoded::default();
-        let file = format!("latency/{}.total.hlog", run.any().run_id);
-        let mut found: BTreeMap<String, Latencies> = BTreeMap::new();
-        let keep = |interval: HlogInterval| {
-            let latencies = Latencies::of(&interval.histogram);
-            found.entry(interval.tag).or_default().merge(&latencies);
-        };
+    fn add(&mut self, tag: &str, interval: &HlogInterval) {
+        let latencies = self.latencies.entry(tag.to_owned()).or_default();
+        latencies.merge(&Latencies::of(&interval.histogram));
+    }
+
+    /// Reads a run's own log. Only a run without one gets its `packed` histograms.
+    fn read(dir: &ResultDir, run: &Run, packed: Option<&Decoded>) -> Decoded {
         let run_id = &run.any().run_id;
+        let file = format!("latency/{run_id}.total.hlog");
+        if let Some(mut decoded) = packed.filter(|_| !exists(dir.path(), &file)).cloned() {
+            decoded.check(PACKED, run);
+            for problem in &mut decoded.problems {
+                problem.reason = format!("for {run_id}, {}", problem.reason).into();
+            }
+            return decoded;
+        }
+        let (mut decoded, mut unread) = (Decoded::default(), Decoded::default());
+        let keep = |interval: HlogInterval| decoded.add(&interval.tag, &interval);
         let log = check_file(dir.path(), &file, MAX_HLOG_BYTES)
             .and_then(|()| Ok(dir.for_each_total_hlog(run_id, keep)?));
-        let Ok(log) = log.map_err(|problem| decoded.problems.push(problem)) else {
-            return decoded;
+        let Ok(log) = log.map_err(|problem| unread.problems.push(problem)) else {
+            return unread;
         };
         decoded.problems = log.problems;
         decoded.start = log.start;
-        decoded.latencies = found;
         decoded.check(&file, run);
         decoded
     }
