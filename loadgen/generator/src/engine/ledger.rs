@@ -24,6 +24,14 @@ impl Bitmap {
         new
     }
 
+    /// Takes `number` out of the set.
+    pub(super) fn remove(&mut self, number: u32) {
+        let (word, bit) = Self::place(number);
+        if let Some(bits) = self.0.get_mut(word) {
+            *bits &= !bit;
+        }
+    }
+
     /// Adds `numbers`, a word at a time.
     pub(super) fn insert_all(&mut self, mut numbers: Range<u32>) {
         while !numbers.is_empty() {

@@ -8,8 +8,11 @@ use super::ledger::Bitmap;
 #[derive(Clone, Debug, Default)]
 pub struct Writes {
     succeeded: Bitmap,
-    /// The milliseconds in which a write failed, or at whose end a write was due and had no outcome yet.
-    wanted: Bitmap,
+    /// The milliseconds at whose end a write was due and had no outcome yet.
+    waiting: Bitmap,
+    /// The milliseconds in which a thread's last outcome was a failure. Within a millisecond, the order between threads is unknown,
+    /// so the success of another thread does not clear it.
+    failed: Bitmap,
 }
 
 impl Writes {
@@ -17,16 +20,20 @@ impl Writes {
     pub(super) fn insert(&mut self, due: Duration, done: Duration, is_ok: bool) {
         let [due, done] =
             [due, done].map(|it| u32::try_from(it.as_millis()).expect("runs are bounded"));
-        self.wanted.insert_all(due..done + u32::from(!is_ok));
+        self.waiting.insert_all(due..done);
         if is_ok {
             self.succeeded.insert(done);
+            self.failed.remove(done);
+        } else {
+            self.failed.insert(done);
         }
     }
 
     /// Adds the writes of another thread.
     pub fn add(&mut self, other: &Writes) {
         self.succeeded.add(&other.succeeded);
-        self.wanted.add(&other.wanted);
+        self.waiting.add(&other.waiting);
+        self.failed.add(&other.failed);
     }
 
     /// Returns the last millisecond in which a write succeeded.
@@ -38,7 +45,7 @@ impl Writes {
     #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
         let last = self.last().unwrap_or(0);
-        (self.wanted.last()? >= last).then_some(last)
+        (self.waiting.last().max(self.failed.last())? >= last).then_some(last)
     }
 
     /// Returns the longest outage that begins between `lost` and `until`. An outage begins when a write is wanted. It lasts until
@@ -50,7 +57,7 @@ impl Writes {
             if has(&self.succeeded, at) {
                 longest = longest.max(began.take().map_or(1, |began| at - began));
             }
-            if at < until && has(&self.wanted, at) {
+            if at < until && (has(&self.waiting, at) || has(&self.failed, at)) {
                 began.get_or_insert(at);
             }
         }
@@ -85,6 +92,19 @@ mod tests {
         assert_eq!(writes.longest_gap(2_000, 9_000), 2);
         assert_eq!(writes.longest_gap(4_000, 9_000), 0);
         assert_eq!(writes.stopped_at(), None);
+    }
+
+    #[test]
+    fn the_last_outcome_in_a_millisecond_decides_whether_an_outage_begins() {
+        for (outcomes, gap, stopped_at) in [([false, true], 1, None), ([true, false], 90, Some(10))]
+        {
+            let mut writes = Writes::default();
+            for is_ok in outcomes {
+                writes.insert(Duration::from_millis(9), Duration::from_millis(10), is_ok);
+            }
+            assert_eq!(writes.longest_gap(0, 100), gap);
+            assert_eq!(writes.stopped_at(), stopped_at);
+        }
     }
 
     #[test]
