@@ -35,16 +35,16 @@ enum NamedNetwork {
 /// Parses the name of a network. Describes the choices in the help.
 fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
     let distances = Distance::ALL.map(|distance| {
-        let (place, network) = match distance {
-            Distance::Rack => ("One rack", distance.network()),
-            Distance::Region => ("Several data centres of one region", distance.network()),
-            Distance::Continent => ("Several regions of one continent", distance.network()),
+        let place = match distance {
+            Distance::Rack => "One rack",
+            Distance::Region => "Several data centres of one region",
+            Distance::Continent => "Several regions of one continent",
         };
-        let (rtt, jitter) = (network.round_trip, network.jitter);
+        let network = distance.network();
         PossibleValue::new(distance.name()).help(format!(
             "{place}: --rtt {} --jitter {}",
-            duration_text(rtt),
-            duration_text(jitter)
+            duration_text(network.round_trip),
+            duration_text(network.jitter)
         ))
     });
     let world = PossibleValue::new(WORLD).help(format!(

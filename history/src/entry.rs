@@ -66,8 +66,8 @@ pub(crate) enum EntryEvent {
 /// The parameters of a read or an inbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct PageRequest {
-    /// True for a read of a room, false for an inbox.
-    pub(crate) is_read: bool,
+    /// A read of a room, or of an inbox.
+    pub(crate) kind: Kind,
     /// The room for a read, or the user for an inbox.
     pub(crate) room_or_user: u64,
     pub(crate) after: u64,
@@ -123,7 +123,7 @@ fn compact_entry(line: Line, extras: &Extras, pool: &mut Vec<Value>) -> Entry {
             } => EntryEvent::Page {
                 process,
                 request: PageRequest {
-                    is_read: true,
+                    kind: Kind::Read,
                     room_or_user: room,
                     after,
                     limit,
@@ -141,7 +141,7 @@ fn compact_entry(line: Line, extras: &Extras, pool: &mut Vec<Value>) -> Entry {
             } => EntryEvent::Page {
                 process,
                 request: PageRequest {
-                    is_read: false,
+                    kind: Kind::Inbox,
                     room_or_user: user,
                     after,
                     limit,

@@ -213,7 +213,7 @@ impl Fields {
             (EventType::Invoke, Kind::Read | Kind::Inbox) => EntryEvent::Page {
                 process,
                 request: PageRequest {
-                    is_read: kind == Kind::Read,
+                    kind,
                     room_or_user: match kind {
                         Kind::Inbox => self.user?,
                         Kind::Read | Kind::Send => self.room?,

@@ -55,7 +55,7 @@ pub(crate) const COUNTERS: [(Kind, Option<Consistency>); 7] = [
 ];
 
 fn counter(request: &PageRequest) -> usize {
-    1 + 3 * usize::from(!request.is_read) + request.consistency as usize
+    1 + 3 * usize::from(request.kind == Kind::Inbox) + request.consistency as usize
 }
 
 impl Loader {
@@ -296,18 +296,16 @@ impl Loader {
                 self.complete_send(send, line, room, outcome)
             }
             State::Page(request, invoke) => {
-                let open = if request.is_read {
-                    Kind::Read
-                } else {
-                    Kind::Inbox
-                };
+                let open = request.kind;
                 if kind != open {
                     return Err(Conflict::WrongKind {
                         answered: kind,
                         open,
                     });
                 }
-                if request.is_read && room.is_some_and(|room| room != request.room_or_user) {
+                if request.kind == Kind::Read
+                    && room.is_some_and(|room| room != request.room_or_user)
+                {
                     return Err(Conflict::WrongRoom {
                         room: request.room_or_user,
                     });
@@ -367,7 +365,7 @@ impl Loader {
         let (count, applied_index, cursor) = match outcome {
             Outcome::Dropped { through } => {
                 outcomes.failed += 1;
-                let room = request.is_read.then(|| self.room(request.room_or_user));
+                let room = (request.kind == Kind::Read).then(|| self.room(request.room_or_user));
                 self.store.skips.push(Skip {
                     room,
                     after: request.after,
@@ -395,7 +393,7 @@ impl Loader {
         outcomes.ok += 1;
         let (values, rest) = page.split_at(count);
         *page = rest;
-        let owner = if request.is_read {
+        let owner = if request.kind == Kind::Read {
             Owner::Read(self.read(request, (invoke, complete), values, applied_index)?)
         } else {
             Owner::Inbox(self.inbox(request, (invoke, complete), values, applied_index, cursor)?)

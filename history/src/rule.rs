@@ -1,10 +1,21 @@
 //! The rules that a history must keep.
 
-use strum::{Display, EnumString, IntoStaticStr};
+use strum::{Display, EnumString, IntoStaticStr, VariantArray};
 
 /// A rule that a history must keep. Each variant describes how it is broken.
 #[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, EnumString, IntoStaticStr,
+    Clone,
+    Copy,
+    Debug,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    Display,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum Rule {
@@ -47,25 +58,7 @@ pub enum Rule {
 
 impl Rule {
     /// All rules.
-    pub const ALL: [Rule; 17] = [
-        Rule::Lost,
-        Rule::Duplicate,
-        Rule::Gap,
-        Rule::OrderConflict,
-        Rule::RealTimeOrder,
-        Rule::StaleRead,
-        Rule::FutureRead,
-        Rule::BackwardsRead,
-        Rule::NotAPrefix,
-        Rule::Phantom,
-        Rule::FailedAppeared,
-        Rule::PageShort,
-        Rule::PageLong,
-        Rule::AppliedIndex,
-        Rule::InboxOrder,
-        Rule::InboxMissing,
-        Rule::Digest,
-    ];
+    pub const ALL: [Rule; 17] = *Rule::VARIANTS.as_array().expect("the length is right");
 
     /// Returns the rule's name as a verdict spells it.
     pub fn name(self) -> &'static str {

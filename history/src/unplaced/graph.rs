@@ -1,42 +1,34 @@
 //! The messages without a known log index, their bounds and their order.
 
-use std::fmt;
 use std::ops::Range;
 
 use crate::places::Places;
 use crate::store::Store;
 
 /// The source of a bound.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub(super) enum Cause {
     /// There is no evidence: the bound is the least or greatest index of all.
+    #[strum(to_string = "the log's beginning")]
     Free,
     /// An acknowledged message of the same room.
+    #[strum(to_string = "as acknowledged messages of its room are where they are")]
     Neighbour,
     /// A page of the room that shows the message.
+    #[strum(to_string = "as a read shows it, or what is above it")]
     Shown,
     /// A page of the room that ends before the message.
+    #[strum(to_string = "as a read ends before it")]
     NotShown,
     /// An event before the message was sent.
+    #[strum(to_string = "as it was sent after that was answered")]
     RealTime,
     /// An inbox that shows the message.
+    #[strum(to_string = "as an inbox shows it")]
     Inbox,
     /// An inbox that does not show the message.
+    #[strum(to_string = "as an inbox does not show it")]
     NotInInbox,
-}
-
-impl fmt::Display for Cause {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Cause::Free => "the log's beginning",
-            Cause::Neighbour => "as acknowledged messages of its room are where they are",
-            Cause::Shown => "as a read shows it, or what is above it",
-            Cause::NotShown => "as a read ends before it",
-            Cause::RealTime => "as it was sent after that was answered",
-            Cause::Inbox => "as an inbox shows it",
-            Cause::NotInInbox => "as an inbox does not show it",
-        })
-    }
 }
 
 /// The least or greatest log index that a message may have.

@@ -17,7 +17,6 @@ pub struct Latencies {
     count: u64,
     /// The sum, in which each latency counts as the middle of its bucket.
     sum_us: u128,
-    min_us: u64,
     max_us: u64,
 }
 
@@ -25,7 +24,6 @@ impl Latencies {
     /// Returns the latencies of a histogram.
     pub fn of(histogram: &Histogram<u64>) -> Latencies {
         let mut all = Latencies {
-            min_us: histogram.min(),
             max_us: histogram.max(),
             ..Latencies::default()
         };
@@ -101,7 +99,6 @@ impl Latencies {
         self.buckets = writer.finish();
         self.count = self.count.saturating_add(more.count);
         self.sum_us = self.sum_us.saturating_add(more.sum_us);
-        self.min_us = self.min_us.min(more.min_us);
         self.max_us = self.max_us.max(more.max_us);
     }
 

@@ -114,6 +114,13 @@ impl TomlText {
         self.line(format_args!("{key} = {value}"));
     }
 
+    /// Writes the key only if it has a value.
+    fn optional(&mut self, key: &str, value: Option<impl Display>) {
+        if let Some(value) = value {
+            self.key(key, value);
+        }
+    }
+
     fn table(&mut self, path: impl Display) {
         self.line(format_args!("\n[{path}]"));
     }
@@ -185,9 +192,7 @@ impl TomlText {
         ];
         self.settings(&part.sweep, singles.into_iter().flatten());
         self.conditions(part.conditions, &part.sweep, suite.conditions, &suite.sweep);
-        if let Some(targets) = part.targets {
-            self.key("targets", quoted(targets));
-        }
+        self.optional("targets", part.targets.map(quoted));
     }
 
     fn workload(&mut self, workload: &Workload) {
@@ -202,9 +207,7 @@ impl TomlText {
         if workload.transport != Transport::default() {
             self.key("transport", quoted(workload.transport));
         }
-        if let Some(share) = workload.max_errors {
-            self.key("max_errors", share);
-        }
+        self.optional("max_errors", workload.max_errors);
         if workload.overload {
             self.key("overload", true);
         }
@@ -267,12 +270,8 @@ impl TomlText {
                 for stage in stages {
                     self.line(format_args!("\n[[{path}.arrival.stages]]"));
                     self.key("rate", stage.rate);
-                    if let Some(to) = stage.to {
-                        self.key("to", to);
-                    }
-                    if let Some(length) = stage.length {
-                        self.key("for", time(length));
-                    }
+                    self.optional("to", stage.to);
+                    self.optional("for", stage.length.map(time));
                 }
             }
             Arrival::Trace {
@@ -299,12 +298,8 @@ impl TomlText {
         for (meaning, name) in &selection.columns.names {
             self.key(&format!("columns.{meaning}"), quoted(name));
         }
-        if let Some(order) = selection.columns.date_order {
-            self.key("date_order", quoted(order.to_string()));
-        }
-        if let Some(length) = selection.busiest {
-            self.key("busiest", time(length));
-        }
+        self.optional("date_order", selection.columns.date_order.map(quoted));
+        self.optional("busiest", selection.busiest.map(time));
     }
 
     fn population(&mut self, path: &str, population: &Population) {
@@ -356,9 +351,7 @@ impl TomlText {
     fn polling(&mut self, path: &str, polling: &Polling) {
         self.table(format_args!("{path}.polling"));
         self.key("every", time(polling.every));
-        if let Some(users) = polling.users {
-            self.key("users", users);
-        }
+        self.optional("users", polling.users);
         self.key("limit", polling.limit);
         for (key, is_set) in [("catch_up", polling.catch_up), ("seen", polling.seen)] {
             if is_set {
@@ -370,16 +363,10 @@ impl TomlText {
     fn slo(&mut self, path: &str, slo: &Slo) {
         self.table(path);
         for (key, limit) in slo.responses() {
-            if let Some(limit) = limit {
-                self.key(key, time(limit));
-            }
+            self.optional(key, limit.map(time));
         }
-        if let Some(failed) = slo.failed {
-            self.key("failed", failed);
-        }
-        if let Some(ok_per_s) = slo.ok_per_s {
-            self.key("ok_per_s", ok_per_s);
-        }
+        self.optional("failed", slo.failed);
+        self.optional("ok_per_s", slo.ok_per_s);
     }
 
     fn fault(&mut self, path: &str, fault: &Fault) {
@@ -389,9 +376,7 @@ impl TomlText {
         if fault.action != FaultAction::Add {
             self.key("to", quoted(fault.to));
         }
-        if let Some(lasts) = fault.lasts {
-            self.key("for", time(lasts));
-        }
+        self.optional("for", fault.lasts.map(time));
     }
 }
 

@@ -37,7 +37,6 @@ proptest! {
         let latencies = Latencies::of(&histogram);
         prop_assert_eq!(latencies.count(), histogram.len());
         prop_assert_eq!(latencies.max_us, histogram.max());
-        prop_assert_eq!(latencies.min_us, histogram.min());
         prop_assert!(close(latencies.mean_us(), histogram.mean()));
         for per_mille in (0..=1000).filter(|q| q % 25 == 0 || *q > 985) {
             let expected = LatencyUs::at(&histogram, per_mille, missed);
