@@ -1,7 +1,7 @@
 //! Finds out whether a system syncs a write before it acknowledges it: one client writes, and the disk's flushes are
 //! counted. The disk counts those of other programs too, so they are also counted while nobody writes.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -51,7 +51,7 @@ impl Disk {
         let Some(before) = disk.flushes() else {
             return Ok(None);
         };
-        let mut file = tempfile(directory)?;
+        let mut file = tempfile::tempfile_in(directory)?;
         for _ in 0..OWN_SYNCS {
             file.write_all(b"sync")?;
             file.sync_data()?;
@@ -63,14 +63,6 @@ impl Disk {
     fn flushes(&self) -> Option<u64> {
         flushes(&fs::read_to_string(&self.stat).ok()?)
     }
-}
-
-/// Returns a new file without a name.
-fn tempfile(directory: &Path) -> io::Result<File> {
-    let path = directory.join("sync-check");
-    let file = File::create(&path)?;
-    fs::remove_file(path)?;
-    Ok(file)
 }
 
 /// Returns the 16th number of a disk's statistics: the flushes that it has completed.

@@ -216,16 +216,9 @@ impl Choice {
 }
 
 /// Returns the links, in both directions, between all pairs for which `take` is true.
-fn both_ways(all: &[NodeId], take: impl Fn(NodeId, NodeId) -> bool) -> BTreeSet<Link> {
-    let mut links = BTreeSet::new();
-    for a in all {
-        for b in all {
-            if a != b && take(*a, *b) {
-                links.insert((*a, *b));
-            }
-        }
-    }
-    links
+pub(crate) fn both_ways(all: &[NodeId], take: impl Fn(NodeId, NodeId) -> bool) -> BTreeSet<Link> {
+    let pairs = all.iter().flat_map(|a| all.iter().map(|b| (*a, *b)));
+    pairs.filter(|&(a, b)| a != b && take(a, b)).collect()
 }
 
 /// Formats links: `2→1 2→3` for single directions, `1–2` for both.

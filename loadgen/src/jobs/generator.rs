@@ -17,7 +17,7 @@ use telegraft_formats::workload::Arrival;
 use telegraft_generator::engine::Stop;
 use tokio::runtime::Handle;
 
-use super::{DATA, JobError, Machines, Workplace, bench, find_max, stress};
+use super::{JobError, Machines, Workplace, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::note_distances;
 use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
@@ -141,15 +141,9 @@ fn carry_out(
     let path = directory.join("results");
     let work = || -> Result<Value, Box<dyn std::error::Error>> {
         fs::create_dir_all(path.join("latency"))?;
-        let place = Workplace {
-            machines: Arc::new(Machines::with(Some(hosts))),
-            results: ResultDir::open(&path)?,
-            data_dir: path.join(DATA),
-            nonce: task.nonce,
-            is_in_memory: task.is_in_memory,
-            stop,
-            quiet: task.quiet,
-        };
+        let (machines, results) = (Machines::with(Some(hosts)), ResultDir::open(&path)?);
+        let mut place = Workplace::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
+        place.is_in_memory = task.is_in_memory;
         let suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();

@@ -21,7 +21,7 @@ use telegraft_generator::engine::Stop;
 use tempfile::TempDir;
 
 use super::run::RunError;
-use super::{JobError, environment, new_nonce};
+use super::{DATA, JobError, environment, new_nonce};
 use crate::hosts::protocol::Request;
 use crate::hosts::survey::{Survey, note_distances};
 use crate::hosts::{HostError, Hosts, blocking, cluster, overview};
@@ -50,6 +50,55 @@ pub(crate) struct Workplace {
     pub(crate) is_in_memory: bool,
     pub(crate) stop: Stop,
     pub(crate) quiet: bool,
+}
+
+impl Workplace {
+    pub(crate) fn new(
+        machines: Arc<Machines>,
+        results: ResultDir,
+        nonce: String,
+        stop: Stop,
+        quiet: bool,
+    ) -> Self {
+        Workplace {
+            machines,
+            data_dir: results.path().join(DATA),
+            results,
+            nonce,
+            is_in_memory: false,
+            stop,
+            quiet,
+        }
+    }
+
+    /// Describes the machine that generates the load, and finds out whether the replicas' data is in memory. If this machine generates
+    /// the load, it flushes and measures the disk under the data directory.
+    pub(crate) async fn probe(
+        &mut self,
+        build: &BuildInfo,
+        job_length: Duration,
+    ) -> Result<Probed, ResultsError> {
+        let survey = self.machines.survey.as_ref();
+        let probed = match survey.and_then(|it| it.generator.clone()) {
+            Some(environment) => Probed {
+                environment,
+                fdatasync_stalls: None,
+            },
+            None => environment(&self.data_dir, build, Some(job_length)).await?,
+        };
+        let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
+        self.is_in_memory = match self.machines.testbed() {
+            Some(testbed) => testbed.hosts.iter().any(|it| is_in_memory(&it.environment)),
+            None => is_in_memory(&probed.environment),
+        };
+        Ok(probed)
+    }
+
+    /// Writes `environment.json`, and `hosts.json` if there are hosts.
+    pub(crate) fn record(&self, probed: &Probed) -> Result<(), ResultsError> {
+        self.results.write_probed(probed)?;
+        self.machines.record(&self.results)
+    }
 }
 
 impl Machines {
@@ -112,34 +161,10 @@ impl Machines {
         Ok(files)
     }
 
-    /// Describes the machine that generates the load. If that is this one, it flushes and measures the disk under `directory`.
-    pub(crate) async fn environment(
-        &self,
-        directory: &Path,
-        build: &BuildInfo,
-        job_length: Duration,
-    ) -> Result<Probed, ResultsError> {
-        match self.survey.as_ref().and_then(|it| it.generator.clone()) {
-            Some(environment) => Ok(Probed {
-                environment,
-                fdatasync_stalls: None,
-            }),
-            None => environment(directory, build, Some(job_length)).await,
-        }
-    }
-
     /// Writes `hosts.json`, if there are hosts.
     pub(crate) fn record(&self, results: &ResultDir) -> Result<(), ResultsError> {
         self.testbed()
             .map_or(Ok(()), |it| results.write_testbed(it))
-    }
-
-    /// Whether replicas have their data on a tmpfs.
-    pub(crate) fn is_in_memory(&self, generator: &Environment) -> bool {
-        let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
-        self.testbed().map_or(is_in_memory(generator), |testbed| {
-            testbed.hosts.iter().any(|it| is_in_memory(&it.environment))
-        })
     }
 
     /// The hosts and their network. Only the user's command knows them.

@@ -18,7 +18,7 @@ pub mod stress;
 mod system_files;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 pub use error::{JobError, ResumeError, SearchError};
@@ -58,10 +58,9 @@ pub(crate) fn result_dir(out: Option<&Path>, name: &str) -> Result<ResultDir, Re
 ///
 /// # Errors
 /// When it cannot be created.
-pub(crate) fn create_data_dir(results: &ResultDir) -> Result<PathBuf, ResultsError> {
+pub(crate) fn create_data_dir(results: &ResultDir) -> Result<(), ResultsError> {
     let path = results.path().join(DATA);
-    fs::create_dir(&path).map_err(ResultsError::io("make", &path))?;
-    Ok(path)
+    fs::create_dir(&path).map_err(ResultsError::io("make", &path))
 }
 
 /// Draws the nonce that tells this job's users, rooms and messages from those of all others: eight

@@ -51,19 +51,18 @@ impl Leftovers {
         Ok(Leftovers { data, runs, probes })
     }
 
-    /// Removes what was found, and returns the data directory, which it creates if it is absent.
+    /// Removes what was found, and creates the data directory if it is absent.
     ///
     /// # Errors
     /// When a directory cannot be removed or created.
-    pub(super) fn clear(self) -> Result<PathBuf, ResultsError> {
+    pub(super) fn clear(self) -> Result<(), ResultsError> {
         for run in &self.runs {
             fs::remove_dir_all(run).map_err(ResultsError::io("remove", run))?;
         }
         for probe in &self.probes {
             fs::remove_file(probe).map_err(ResultsError::io("remove", probe))?;
         }
-        fs::create_dir_all(&self.data).map_err(ResultsError::io("make", &self.data))?;
-        Ok(self.data)
+        fs::create_dir_all(&self.data).map_err(ResultsError::io("make", &self.data))
     }
 }
 

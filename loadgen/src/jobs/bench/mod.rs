@@ -29,7 +29,7 @@ use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::say;
 use telegraft_formats::places::Places;
-use telegraft_formats::results::{BuildInfo, ResultDir};
+use telegraft_formats::results::BuildInfo;
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite;
 use telegraft_formats::suite::{HostList, Loaded, Overrides, Suite, SuiteError, built_in_suites};
@@ -279,30 +279,6 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
     Ok(suite::outline(&suite)? + &further + &recordings)
 }
 
-/// A result directory with the runs that it lacks.
-struct Prepared {
-    results: ResultDir,
-    /// The ids of the runs that are finished already.
-    finished: BTreeSet<String>,
-    /// The directory for the replicas' data; none if no run is missing.
-    data_dir: Option<PathBuf>,
-}
-
-/// Creates the result directory, or prepares that of a suite that is resumed.
-fn prepare(job: &Job, suite: &Suite, planned: &BTreeSet<String>) -> Result<Prepared, JobError> {
-    let Some(path) = &job.resume else {
-        let results = result_dir(job.out.as_deref(), &suite.name)?;
-        let data_dir = create_data_dir(&results)?;
-        return Ok(Prepared {
-            results,
-            finished: BTreeSet::new(),
-            data_dir: Some(data_dir),
-        });
-    };
-    let resumed = resume::prepare(path, planned, job.quiet);
-    resumed.map_err(not_resumed(path))
-}
-
 async fn run_all(
     job: Job,
     loaded: Loaded,
@@ -352,20 +328,24 @@ async fn run_all(
         None => Some(get_ready(&job, &mut suite, &mut runs, &stress, &stop).await?),
         Some(_) => None,
     };
-    let Prepared {
-        results,
-        finished,
-        data_dir,
-    } = prepare(&job, &suite, &ids(&runs, &stress))?;
+    let planned = ids(&runs, &stress);
+    let (results, finished) = match &job.resume {
+        Some(path) => resume::prepare(path, &planned, job.quiet).map_err(not_resumed(path))?,
+        None => {
+            let results = result_dir(job.out.as_deref(), &suite.name)?;
+            create_data_dir(&results)?;
+            (results, BTreeSet::new())
+        }
+    };
     let (directory, resumed) = (results.path().to_owned(), finished.len());
-    let Some(data_dir) = data_dir else {
+    if job.resume.is_some() && planned.is_subset(&finished) {
         let outcome = SuiteTotals {
             directory,
             resumed,
             ..SuiteTotals::default()
         };
         return Ok(judge::all(outcome, &results, &suite, &runs, &finished)?);
-    };
+    }
     if resumed > 0 {
         resume::keep_connections(&results, &mut runs)?;
     }
@@ -378,17 +358,8 @@ async fn run_all(
     };
     runs.retain(|run| !missing.contains(&run.system));
     let length = runs.iter().map(|run| run.lengths.duration).sum();
-    let probed = machines.environment(&data_dir, &job.build, length).await?;
-    let is_in_memory = machines.is_in_memory(&probed.environment);
-    let place = Workplace {
-        machines,
-        results,
-        data_dir,
-        nonce,
-        is_in_memory,
-        stop,
-        quiet: job.quiet,
-    };
+    let mut place = Workplace::new(machines, results, nonce, stop, job.quiet);
+    let probed = place.probe(&job.build, length).await?;
     let installed = Vec::from_iter(installed.into_iter().chain(baseline));
     let chosen = pilots::choose(&runs, given);
     if pilots::fit(&mut suite, &chosen, given, &place, &installed).await? {
@@ -413,8 +384,7 @@ async fn run_all(
             Some(rounds) => rounds.suite_text(&suite, nonce),
             None => suite::resolved_text(&suite, nonce),
         })?;
-        results.write_probed(&probed)?;
-        machines.record(results)?;
+        place.record(&probed)?;
     }
     results.begin()?;
     let sweeps = suite.sweeps();

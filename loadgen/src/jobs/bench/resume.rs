@@ -11,9 +11,9 @@ use telegraft_formats::suite::{HostList, Overrides};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
 
+use super::SUITE_FILE;
 use super::fresh::Planned;
 use super::leftovers::Leftovers;
-use super::{Prepared, SUITE_FILE};
 use crate::jobs::{Machines, ResumeError, system_files};
 
 /// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
@@ -54,11 +54,13 @@ pub(super) fn read(
 
 /// Locks `directory`, and removes what is in the way of the `planned` runs that it lacks. Nothing is
 /// changed until everything is checked.
+///
+/// Returns the directory, and the ids of the runs that are finished already.
 pub(super) fn prepare(
     directory: &Path,
     planned: &BTreeSet<String>,
     quiet: bool,
-) -> Result<Prepared, ResumeError> {
+) -> Result<(ResultDir, BTreeSet<String>), ResumeError> {
     let results = ResultDir::open_to_write(directory)?;
     let recorded = Recorded::read(&results, planned).map_err(|problems| ResumeError::Rows {
         problems,
@@ -66,9 +68,7 @@ pub(super) fn prepare(
     })?;
     let finished = recorded.whole().clone();
     let missing = planned - &finished;
-    let data_dir = if missing.is_empty() {
-        None
-    } else {
+    if !missing.is_empty() {
         let leftovers = Leftovers::find(&results, &missing)?;
         if let Some(kept) = recorded.make_room(&missing)?
             && !quiet
@@ -78,13 +78,9 @@ pub(super) fn prepare(
                 kept.display()
             );
         }
-        Some(leftovers.clear()?)
-    };
-    Ok(Prepared {
-        results,
-        finished,
-        data_dir,
-    })
+        leftovers.clear()?;
+    }
+    Ok((results, finished))
 }
 
 /// Gives each missing run the number of connections that its finished trials had. Earlier versions fixed that number even if

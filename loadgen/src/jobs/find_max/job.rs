@@ -221,21 +221,11 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
     let results = result_dir(job.out.as_deref(), &suite.name)?;
     system_files::copy(&suite.systems, &results)?;
     results.write_suite(&suite::resolved_text(&suite, &nonce))?;
-    let data_dir = create_data_dir(&results)?;
+    create_data_dir(&results)?;
+    let mut place = Workplace::new(machines, results, nonce, stop, quiet);
     let length = suite.duration * USUAL_PROBES;
-    let probed = machines.environment(&data_dir, &job.build, length).await?;
-    results.write_probed(&probed)?;
-    machines.record(&results)?;
-    let is_in_memory = machines.is_in_memory(&probed.environment);
-    let place = Workplace {
-        machines,
-        results,
-        data_dir,
-        nonce,
-        is_in_memory,
-        stop,
-        quiet,
-    };
+    let probed = place.probe(&job.build, length).await?;
+    place.record(&probed)?;
     let mut given = Given::by(&job.overrides);
     // The generator's host cannot change `suite.toml`.
     given.warmup |= place.has_generator();
@@ -245,11 +235,7 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
         given,
     };
     let outcome = match cluster {
-        Some(cluster) => {
-            let nonce = place.nonce.clone();
-            work.search(suite, On::Target { cluster, nonce }, &place)
-                .await
-        }
+        Some(cluster) => work.search(suite, On::Target(cluster), &place).await,
         None if place.has_generator() => Ok(place
             .delegate(generator::Delegation::FindMax(work), Some(&suite))
             .await?),
@@ -295,7 +281,7 @@ impl SearchRuns {
     ) -> Result<SearchResult, JobError> {
         let (system, replicas, mut workload) =
             (suite.systems[0], self.replicas, suite.workloads[0].clone());
-        if let On::Target { cluster, .. } = &on {
+        if let On::Target(cluster) = &on {
             workload.targets = cluster.reachable(workload.targets);
         }
         let mut prober = Prober {
@@ -306,15 +292,14 @@ impl SearchRuns {
             system,
             replicas,
             on,
-            results: place.results.clone(),
-            stop: place.stop.clone(),
+            place: place.clone(),
             probes: Vec::new(),
             not_audited: 0,
             notes: Vec::new(),
             causes: Vec::new(),
         };
         if self.given.needs_pilot(system, &prober.workload) {
-            prober.fit_times(self.given, place.quiet).await?;
+            prober.fit_times(self.given).await?;
             place
                 .results
                 .write_suite(&suite::resolved_text(&prober.suite, &place.nonce))?;
@@ -327,12 +312,12 @@ impl SearchRuns {
                 prober.explain(&mut found);
                 (Some(found), false, false)
             }
-            Err(End::Violated) => (None, true, prober.stop.is_stopped()),
+            Err(End::Violated) => (None, true, place.stop.is_stopped()),
             Err(End::Interrupted) => (None, false, true),
             Err(End::Failed(error)) => return Err(error),
         };
         Ok(SearchResult {
-            directory: prober.results.path().to_owned(),
+            directory: place.results.path().to_owned(),
             title: prober.title,
             workload: prober.workload.name,
             system,

@@ -5,19 +5,19 @@ use std::time::Duration;
 use telegraft_formats::results::SCHEMA_VERSION;
 use telegraft_formats::results::cause::{Cause, causes, overload, why_invalid};
 use telegraft_formats::results::slo::Miss;
-use telegraft_formats::results::{ArrivalModel, LatencyUs, ResultDir};
+use telegraft_formats::results::{ArrivalModel, LatencyUs};
 use telegraft_formats::suite::{Suite, configuration_name};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Arrival, Kind, Workload};
 use telegraft_generator::audit;
 use telegraft_generator::driver::telegraft::target::TargetCluster;
-use telegraft_generator::engine::Stop;
 use telegraft_generator::plan::Scenario;
 
 use super::job::DRAIN;
 use super::{FoundMax, Limit, ProbeRow};
 use crate::jobs::bench::fresh::{Bench, Planned};
 use crate::jobs::load::{context_on, measure, run_on};
+use crate::jobs::machines::Workplace;
 use crate::jobs::pilot::{self, Given, at_least};
 use crate::jobs::run::{Done, Flaw, Run, Steps, all, as_closed_loop};
 use crate::jobs::{JobError, Lengths, Progress, new_nonce};
@@ -30,11 +30,7 @@ pub(super) enum On {
     /// A fresh one for each probe.
     Fresh(Box<Bench>),
     /// One that is already up.
-    Target {
-        cluster: TargetCluster,
-        /// The nonce of the first probe.
-        nonce: String,
-    },
+    Target(TargetCluster),
 }
 
 /// Why a search ended before it found the rate.
@@ -60,8 +56,7 @@ pub(super) struct Prober {
     /// The number of replicas; 0 for the null system.
     pub(super) replicas: usize,
     pub(super) on: On,
-    pub(super) results: ResultDir,
-    pub(super) stop: Stop,
+    pub(super) place: Workplace,
     pub(super) progress: Progress,
     /// All probes so far, in order.
     pub(super) probes: Vec<ProbeRow>,
@@ -107,7 +102,7 @@ impl Prober {
     }
 
     /// Makes a pilot run, and gives the probes the times that the system needs.
-    pub(super) async fn fit_times(&mut self, given: Given, quiet: bool) -> Result<(), JobError> {
+    pub(super) async fn fit_times(&mut self, given: Given) -> Result<(), JobError> {
         self.progress.done("pilot run, to find the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
         let found = match &mut self.on {
@@ -123,7 +118,7 @@ impl Prober {
                 found
             }
             On::Fresh(bench) => bench.pilot(&planned, false).await?,
-            On::Target { cluster, .. } => {
+            On::Target(cluster) => {
                 let run = run_on(
                     cluster,
                     &self.suite,
@@ -131,18 +126,18 @@ impl Prober {
                     new_nonce()?,
                     &planned.workload,
                 );
-                let context = context_on(cluster, &self.results, &self.stop);
+                let context = context_on(cluster, &self.place.results, &self.place.stop);
                 pilot::outcome(
                     run.pilot(planned.workload, &context, None, false).await,
                     &run.id,
-                    &self.stop,
+                    &self.place.stop,
                 )?
             }
         };
         if let Some(mut found) = found {
             // The closed loop covers the rise.
             found.rise = Duration::ZERO;
-            given.lengthen_single(&mut self.suite, found, quiet);
+            given.lengthen_single(&mut self.suite, found, self.place.quiet);
         }
         Ok(())
     }
@@ -175,7 +170,7 @@ impl Prober {
 
     /// Makes the `nth` probe, from 1: one run at `rate`.
     pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, End> {
-        if self.stop.is_stopped() {
+        if self.place.stop.is_stopped() {
             return Err(End::Interrupted);
         }
         let mut workload = self.workload.clone();
@@ -190,21 +185,21 @@ impl Prober {
             .begin(&format!("{} at {rate}/s", planned.id), planned.lengths);
         let done = match &self.on {
             On::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
-            On::Target { cluster, nonce } => {
-                let nonce = nth_nonce(nonce, number);
-                self.probe_target(cluster.clone(), nonce, &planned).await?
-            }
+            On::Target(cluster) => self.probe_target(cluster.clone(), &planned).await?,
         };
         let Some(done) = done else {
             return Err(End::Interrupted);
         };
         let violated = matches!(done.facts.audit, audit::Verdict::Violated(_));
         let impossible = matches!(done.facts.audit, audit::Verdict::Impossible(_));
-        if self.stop.is_stopped() && !violated {
+        if self.place.stop.is_stopped() && !violated {
             return Err(End::Interrupted);
         }
         let probe = judge(rate, nth, &done);
-        self.results.append_probe(&probe).map_err(JobError::from)?;
+        self.place
+            .results
+            .append_probe(&probe)
+            .map_err(JobError::from)?;
         self.progress.done(&decision_text(&probe));
         self.probes.push(probe.clone());
         self.causes
@@ -223,19 +218,19 @@ impl Prober {
     async fn probe_target(
         &mut self,
         cluster: TargetCluster,
-        nonce: String,
         planned: &Planned,
     ) -> Result<Option<Done>, JobError> {
         let scenario = Scenario::new(planned.workload.clone(), planned.seed, None);
         let scenario = scenario.map_err(JobError::in_run(&planned.id))?;
         let id = planned.id.clone();
+        let nonce = nth_nonce(&self.place.nonce, planned.trial);
         let run = Run {
             trial: planned.trial,
             seed: planned.seed,
             drain: DRAIN,
             ..run_on(&cluster, &self.suite, id, nonce, &planned.workload)
         };
-        let context = context_on(&cluster, &self.results, &self.stop);
+        let context = context_on(&cluster, &self.place.results, &self.place.stop);
         let steps = Steps {
             audited: true,
             ..Steps::default()

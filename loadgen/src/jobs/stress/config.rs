@@ -72,7 +72,7 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
             links: links(plan),
             segment_bytes: plan.segment_bytes(),
             retain_messages: plan.job.retain_messages,
-            disk_bytes: plan.disk().map(|disk| disk.bytes),
+            disk_bytes: plan.disk_bytes(),
             skipped: &plan.skipped,
             course: &plan.sequence.situations,
             command: plan.command(),

@@ -21,19 +21,17 @@ pub(super) fn prepare(
     stop: Stop,
 ) -> Result<Workplace, StressError> {
     let results = result_dir(plan.job.out.as_deref(), "stress")?;
-    let data_dir = create_data_dir(&results)?;
+    create_data_dir(&results)?;
     let nonce = new_nonce()?;
     system_files::copy(&[plan.job.system], &results)?;
     results.write_suite(&config::text(plan, &nonce))?;
-    Ok(Workplace {
+    Ok(Workplace::new(
         machines,
         results,
-        data_dir,
         nonce,
-        is_in_memory: false,
         stop,
-        quiet: plan.job.quiet,
-    })
+        plan.job.quiet,
+    ))
 }
 
 pub(super) fn run_id(plan: &Plan) -> String {
@@ -63,7 +61,7 @@ pub(super) fn spec(plan: &Plan) -> Spec {
         mailbox: plan.job.mailbox,
         tls: if plan.has_tls() { Tls::On } else { Tls::Off },
         links: plan.links(),
-        disk_bytes: plan.disk().map(|disk| disk.bytes),
+        disk_bytes: plan.disk_bytes(),
         segment_bytes: Some(plan.segment_bytes()),
         retention: Retention {
             messages: plan.job.retain_messages,

@@ -63,13 +63,8 @@ impl StressRun {
 
 /// Describes the machines, and makes the run on that of the generator.
 pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult, StressError> {
-    let probed = place
-        .machines
-        .environment(&place.data_dir, &plan.job.build, plan.job.duration)
-        .await?;
-    place.results.write_probed(&probed)?;
-    place.machines.record(&place.results)?;
-    place.is_in_memory = place.machines.is_in_memory(&probed.environment);
+    let probed = place.probe(&plan.job.build, plan.job.duration).await?;
+    place.record(&probed)?;
     if place.machines.are_hosts() {
         let _ = fs::remove_dir(&place.data_dir);
     }
@@ -103,7 +98,7 @@ async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, Stress
     let (results, stop) = (&place.results, &place.stop);
     files::create_directories(results)?;
     let (run_id, history) = (files::run_id(&plan), files::history(&plan, results));
-    let is_in_memory = plan.disk().is_some() || place.is_in_memory;
+    let is_in_memory = plan.disk_bytes().is_some() || place.is_in_memory;
     let durability = if is_in_memory {
         LogStorage::Tmpfs
     } else {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
 use serde::{Deserialize, Serialize};
-use telegraft_cluster::local::{DiskLimit, Links, can_count_cuts, can_mount, can_use_namespaces};
+use telegraft_cluster::local::{Links, can_count_cuts, can_mount, can_use_namespaces};
 use telegraft_cluster::node::MIN_SEGMENT_BYTES;
 use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::{Promise, SystemFile};
@@ -180,18 +180,18 @@ impl Plan {
     }
 
     /// Returns the size of the replicas' disks; none if the schedule has no full disk.
-    pub(super) fn disk(&self) -> Option<DiskLimit> {
+    pub(super) fn disk_bytes(&self) -> Option<u64> {
         if !self.kinds.contains(&FaultKind::DiskFull) {
             return None;
         }
         let faults = self.schedule.faults.iter();
         let fulls = faults.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
         let clients = self.clients_with_probes();
-        Some(DiskLimit {
-            bytes: DISK_BASE
+        Some(
+            DISK_BASE
                 + DISK_PER_CLIENT * clients * self.job.duration.as_secs()
                 + DISK_PER_FAULT * fulls.count() as u64,
-        })
+        )
     }
 
     /// Returns the command that repeats the run.

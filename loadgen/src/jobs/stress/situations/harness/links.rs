@@ -8,6 +8,7 @@ use telegraft_formats::results::{EventKind, Word as _};
 use tokio::sync::watch;
 
 use super::{Actions as _, FOR_EVER, Harness, Played, list, require};
+use crate::faults::targets::both_ways;
 
 impl Harness {
     fn note_links(&mut self, text: String) {
@@ -19,11 +20,8 @@ impl Harness {
     /// Cuts all other links first. A cut breaks the connections, and drops what is on its way.
     fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> Played {
         let all = self.all();
-        let pairs = all
-            .iter()
-            .flat_map(|from| all.iter().map(|to| (*from, *to)));
-        let pairs = pairs.filter(|(from, to)| from != to);
-        let (linked, cut): (Vec<_>, Vec<_>) = pairs.partition(|(from, to)| is_linked(*from, *to));
+        let linked = both_ways(&all, &is_linked);
+        let cut = both_ways(&all, |from, to| !is_linked(from, to));
         self.linked = all.clone();
         self.linked
             .retain(|id| linked.iter().any(|(from, _)| from == id));
