@@ -149,7 +149,7 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
     let mut claims = vec![
         (
             "the rate is within 5 % of the work in the window alone, or the run says why not",
-            95,
+            97,
             is_near(truth) || warns,
         ),
         (
@@ -195,7 +195,7 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
     if is_clear {
         claims.push((
             "the rate of a long run is within 5 %, warning or not",
-            98,
+            99,
             is_right,
         ));
     }
@@ -210,17 +210,9 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
 }
 
 #[test]
-fn the_figures_are_true_for_some_drawn_servers() {
-    check(400);
-}
-
-#[test]
-#[ignore = "slow: the gate runs it"]
-fn the_figures_are_true_for_many_drawn_servers() {
-    check(std::env::var("TELEGRAFT_SERVERS").map_or(2_000, |it| it.parse().unwrap()));
-}
-
-fn check(servers: u64) {
+fn the_figures_are_true_for_drawn_servers() {
+    // Some claims apply to one server in twenty. With fewer servers, a single miss would break their bound of 99 %.
+    let servers = std::env::var("TELEGRAFT_SERVERS").map_or(2_000, |it| it.parse().unwrap());
     let mut tallies = BTreeMap::<_, (usize, Vec<u64>)>::new();
     for seed in 0..servers {
         for (claim, percent, holds) in claims(&Server::draw(seed)) {
