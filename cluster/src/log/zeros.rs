@@ -7,6 +7,7 @@
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{Builder, JoinHandle};
 
 use crate::env::Disk;
@@ -17,7 +18,7 @@ const FILL_BYTES: u64 = 4 << 20;
 const MIN_AHEAD: u64 = 2 << 20;
 /// The thread skips this many bytes directly after the log's end, so that the log rarely has to wait for it.
 const GAP: u64 = 64 << 10;
-/// How much is written and synced at a time. The log's own sync may have to wait for this much.
+/// How much is written and synced at a time. A batch may have to wait for this much.
 const PIECE: usize = 256 << 10;
 /// Zeros begin at a multiple of this, so that they never share a block with a batch.
 const BLOCK: u64 = 4 << 10;
@@ -36,7 +37,10 @@ pub(super) struct Zeros {
 struct Filling {
     /// The first offset that the thread writes.
     start: u64,
-    thread: JoinHandle<()>,
+    /// Tells the thread to begin no further piece.
+    stop: Arc<AtomicBool>,
+    /// Returns the offset at which the next fill continues.
+    thread: JoinHandle<u64>,
 }
 
 impl Zeros {
@@ -49,10 +53,10 @@ impl Zeros {
         }
     }
 
-    /// Waits until no thread writes before the offset `end` any more. The log calls this before it writes there.
+    /// Stops a thread that may write before the offset `end`. The log calls this before it writes there.
     pub(super) fn wait_until_clear(&mut self, end: u64) {
         if self.filling.as_ref().is_some_and(|it| it.start < end) {
-            self.wait();
+            self.stop();
         }
     }
 
@@ -69,7 +73,7 @@ impl Zeros {
         {
             return;
         }
-        self.wait();
+        self.stop();
         let start = self.end.max(log_end + GAP).next_multiple_of(BLOCK);
         let end = limit.min(start + FILL_BYTES);
         self.end = end;
@@ -77,23 +81,31 @@ impl Zeros {
             return;
         }
         let (disk, path) = (Arc::clone(&self.disk), path.to_owned());
+        let stop = Arc::new(AtomicBool::new(false));
+        let stopped = Arc::clone(&stop);
         let thread = Builder::new().name("log-zeros".to_owned()).spawn(move || {
             // Ignore errors: without zeros, the log is only slower. If the disk is broken, the log finds out itself.
-            let _ = fill(disk.as_ref(), &path, start, end);
+            fill(disk.as_ref(), &path, start, end, &stopped).unwrap_or(end)
         });
         // If the thread cannot be started, this stretch is not filled, which only makes the log slower.
-        self.filling = thread.ok().map(|thread| Filling { start, thread });
+        self.filling = thread.ok().map(|thread| Filling {
+            start,
+            stop,
+            thread,
+        });
     }
 
     /// Resets the state for a new segment.
     pub(super) fn next_segment(&mut self) {
-        self.wait();
+        self.stop();
         self.end = 0;
     }
 
-    fn wait(&mut self) {
+    /// Ends the thread after its current piece. ⚠ This must wait for that piece, which could otherwise overwrite a batch.
+    fn stop(&mut self) {
         if let Some(filling) = self.filling.take() {
-            filling.thread.join().expect("writing zeros does not panic");
+            filling.stop.store(true, Ordering::Relaxed);
+            self.end = filling.thread.join().expect("writing zeros does not panic");
         }
     }
 }
@@ -101,25 +113,23 @@ impl Zeros {
 impl Drop for Zeros {
     fn drop(&mut self) {
         // The thread must not write into a log that another process has opened.
-        if let Some(filling) = self.filling.take() {
-            drop(filling.thread.join());
-        }
+        self.stop();
     }
 }
 
-/// Writes and syncs zeros from `start` to `end`.
+/// Writes and syncs zeros from `start` to `end`, or until `stop` is set. Returns the offset that it has reached.
 ///
 /// ⚠ This opens the file again. Linux reports a failed write once to each open file, so a sync on the log's own
 /// descriptor could hide an error from the log.
-fn fill(disk: &dyn Disk, path: &Path, start: u64, end: u64) -> io::Result<()> {
+fn fill(disk: &dyn Disk, path: &Path, start: u64, end: u64, stop: &AtomicBool) -> io::Result<u64> {
     let file = disk.open(path)?;
     let zeros = vec![0; PIECE];
     let mut at = start;
-    while at < end {
+    while at < end && !stop.load(Ordering::Relaxed) {
         let length = usize::try_from(end - at).unwrap_or(PIECE).min(PIECE);
         file.write_at(at, &zeros[..length])?;
         file.sync_data()?;
         at += length as u64;
     }
-    Ok(())
+    Ok(at)
 }

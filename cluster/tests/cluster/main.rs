@@ -26,6 +26,7 @@ mod log_rounds;
 mod log_space;
 mod log_support;
 mod log_versions;
+mod log_zeros;
 mod node_sim;
 mod reference;
 mod sim_world;
