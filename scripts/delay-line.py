@@ -23,8 +23,8 @@ from dataclasses import dataclass
 
 TUNSETIFF, IFF_TUN_NO_PI = 0x400454CA, 0x1001
 TCP = 6
-# A relay in Python is slow, so it gets few large packets.
-MTU = 9000
+# As on the Internet. TCP counts its window in packets, so larger ones would hide most of its slow start.
+MTU = 1500
 MAX_WAITING = 50_000
 
 
