@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::Testbed;
-use telegraft_formats::settings::Added;
+use telegraft_formats::settings::{Added, timeout_advice};
 use telegraft_formats::systems::System;
 
 use super::survey::Survey;
@@ -29,14 +29,15 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
 /// Warns if an election timeout is below three round trips, as for simulated sites. Each item of `clusters` has a system, its
 /// number of replicas, and its settings.
 pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, usize, &Added)]) {
+    let systems = Vec::from_iter(clusters.iter().map(|(system, ..)| *system));
     let warning = |&(system, replicas, added): &(System, usize, &Added)| {
         let (testbed, timeout) = (testbed?, *added.election_timeout_of(system)?.start());
         let links = testbed.links(replicas);
         let between_hosts = links.filter(|([from, _], _)| testbed.host(from).is_some());
         let ([one, other], time) = between_hosts.max_by_key(|(_, time)| *time)?;
-        let enough_ms = ((time * 3).as_millis() + 1).next_multiple_of(100);
+        let advice = timeout_advice(&systems, ((time * 3).as_millis() + 1).next_multiple_of(100));
         (timeout < time * 3).then(|| format!(
-            "the election timeout of {timeout:?} is below three round trips between {one} and {other} ({time:.1?} each), so elections may fail again and again: use --election-timeout {enough_ms}ms or more"
+            "the election timeout of {timeout:?} is below three round trips between {one} and {other} ({time:.1?} each), so elections may fail again and again: {advice}"
         ))
     };
     for warning in BTreeSet::from_iter(clusters.iter().filter_map(warning)) {

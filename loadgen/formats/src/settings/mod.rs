@@ -24,7 +24,7 @@ pub use etcd_timing::etcd_flags;
 use strum::VariantArray as _;
 pub use table::Setting;
 pub(crate) use timing::MAX_DELAY;
-pub use timing::{TooSlow, check_delays};
+pub use timing::{TooSlow, check_delays, timeout_advice};
 pub(crate) use value::{CPUS, PERCENT};
 pub use value::{Kind, Refusal, Value, count, rate, within};
 

@@ -7,7 +7,7 @@ use telegraft_cluster::node::{ELECTION_TIMEOUT, ElectionTimeout, Timing, TimingE
 use telegraft_cluster::testbed::conditions::{Conditions, MAX_ROUND_TRIP, MAX_SYNC_TIME};
 
 use super::{Added, Setting, Value, etcd_timing};
-use crate::systems::{ElectionTimer, System};
+use crate::systems::{ElectionTimer, Promise, System};
 use crate::workload::units::duration_text;
 
 /// The fewest replicas that can elect a leader while one is down.
@@ -20,15 +20,17 @@ pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
 /// A delay with which elections would time out.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{what} is {}, and at most {} is possible with this election timeout: use --election-timeout {}ms or more",
+    "{what} is {}, and at most {} is possible with this election timeout: {}",
     duration_text(*delay),
     duration_text(*longest),
-    delay.as_millis().next_multiple_of(100) * 3
+    timeout_advice(systems, delay.as_millis().next_multiple_of(100) * 3)
 )]
 pub struct TooSlow {
     what: String,
     delay: Duration,
     longest: Duration,
+    /// The systems that the advice must suit; empty for Telegraft alone.
+    pub(crate) systems: Vec<System>,
 }
 
 impl TooSlow {
@@ -48,7 +50,17 @@ impl TooSlow {
             what: what.to_owned(),
             delay,
             longest,
+            systems: Vec::new(),
         })
+    }
+}
+
+/// Advises an election timeout of `enough_ms`, unless one of the job's `systems` would refuse the option.
+pub fn timeout_advice(systems: &[System], enough_ms: u128) -> String {
+    let refuses = |it: &&System| it.promises().has(Promise::Stores) && !it.has_timing();
+    match systems.iter().find(refuses) {
+        Some(system) => format!("a longer timeout can be set only without {system}"),
+        None => format!("use --election-timeout {enough_ms}ms or more"),
     }
 }
 

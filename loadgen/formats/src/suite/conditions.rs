@@ -10,6 +10,7 @@ use super::document::{Invalid, Item, Table};
 use super::{Overrides, SuiteError, sweep};
 use crate::settings::sites::WORLD;
 use crate::settings::{Added, Setting, check_delays};
+use crate::systems::System;
 use crate::workload::names::UnknownName;
 
 /// The simulated network and disk conditions of a suite's systems and clients.
@@ -100,9 +101,16 @@ impl ConditionOverrides {
 }
 
 /// Checks that the conditions suit the election timeout.
-pub(super) fn check(conditions: &Conditions, added: &Added) -> Result<(), SuiteError> {
+pub(super) fn check(
+    conditions: &Conditions,
+    added: &Added,
+    systems: &[System],
+) -> Result<(), SuiteError> {
     let timeout = added.election_timeout().unwrap_or_default();
-    check_delays(&conditions.cluster, timeout).map_err(|why| SuiteError::Override(why.to_string()))
+    check_delays(&conditions.cluster, timeout).map_err(|mut why| {
+        why.systems = systems.to_vec();
+        SuiteError::Override(why.to_string())
+    })
 }
 
 const NETWORK_EXAMPLE: &str =

@@ -315,7 +315,7 @@ impl Part {
             return Err(SuiteError::Override(why));
         }
         if replicas > 0 {
-            conditions::check(&conditions, &added)?;
+            conditions::check(&conditions, &added, &self.systems)?;
         }
         let mut workload = workload.clone();
         overrides::apply_to_workloads(std::slice::from_mut(&mut workload), changes)?;

@@ -243,7 +243,8 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     suite.mailbox = overrides.mailbox.unwrap_or(suite.mailbox);
     suite.conditions = overrides.conditions.applied_to(suite.conditions);
     suite.sweep.apply(overrides);
-    conditions::check(&suite.conditions, &suite.sweep.added())?;
+    let systems = overrides.systems.as_deref().unwrap_or_default();
+    conditions::check(&suite.conditions, &suite.sweep.added(), systems)?;
     if overrides.duration.is_none() {
         stages::lengthen(&mut suite)?;
     }

@@ -133,6 +133,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     };
     options.check()?;
     overrides.rate = Some(start_per_s);
+    overrides.systems = Some(vec![job.system]);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
     check_seen(&own, job.system, Share::WHOLE, suite.duration)?;

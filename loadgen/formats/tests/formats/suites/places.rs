@@ -435,6 +435,20 @@ fn a_longer_election_timeout_allows_longer_delays() {
     }
 }
 
+#[test]
+fn a_longer_election_timeout_is_advised_only_if_all_systems_take_it() {
+    for (systems, advice) in [
+        ("'null', 'etcd'", "use --election-timeout 1200ms or more"),
+        ("'nats'", "can be set only without nats"),
+        ("'telegraft', 'nats'", "can be set only without nats"),
+    ] {
+        let suite = format!("workloads = ['send-only']\nsystems = [{systems}]\nrtt = '327ms'");
+        let made = load(&suite).and_then(|it| it.configurations().map_err(|it| it.to_string()));
+        let error = made.unwrap_err();
+        assert!(error.ends_with(advice), "{error}");
+    }
+}
+
 /// Returns the places of replicas in the built-in world.
 fn places(replicas: usize, settings: &[(Setting, &str)]) -> Places {
     let mut added = Added::default();
