@@ -120,7 +120,7 @@ impl Server {
             io::Error::new(io::ErrorKind::TimedOut, text)
         };
         let stream = connected.map_err(late)??;
-        distance::note(host.to_owned(), began.elapsed());
+        distance::note(host.to_owned(), began.elapsed(), None);
         match &self.certs {
             Some(certs) => Box::pin(certs.connect(stream)).await,
             None => Ok(stream),

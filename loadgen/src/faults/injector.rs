@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use telegraft_cluster::client::distance::margin;
 use telegraft_cluster::local::{LinkFault, LocalError, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, EventRow, SCHEMA_VERSION};
@@ -53,6 +54,8 @@ type Witness<'a> = Box<dyn Fn(EventKind, NodeId, &str) + Send + Sync + 'a>;
 
 /// A cluster with the faults that go on. The caller records why a fault begins, and the injector records its end.
 pub(crate) struct Injector<'a> {
+    /// What the cluster's distance adds to a time limit.
+    pub(crate) margin: Duration,
     pub(crate) cluster: &'a mut dyn Launcher,
     run_id: String,
     /// The times of events count from here.
@@ -70,6 +73,7 @@ pub(crate) struct Injector<'a> {
 impl<'a> Injector<'a> {
     pub(crate) fn new(cluster: &'a mut dyn Launcher, run_id: &str, from: Instant) -> Self {
         Injector {
+            margin: margin(cluster.urls()),
             cluster,
             run_id: run_id.to_owned(),
             from,

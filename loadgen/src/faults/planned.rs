@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::local::{LinkCut, LinkFault, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, EventRow};
@@ -96,7 +95,7 @@ pub(crate) async fn inject(
         // While no replica leads, the fault waits, and earlier ones end on time.
         let last_chance = window
             .to
-            .max(Instant::now() + limit_across(FIND_LEADER * slowness));
+            .max(Instant::now() + FIND_LEADER * slowness + injection.injector.margin);
         let ends = turns.iter().find(|(_, turn)| matches!(turn, Turn::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
         let finding = timeout_at(next_end.unwrap_or(last_chance), injection.target(fault.to));

@@ -133,13 +133,14 @@ impl Hosts {
 /// Passes the measured round trips to this process's time limits, which grow with the distance. Call it in the process that
 /// generates the load.
 pub(crate) fn note_distances(testbed: &Testbed) {
+    let longest = testbed.links(usize::MAX).map(|(_, time)| time).max();
     for ([from, to], time) in testbed.links(usize::MAX) {
-        let link = match testbed.host(to).filter(|_| testbed.host(from).is_none()) {
+        let host = match testbed.host(to).filter(|_| testbed.host(from).is_none()) {
             Some(host) if host.address.is_ipv6() => format!("[{}]", host.address),
             Some(host) => host.address.to_string(),
-            None => format!("{from} to {to}"),
+            None => continue,
         };
-        distance::note(link, time);
+        distance::note(host, time, longest);
     }
 }
 

@@ -55,8 +55,10 @@ const QUOTA: &str = "8589934592";
 const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
 const STATUS: &str = "/etcdserverpb.Maintenance/Status";
+const MOVE_LEADER: &str = "/etcdserverpb.Maintenance/MoveLeader";
 
-// The fields of etcd's messages that are needed here, with the numbers of `rpc.proto` and `kv.proto`.
+// The fields of etcd's messages that are needed here, with the numbers of `rpc.proto` and `kv.proto`. A message without
+// such fields is `()`.
 
 #[derive(Clone, PartialEq, Message)]
 struct PutRequest {
@@ -67,7 +69,10 @@ struct PutRequest {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct PutResponse {}
+struct MoveLeaderRequest {
+    #[prost(uint64, tag = "1")]
+    target_id: u64,
+}
 
 #[derive(Clone, PartialEq, Message)]
 struct RangeRequest {
@@ -97,9 +102,6 @@ struct KeyValue {
     #[prost(bytes = "bytes", tag = "5")]
     value: Bytes,
 }
-
-#[derive(Clone, PartialEq, Message)]
-struct StatusRequest {}
 
 #[derive(Clone, PartialEq, Message)]
 struct StatusResponse {
@@ -162,6 +164,17 @@ impl Driver for Etcd {
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
         let found = multiplexed::leader::<EtcdConnection>(urls, Consistency::default());
         Box::pin(async move { Some(found.await?.0) })
+    }
+
+    fn move_leader<'a>(&self, urls: &'a [String], to: usize) -> BoxFuture<'a, Option<()>> {
+        Box::pin(async move {
+            let reads = Consistency::default();
+            let mut target = EtcdConnection::open(&urls[to], reads).await.ok()?;
+            let target_id = target.status().await.ok()?.header?.member_id;
+            let (_, mut leader) = multiplexed::leader::<EtcdConnection>(urls, reads).await?;
+            let request = MoveLeaderRequest { target_id };
+            leader.call(MOVE_LEADER, request).await.ok()
+        })
     }
 
     fn populate<'a>(
@@ -303,7 +316,7 @@ impl EtcdConnection {
     }
 
     async fn status(&mut self) -> Result<StatusResponse, Trouble> {
-        self.call(STATUS, StatusRequest {}).await
+        self.call(STATUS, ()).await
     }
 
     /// Reads the first messages of a room with these `seqs`.
@@ -360,7 +373,7 @@ impl Connection for EtcdConnection {
             key: key(send.message.room_id, send.number),
             value: send.message.content.clone(),
         };
-        let PutResponse {} = self.call(PUT, request).await?;
+        self.call::<_, ()>(PUT, request).await?;
         Ok(send.number)
     }
 

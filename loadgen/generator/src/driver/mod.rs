@@ -74,6 +74,12 @@ pub trait Driver: Debug + Sync {
     /// Returns the index of the server that says that it leads. Near servers that hang delay this by less than a second.
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>>;
 
+    /// Asks the cluster once to let the server with the index `to` lead. Only [`leader`](Self::leader) shows whether that worked.
+    /// Returns `None` if the request failed. The caller limits the time.
+    fn move_leader<'a>(&self, _urls: &'a [String], _to: usize) -> BoxFuture<'a, Option<()>> {
+        Box::pin(async { None })
+    }
+
     /// Creates the users and rooms of a run, and a session for each client of this machine.
     fn populate<'a>(
         &self,

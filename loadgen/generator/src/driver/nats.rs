@@ -17,7 +17,7 @@ use futures_util::StreamExt as _;
 use serde::Deserialize;
 use serde_json::json;
 use telegraft_cluster::client::CONNECT_TIMEOUT;
-use telegraft_cluster::client::distance::{limit_across, limit_at};
+use telegraft_cluster::client::distance::{limit_at, margin};
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::{Consistency, MAX_LIMIT};
 use telegraft_cluster::local::{LocalOptions, NotReady, Program, Replica};
@@ -34,7 +34,7 @@ use super::{
 const PACKAGE: Package = Package {
     program: "nats-server",
     origin: "Debian has it in the package nats-server from version 14 on, and github.com/nats-io/nats-server for all systems",
-    // The first one that returns several messages for one request.
+    // The first one that returns several messages for one request, and lets a leader name its successor.
     oldest: |_| [2, 11, 0],
     warning: |version, durability| {
         (version < [2, 15, 0] && durability == Durability::Fsync)
@@ -53,6 +53,7 @@ const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
 
 const CREATE: Subject = Subject::from_static("$JS.API.STREAM.CREATE.chat");
 const INFO: Subject = Subject::from_static("$JS.API.STREAM.INFO.chat");
+const STEP_DOWN: Subject = Subject::from_static("$JS.API.STREAM.LEADER.STEPDOWN.chat");
 const GET: Subject = Subject::from_static("$JS.API.DIRECT.GET.chat");
 
 /// The status of the message that ends a page.
@@ -94,6 +95,17 @@ impl Driver for Nats {
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
         let found = multiplexed::leader::<NatsConnection>(urls, Consistency::Local);
         Box::pin(async move { Some(found.await?.0) })
+    }
+
+    fn move_leader<'a>(&self, urls: &'a [String], to: usize) -> BoxFuture<'a, Option<()>> {
+        Box::pin(async move {
+            // Any server passes the request on to the stream's leader.
+            let (mut target, _) = describe_stream(&urls[to]).await.ok()?;
+            let name = target.client.server_info().server_name;
+            let body = json!({ "placement": { "preferred": name } }).to_string();
+            let answer = target.ask(STEP_DOWN, None, body.into()).await;
+            answer.ok().map(drop)
+        })
     }
 
     fn populate<'a>(
@@ -153,7 +165,7 @@ struct Incomplete {
 /// Connects to a server, and asks it for the description of the stream.
 async fn describe_stream(url: &str) -> Result<(NatsConnection, StreamInfo), Trouble> {
     let mut connection = NatsConnection::open(url, Consistency::Local).await?;
-    let stream = timeout(limit_across(STREAM_TIMEOUT), connection.describe()).await;
+    let stream = timeout(STREAM_TIMEOUT + margin([url]), connection.describe()).await;
     Ok((connection, stream.map_err(|_| Trouble::Timeout)??))
 }
 
@@ -280,7 +292,7 @@ impl Program for NatsProgram {
                 "allow_direct": true,
             });
             let creating = connection.ask(CREATE, None, stream.to_string().into());
-            let created = timeout(limit_across(STREAM_TIMEOUT), creating).await;
+            let created = timeout(STREAM_TIMEOUT + margin([&members[0].url]), creating).await;
             let created = created
                 .unwrap_or(Err(Trouble::Timeout))
                 .and_then(ApiAnswer::stream)

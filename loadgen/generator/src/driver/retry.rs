@@ -122,11 +122,18 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Extends limits that suit a near cluster by the round trips of a far one.
+    /// Extends limits that suit a near cluster by the `margin` of a far one.
+    #[must_use]
+    pub fn extended(self, margin: Duration) -> Limits {
+        let [operation, attempt] =
+            [self.operation, self.attempt].map(|it| it.saturating_add(margin));
+        Limits { operation, attempt }
+    }
+
+    /// Extends the limits by the margin of the farthest cluster that this process knows.
     #[must_use]
     pub fn with_distance(self) -> Limits {
-        let [operation, attempt] = [self.operation, self.attempt].map(limit_across);
-        Limits { operation, attempt }
+        self.extended(limit_across(Duration::ZERO))
     }
 }
 

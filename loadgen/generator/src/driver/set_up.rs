@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hyper::Method;
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::http::Consistency;
 use telegraft_formats::workload::{Share, Targets, Transport};
@@ -205,10 +204,11 @@ where
 }
 
 /// Runs `work` on all `items`, in rounds of at most `most` that the cluster can answer in time. Returns the results in the order
-/// of the items, and the size that suits a further round.
+/// of the items, and the size that suits a further round. `margin` is what the cluster's distance adds to a round.
 pub(crate) async fn paced<T, R, F>(
     items: Vec<T>,
     most: usize,
+    margin: Duration,
     work: impl Fn(T) -> F,
 ) -> Result<(Vec<R>, usize), SetUpError>
 where
@@ -220,7 +220,7 @@ where
         let began = Instant::now();
         let round = at_once(items.by_ref().take(together).collect(), &work).await?;
         if round.len() == together {
-            let fitting = together as f64 * limit_across(ROUND).div_duration_f64(began.elapsed());
+            let fitting = together as f64 * (ROUND + margin).div_duration_f64(began.elapsed());
             together = (fitting as usize).clamp(FEWEST_TOGETHER, most);
         }
         done.extend(round);
@@ -285,7 +285,9 @@ mod tests {
                 Ok(sent.elapsed())
             }
         };
-        let (waits, _) = paced(vec![(); 512], usize::MAX, open).await.unwrap();
+        let (waits, _) = paced(vec![(); 512], usize::MAX, Duration::ZERO, open)
+            .await
+            .unwrap();
         assert_eq!(waits.len(), 512);
         (waits.into_iter().max().unwrap(), began.elapsed())
     }
@@ -293,7 +295,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn sessions_open_as_fast_as_the_cluster_takes_them() {
         let (longest, _) = waits(1).await;
-        assert!(longest <= limit_across(ROUND), "{longest:?}");
+        assert!(longest <= ROUND, "{longest:?}");
         let (_, all) = waits(1_024).await;
         assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
     }

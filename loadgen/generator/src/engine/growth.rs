@@ -35,6 +35,8 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// The clients that a load may add. All its threads share this.
 #[derive(Debug)]
 pub struct Growth {
+    /// What the cluster's distance adds to a time limit; 0 at first.
+    pub margin: Duration,
     /// New clients are copies of this one, which does no operations.
     template: Client,
     /// The time for which opening a session takes at the idle cluster.
@@ -75,6 +77,7 @@ impl Growth {
         };
         // The template must not keep the connections of the set-up open.
         Ok(Growth {
+            margin: Duration::ZERO,
             template: template.moved_to(&Pool::default()),
             idle,
             state: Mutex::new(state),
@@ -105,7 +108,8 @@ impl Growth {
             .partition_point(|number| *number < end);
         let numbers = state.numbers.by_ref().take(count).collect();
         let open = |number| self.template.another(number, &pool);
-        clients.extend(paced(numbers, MAX_OPENED_TOGETHER, open).await?.0);
+        let (opened, _) = paced(numbers, MAX_OPENED_TOGETHER, self.margin, open).await?;
+        clients.extend(opened);
         state.clients = clients.len();
         Ok(())
     }

@@ -195,6 +195,14 @@ impl Bench {
         };
         let audited =
             Box::pin(run.measure(&scenario, &context, Some(&mut *cluster), steps, progress)).await;
+        let wanted = self
+            .wanted_leader(planned)
+            .filter(|_| planned.workload.faults.is_empty());
+        // Without metrics, only the leader at the end can show that the leadership has moved.
+        let last_leader = match wanted {
+            Some(_) if !context.scraped => leader::find(run.system, &cluster.urls()).await,
+            _ => None,
+        };
         progress.stage("stopping the cluster");
         let is_data_wanted =
             matches!(&audited, Ok(Some(audited)) if !is_fine(&audited.facts.audit));
@@ -209,9 +217,8 @@ impl Bench {
         // Write the results first, so that no later failure loses them.
         let mut done = run.conclude(&scenario, &context, audited)?;
         let mut notes = done.measured.notes.clone();
-        if let Some(id) = run.places().map(|places| places.leader()) {
-            notes.extend(leader::has_left(id, &done.measured.scraped.cluster));
-        }
+        let rows = &done.measured.scraped.cluster;
+        notes.extend(wanted.and_then(|id| leader::has_left(id, rows, last_leader)));
         if let (Err(error), None) = (&stopped, self.place.machines.lost()) {
             done.stopped = false;
             notes.push(format!("stopping the cluster: {error}"));
@@ -312,14 +319,19 @@ impl Bench {
         }
         let program = self.installed(planned).map(|it| it.binary.as_path());
         let cluster = self.place.machines.start(spec, program, data_dir).await?;
-        // With distant hosts, the result depends on where the leader is. So all trials begin with the leader on the first host.
-        let is_on_hosts =
-            self.place.machines.are_hosts() && planned.system.promises().has(Promise::Members);
-        let places = Places::of(&planned.added, planned.replicas).ok().flatten();
-        if let Some(id) = places.map(|it| it.leader()).or(is_on_hosts.then_some(1)) {
-            leader::move_to(id, &cluster.urls(), &planned.added).await?;
+        if let Some(id) = self.wanted_leader(planned) {
+            let slowness = planned.added.slowness();
+            leader::move_to(id, planned.system, &cluster.urls(), slowness).await?;
         }
         Ok(cluster)
+    }
+
+    /// Returns the replica that must lead when a run begins, if that matters.
+    fn wanted_leader(&self, planned: &Planned) -> Option<u64> {
+        // With distant hosts, the result depends on where the leader is. So every system begins with its leader on the first host.
+        let is_on_hosts = self.place.machines.are_hosts() && planned.replicas > 1;
+        let places = Places::of(&planned.added, planned.replicas).ok().flatten();
+        places.map(|it| it.leader()).or(is_on_hosts.then_some(1))
     }
 
     /// Returns the program of a run's replicas, unless it is this one.

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use telegraft_cluster::client::ReplicaClient;
+use telegraft_cluster::client::distance::margin;
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{ClusterRow, OrOther, ReplicaRole};
-use telegraft_formats::settings::Added;
-use telegraft_generator::driver::telegraft::inspector::{Inspector, leader};
+use telegraft_formats::systems::{Promise, System};
+use telegraft_generator::driver::telegraft::inspector::Inspector;
+use telegraft_generator::driver::{self, ATTEMPT_LIMIT};
 use tokio::time::{sleep, timeout};
 
 /// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an election timeout. With the
@@ -16,27 +17,33 @@ const LIMIT: Duration = Duration::from_secs(20);
 /// How often to poll which replica leads.
 const POLL: Duration = Duration::from_millis(20);
 
-/// Transfers the leadership until replica `id` leads and the others know it.
-pub(super) async fn move_to(id: NodeId, urls: &[String], added: &Added) -> Result<(), LocalError> {
-    let limit = LIMIT * added.slowness();
-    let (inspector, client) = (Inspector::new(urls), ReplicaClient::new(limit));
+/// Returns the replica that says that it leads.
+pub(super) async fn find(system: System, urls: &[String]) -> Option<NodeId> {
+    Some(driver::of(system).leader(urls).await? as NodeId + 1)
+}
+
+/// Transfers the leadership until replica `id` leads. `slowness` is the factor by which the election timeout lengthens waits.
+pub(super) async fn move_to(
+    id: NodeId,
+    system: System,
+    urls: &[String],
+    slowness: u32,
+) -> Result<(), LocalError> {
+    let (limit, inspector) = ((LIMIT + margin(urls)) * slowness, Inspector::new(urls));
+    let to = usize::try_from(id - 1).expect("replicas are few");
+    // Clients may send to a follower. One that has applied the leader's whole log knows the leader.
+    let is_known = || async {
+        let statuses = inspector.statuses().await;
+        let last = statuses.get(&id).map(|it| it.last_index);
+        statuses.values().all(|it| Some(it.applied_index) == last)
+    };
     let moving = async {
         loop {
-            let statuses = inspector.statuses().await;
-            match leader(&statuses) {
-                Some((now, _)) if now != id => {
-                    // The next status shows whether it worked.
-                    let _ = client.transfer_leadership(inspector.url(now), id).await;
-                }
-                // A replica that has applied the leader's whole log knows the leader.
-                Some(_)
-                    if statuses
-                        .values()
-                        .all(|it| it.applied_index == statuses[&id].last_index) =>
-                {
-                    return;
-                }
-                _ => {}
+            if find(system, urls).await != Some(id) {
+                // The next poll shows whether it worked.
+                let _ = timeout(ATTEMPT_LIMIT, driver::of(system).move_leader(urls, to)).await;
+            } else if !system.promises().has(Promise::Members) || is_known().await {
+                return;
             }
             sleep(POLL).await;
         }
@@ -49,12 +56,12 @@ pub(super) async fn move_to(id: NodeId, urls: &[String], added: &Added) -> Resul
     })
 }
 
-/// Returns a note if another replica than `id` led in the measured time.
-pub(super) fn has_left(id: NodeId, rows: &[ClusterRow]) -> Option<String> {
+/// Returns a note if another replica than `id` led in the measured time, or is the `last` leader.
+pub(super) fn has_left(id: NodeId, rows: &[ClusterRow], last: Option<NodeId>) -> Option<String> {
     let leads = |row: &&ClusterRow| row.role == OrOther::Known(ReplicaRole::Leader);
-    let other = rows.iter().filter(leads).find(|row| row.replica != id)?;
+    let leaders = rows.iter().filter(leads).map(|row| row.replica);
+    let other = leaders.chain(last).find(|it| *it != id)?;
     Some(format!(
-        "replica {} led in place of replica {id}, so the run does not measure the requested placement",
-        other.replica
+        "replica {other} led in place of replica {id}, so the run does not measure the requested placement"
     ))
 }

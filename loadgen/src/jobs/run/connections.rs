@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use telegraft_cluster::client::distance::margin;
 use telegraft_formats::results::MeasuredColumn;
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::bounds::NEEDED_CONNECTIONS;
@@ -88,6 +89,7 @@ impl Run {
                 (workload.connections()..).filter(|number| self.share.has(*number as u64));
             let numbers = numbers.take(most.saturating_sub(clients.len())).collect();
             let mut own = Growth::new(&clients, numbers).await?;
+            own.margin = margin(context.endpoints.iter().map(|it| &it.url));
             let slow = (own.idle_write() + way) * SLOW;
             own.add_until(scenario.most_due_within(slow.max(LEAST_SLOW)), &mut clients)
                 .await?;

@@ -265,7 +265,7 @@ impl StressClient {
             }
         };
         let session_key = sequence.map(|sequence| key(self.session_id(), sequence));
-        let mut retry = Retry::new(how.limits().with_distance());
+        let mut retry = Retry::new(how.limits().extended(self.caller.routes.margin));
         let (mut tries, began) = (Tries::default(), Instant::now());
         let mut place = self.next_place();
         let mut send = self.open_send(room, author, bytes);

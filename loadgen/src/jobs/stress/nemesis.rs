@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use members::{Away, all_join};
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::local::{LinkCounts, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
@@ -190,7 +189,8 @@ impl Nemesis<'_> {
             let served = self.live.successes().under_faults(first_fault);
             self.state.under_faults = Some(served);
             since = since.max(self.live.successes().last_timeout.unwrap_or(since));
-            let is_in_vain = leads.is_some() && since.elapsed() >= limit_across(LEADS_IN_VAIN);
+            let is_in_vain =
+                leads.is_some() && since.elapsed() >= LEADS_IN_VAIN + self.injector.margin;
             if (served.send && served.read) || is_in_vain || Instant::now() >= until {
                 return Ok(());
             }
@@ -301,7 +301,7 @@ impl Nemesis<'_> {
             Action::Kill(Whom::All) | Action::Pause(Whom::All) | Action::DiskFull(Whom::All)
         );
         let is_needed = !everyone && !self.injector.running().is_empty();
-        let until = Instant::now() + limit_across(FIND_LEADER * self.slowness);
+        let until = Instant::now() + FIND_LEADER * self.slowness + self.injector.margin;
         loop {
             let found = self.leader().await;
             if found.is_some() || !is_needed || Instant::now() >= until {

@@ -221,7 +221,7 @@ impl Readers {
         limits: Limits,
     ) -> ReplicaReader<'_> {
         let mut caller = self.caller(place);
-        caller.limits = limits.with_distance();
+        caller.limits = limits.extended(caller.routes.margin);
         ReplicaReader {
             readers: self,
             process: self.journal.process(),

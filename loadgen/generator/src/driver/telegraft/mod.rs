@@ -28,6 +28,7 @@ use std::path::Path;
 
 use inspector::{Inspector, leader};
 use members::Member;
+use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::env::BoxFuture;
 use telegraft_cluster::local::{self, LocalOptions, Replica};
 use telegraft_cluster::raft::NodeId;
@@ -35,7 +36,8 @@ use telegraft_formats::settings::Added;
 use telegraft_formats::systems::System;
 
 use super::{
-    Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, SetUpError, SetUpParams,
+    ATTEMPT_LIMIT, Applied, Driver, Endpoint, MessageSink, Populated, ReadBackError, SetUpError,
+    SetUpParams,
 };
 
 /// What is behind Telegraft's HTTP server.
@@ -69,6 +71,14 @@ impl Driver for Telegraft {
         Box::pin(async move {
             let (number, _) = leader(&Inspector::new(urls).statuses().await)?;
             usize::try_from(number - 1).ok()
+        })
+    }
+
+    fn move_leader<'a>(&self, urls: &'a [String], to: usize) -> BoxFuture<'a, Option<()>> {
+        Box::pin(async move {
+            let url = &urls[Telegraft::Cluster.leader(urls).await?];
+            let client = ReplicaClient::new(ATTEMPT_LIMIT);
+            client.transfer_leadership(url, to as u64 + 1).await.ok()
         })
     }
 

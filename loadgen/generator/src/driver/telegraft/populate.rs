@@ -33,7 +33,8 @@ pub(in crate::driver) async fn populate(
         _ => usize::MAX,
     };
     let callers = params.clients().map(caller).collect();
-    let (mut builders, together) = paced(callers, most, |it| Builder::open(it, promises)).await?;
+    let open = |caller| Builder::open(caller, promises);
+    let (mut builders, together) = paced(callers, most, routes.margin, open).await?;
     // Create the population with only as many parallel requests as the cluster handled well for the sessions.
     let idle = builders.split_off(together.min(builders.len()));
 

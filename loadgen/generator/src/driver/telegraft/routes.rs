@@ -2,11 +2,12 @@
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::Request;
-use telegraft_cluster::client::{Server, UrlError};
+use telegraft_cluster::client::{Server, UrlError, distance};
 use telegraft_formats::workload::Targets;
 
 use crate::driver::Endpoint;
@@ -15,6 +16,8 @@ pub use crate::driver::set_up::RoutesError;
 /// The replicas' addresses, and the replica that is believed to lead.
 #[derive(Debug)]
 pub struct Routes {
+    /// What the distance of these replicas adds to a time limit.
+    pub margin: Duration,
     /// The address by which the cluster names each replica.
     advertised: Vec<String>,
     servers: Vec<Server>,
@@ -53,6 +56,7 @@ impl Routes {
             })
         };
         Ok(Routes {
+            margin: distance::margin(endpoints.iter().map(|it| &it.url)),
             servers: endpoints.iter().map(server).collect::<Result<_, _>>()?,
             advertised: endpoints.iter().map(|e| e.advertised.clone()).collect(),
             targets,

@@ -28,7 +28,7 @@ impl StressClient {
         let key = key(self.session_id(), first.sequence);
         let request = Request::send(first.room_id, first.body.clone(), Some(key));
         let place = self.draws.place(self.caller.routes.count());
-        self.caller.limits = ONCE.with_distance();
+        self.caller.limits = ONCE.extended(self.caller.routes.margin);
         let mut tries = Tries::default();
         let answer = tokio::select! {
             biased;

@@ -104,7 +104,8 @@ impl StressClient {
     async fn ask(&mut self, op: Op, path: &str, place: ReplicaIndex) -> Answer {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
-        self.caller.limits = if self.is_probe { PROBE } else { READ }.with_distance();
+        self.caller.limits =
+            if self.is_probe { PROBE } else { READ }.extended(self.caller.routes.margin);
         let (mut tries, began) = (Tries::default(), Instant::now());
         let (kind, source, consistency, min_index) = match op {
             Op::Inbox {

@@ -5,7 +5,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::Situation;
 use telegraft_generator::driver::Limits;
@@ -220,7 +219,7 @@ impl Actions for UnderLoad<'_, '_> {
         self.nemesis.rush(true).await;
         self.switch_to(self.choice.target(cut(Shape::LeaderDeaf)))
             .await?;
-        let (mut pause, longest) = (DEAF.0, limit_across(DEAF.1));
+        let (mut pause, longest) = (DEAF.0, DEAF.1 + self.nemesis.injector.margin);
         while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < longest
         {
             let mut statuses = self.nemesis.inspector.statuses().await;
@@ -273,7 +272,7 @@ impl Actions for UnderLoad<'_, '_> {
         let is_all = ids == self.choice.all;
         let whom = if is_all { Whom::All } else { Whom::Leader };
         self.surprise(Action::Kill(whom)).await?;
-        sleep(limit_across(LAST_ANSWERS)).await;
+        sleep(LAST_ANSWERS + self.nemesis.injector.margin).await;
         Ok(())
     }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use telegraft_cluster::client::distance::limit_across;
 use telegraft_cluster::local::LinkCounts;
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
@@ -168,7 +167,7 @@ impl Nemesis<'_> {
                 .record(EventKind::Kill, id, "it did not end well at SIGTERM");
             self.state.deaths.push(error.to_string());
         }
-        sleep(limit_across(LAST_ANSWERS)).await;
+        sleep(LAST_ANSWERS + self.injector.margin).await;
         self.injector.start(id).await?;
         Ok(clean)
     }
