@@ -319,10 +319,11 @@ fn decision_text(probe: &ProbeRow) -> String {
 mod tests {
     use std::time::{Duration, SystemTime};
 
-    use telegraft_formats::results::{LogStorage, Measures, ReplicaMailbox};
+    use telegraft_formats::results::{LogStorage, Measures, ReplicaMailbox, ResultDir};
     use telegraft_formats::settings::Added;
     use telegraft_formats::suite::{Overrides, load_workload};
     use telegraft_formats::workload::{Share, Tls};
+    use telegraft_generator::engine::Stop;
     use telegraft_generator::engine::backlog::Backlog;
     use telegraft_generator::engine::collect::Collected;
     use telegraft_generator::engine::recorder::Writes;
