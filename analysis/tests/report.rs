@@ -633,3 +633,17 @@ fn an_audit_of_some_replicas_is_reported_as_partial() {
         assert!(terminal.contains(expected), "{terminal}");
     }
 }
+
+#[test]
+fn runs_without_a_count_are_unlimited_beside_runs_with_one() {
+    let timed = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/well");
+    let text = fs::read_to_string(timed.join("runs.csv")).unwrap();
+    let (header, rows) = text.split_once('\n').unwrap();
+    let text = format!("{header},operation_count\n{}", rows.replace('\n', ",500\n"));
+    let counted = tempfile::tempdir().unwrap();
+    fs::write(counted.path().join("runs.csv"), text).unwrap();
+    let draft = report::draft(&[counted.path().to_owned(), timed]).unwrap();
+    let markdown = &draft.report().markdown;
+    assert!(markdown.contains("operations unlimited"), "{markdown}");
+    assert!(!markdown.contains("operations 0"), "{markdown}");
+}

@@ -190,6 +190,7 @@ impl Setting {
 
     fn value_text(self, value: &SettingValue) -> String {
         match (self.definition().kind, value) {
+            (_, SettingValue::Number(0.0)) if self == Setting::Operations => "unlimited".to_owned(),
             (Kind::Count(_, PERCENT), _) => self.with_unit(value),
             (Kind::Count(..) | Kind::Size(_), SettingValue::Number(count)) => count.to_string(),
             _ => self.with_unit(value),
