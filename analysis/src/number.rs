@@ -145,6 +145,20 @@ pub(crate) fn signed_percent(ratio: f64) -> String {
     }
 }
 
+/// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.
+pub(crate) fn change_in_words(ratio: f64, [less, more, much]: [&str; 3]) -> String {
+    match ratio {
+        TIMES.. => format!("{} times as {much}", times(ratio)),
+        1.0.. => format!("{} % {more}", percent_off(ratio)),
+        _ => format!("{} % {less}", percent_off(ratio)),
+    }
+}
+
+/// Returns the word between [`change_in_words`] and the other side.
+pub(crate) fn than_or_as(ratio: f64) -> &'static str {
+    if ratio >= TIMES { "as" } else { "than" }
+}
+
 /// Returns a count with all digits: `12,345`.
 pub(crate) fn count(value: u64) -> String {
     group(&value.to_string())
@@ -162,6 +176,11 @@ pub(crate) fn spread(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
         values[middle]
     };
     Some(Spread { median, min, max })
+}
+
+/// Returns the arithmetic mean; none without values.
+pub(crate) fn mean(values: &[f64]) -> Option<f64> {
+    (!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64)
 }
 
 /// A median with the minimum and the maximum.

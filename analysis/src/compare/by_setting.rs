@@ -146,11 +146,7 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &str) -> N
     };
     let system_of_both = match setting {
         Setting::System => {
-            return Names {
-                subject: with_replicas(to),
-                condition: String::new(),
-                other: with_replicas(from) + &distinction,
-            };
+            return Names::of_sides(&(with_replicas(from) + &distinction), &with_replicas(to));
         }
         Setting::Replicas => from.system.to_string(),
         _ => with_replicas(from),

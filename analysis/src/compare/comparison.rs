@@ -13,7 +13,7 @@ use super::stalls::Stalls;
 use super::trend_rows::Trend;
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::data::Data;
-use crate::input::run::{Run, unusual_values};
+use crate::input::run::Run;
 use crate::input::situations::Standing;
 use crate::lists::distinct;
 use crate::report::sections::precision::shortfalls;
@@ -267,10 +267,9 @@ fn has_failed(run: &Run) -> bool {
 
 /// Returns the reason why a run is invalid.
 fn invalid_reason(run: &Run) -> String {
-    let audit = unusual_values(run.rows.iter().map(|row| row.audit.as_str()), "ok");
     if run.audit_fine() {
         run.verdict()
     } else {
-        format!("{}; audit: {audit}", run.verdict())
+        format!("{}; audit: {}", run.verdict(), run.audits())
     }
 }

@@ -70,8 +70,7 @@ impl BothSides<'_> {
 
     fn differences(&self, of: &[(&str, OfEnvironment)]) -> Vec<String> {
         let values = |data: &Data, value: OfEnvironment| {
-            let known = data.sources.iter().filter_map(|s| s.environment.as_ref());
-            let values: BTreeSet<String> = known.map(value).collect();
+            let values: BTreeSet<String> = data.environments().map(value).collect();
             Vec::from_iter(values).join(" and ")
         };
         let [one, other] = self.letters;
@@ -95,7 +94,7 @@ impl BothSides<'_> {
             ));
         }
         let middle = |data: &Data| {
-            let known = data.sources.iter().filter_map(|s| s.environment.as_ref());
+            let known = data.environments();
             crate::number::spread(known.map(|e| e.fdatasync.p50_us)).map(|spread| spread.median)
         };
         if let [Some(a), Some(b)] = self.data.map(middle)

@@ -133,6 +133,17 @@ pub(super) struct Names {
     pub(super) other: String,
 }
 
+impl Names {
+    /// Returns the words for two sides whose names tell them apart.
+    pub(super) fn of_sides(first: &str, second: &str) -> Names {
+        Names {
+            subject: second.to_owned(),
+            condition: String::new(),
+            other: first.to_owned(),
+        }
+    }
+}
+
 impl Configuration {
     /// Creates the configuration of another tool.
     pub(super) fn foreign(workload: &str, system: &str, trials: Vec<Trial>) -> Self {

@@ -109,7 +109,7 @@ impl MeasuredSide {
         let Side::Results(data) = &self.side else {
             return None;
         };
-        let known = data.sources.iter().filter_map(|s| s.environment.as_ref());
+        let known = data.environments();
         let revisions: BTreeSet<&str> = known.filter_map(|e| e.git_revision.as_deref()).collect();
         (!revisions.is_empty()).then(|| Vec::from_iter(revisions).join(", "))
     }

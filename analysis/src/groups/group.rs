@@ -78,6 +78,19 @@ impl<'a> Group<'a> {
         self.runs[0].is_stress()
     }
 
+    pub(crate) fn has_faults(&self) -> bool {
+        self.runs.iter().any(|run| run.has_faults())
+    }
+
+    /// Returns the metric that sums up the group. The rate of an open loop is given, so it has its median.
+    pub(crate) fn main_metric(&self) -> Metric {
+        if self.is_open() {
+            Metric::P50
+        } else {
+            Metric::OkPerS
+        }
+    }
+
     /// Whether its runs end with elections. Their load is then only a prelude.
     pub(crate) fn has_elections(&self) -> bool {
         self.runs.iter().any(|run| !run.elections.is_empty())

@@ -47,7 +47,7 @@ pub(crate) struct Data {
 }
 
 /// One result directory.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Source {
     /// The directory's name, or its path if several directories have the same name.
     pub(crate) name: String,
@@ -173,6 +173,11 @@ impl Data {
     pub(crate) fn run_of(&self, stress: &Stress) -> Option<&Run> {
         let mut runs = self.runs.iter();
         runs.find(|run| run.source == stress.source && run.any().run_id == stress.run_id)
+    }
+
+    /// Returns the machines and builds of the directories, as far as they are known.
+    pub(crate) fn environments(&self) -> impl Iterator<Item = &Environment> {
+        self.sources.iter().filter_map(|it| it.environment.as_ref())
     }
 
     /// Returns the name of a run's directory.

@@ -74,13 +74,8 @@ impl Data {
             planned_trials: read.planned_trials(suite.as_ref()),
             workloads: workloads.unwrap_or_default(),
             systems: read.systems(),
-            suite: read.suite.take(),
-            environment: read.environment.take(),
-            sync_stalls: read.sync_stalls,
-            testbed: read.testbed.take(),
-            later_testbeds: std::mem::take(&mut read.later_testbeds),
             runs: read.runs.len(),
-            probes: std::mem::take(&mut read.probes),
+            ..std::mem::take(&mut read.source)
         };
         let same = |other: &Source| {
             machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())

@@ -10,8 +10,8 @@
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `locate.rs` | which results a path stands for |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
-//! | `read.rs` | reading one directory |
 //! | `data.rs` | the content of all directories |
+//! | `read.rs` | reading one directory |
 //! | `completeness.rs`, `drawn_runs.rs`, `shards.rs` | missing rows, runs drawn over time, and merging shares |
 //! | `subject.rs` | which system the answers are about, and its results alone |
 //! | `gather.rs` | reading all directories |

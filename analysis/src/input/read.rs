@@ -11,13 +11,14 @@ use std::fs;
 use std::path::Path;
 
 use telegraft_formats::results::{
-    ElectionRow, Environment, EventRow, ProbeRow, Problem, ReadConsistency, RefusalRow, ResultDir,
-    ResultsError, Row, RunLine, RunRow, Shard, StageRow, SyncStalls, Testbed, for_each_row,
+    ElectionRow, EventRow, Problem, ReadConsistency, RefusalRow, ResultDir, ResultsError, Row,
+    RunLine, RunRow, Shard, StageRow, for_each_row,
 };
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
 
 use crate::input::audit_row::{AuditRow, is_violation};
+use crate::input::data::Source;
 use crate::input::locate::{exists, has_only_situations};
 use crate::input::machine_and_build::{same, same_hosts, unlike};
 use crate::input::run::Run;
@@ -41,20 +42,10 @@ const MAX_UNRECORDED: usize = 1_000;
 pub(crate) struct Directory {
     /// The directory, if it should have the files that accompany runs.
     dir: Option<ResultDir>,
-    /// The text of `suite.toml`.
-    pub(crate) suite: Option<String>,
-    /// The machine and the build.
-    pub(crate) environment: Option<Environment>,
-    /// The stalls of the idle disk, if they were measured.
-    pub(crate) sync_stalls: Option<SyncStalls>,
-    /// The hosts, if the job had any.
-    pub(crate) testbed: Option<Testbed>,
-    /// The hosts with which the suite was resumed.
-    pub(crate) later_testbeds: Vec<Testbed>,
+    /// What the small files say about the whole directory.
+    pub(crate) source: Source,
     /// The runs, in the file's order.
     pub(crate) runs: Vec<Run>,
-    /// The probes in `find-max.csv`.
-    pub(crate) probes: Vec<ProbeRow>,
     /// The runs of `telegraft stress`.
     pub(crate) stress: Vec<Stress>,
     /// The results of `stress --situations`.
@@ -90,20 +81,20 @@ impl Directory {
     }
 
     fn read_small_files(&mut self, dir: &ResultDir) {
-        self.suite = self.text(dir, "suite.toml", ResultDir::read_suite);
-        self.environment = self.text(dir, "environment.json", ResultDir::read_environment);
-        if self.environment.is_some() {
+        self.source.suite = self.text(dir, "suite.toml", ResultDir::read_suite);
+        self.source.environment = self.text(dir, "environment.json", ResultDir::read_environment);
+        if self.source.environment.is_some() {
             let stalls = self.text(dir, "environment.json", ResultDir::read_sync_stalls);
-            self.sync_stalls = stalls.flatten();
+            self.source.sync_stalls = stalls.flatten();
         }
-        self.testbed = self
+        self.source.testbed = self
             .text(dir, "hosts.json", ResultDir::read_testbed)
             .flatten();
         if let Err(error) = self.note_later_machines(dir) {
             self.problems.push(error.into());
         }
         self.read_runs(&dir.path().join(RunRow::FILE));
-        self.probes = self.rows(dir).into_iter().map(|(_, row)| row).collect();
+        self.source.probes = self.rows(dir).into_iter().map(|(_, row)| row).collect();
         self.add_to_runs(dir, |it: &StageRow| &it.run_id, |it| &mut it.stages);
         self.add_to_runs(dir, |it: &RefusalRow| &it.run_id, |it| &mut it.refusals);
         self.add_to_runs(dir, |it: &EventRow| &it.run_id, |it| &mut it.events);
@@ -116,7 +107,7 @@ impl Directory {
         let is_resolved = |text: &String| text.contains("\n[workload.");
         let path = path
             .to_str()
-            .filter(|_| self.suite.iter().any(is_resolved))?;
+            .filter(|_| self.source.suite.iter().any(is_resolved))?;
         suite::load(path, &Overrides::default()).ok()
     }
 
@@ -125,7 +116,7 @@ impl Directory {
         if let Some(Ok(configurations)) = suite.map(Suite::configurations) {
             return configurations.iter().map(|it| it.trials).max();
         }
-        let lines = self.suite.iter().flat_map(|text| text.lines());
+        let lines = self.source.suite.iter().flat_map(|text| text.lines());
         lines
             .filter_map(|line| line.strip_prefix("trials = ")?.parse().ok())
             .min()
@@ -134,7 +125,7 @@ impl Directory {
     /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only together with that file, so
     /// this reads their line alone.
     pub(crate) fn systems(&self) -> Vec<String> {
-        let mut lines = self.suite.iter().flat_map(|text| text.lines());
+        let mut lines = self.source.suite.iter().flat_map(|text| text.lines());
         let list = lines.find_map(|line| line.strip_prefix("systems = "));
         list.and_then(|list| serde_json::from_str(list).ok())
             .unwrap_or_default()
@@ -142,14 +133,15 @@ impl Directory {
 
     /// Lists the runs that a resumed suite measured on other machines or with another build.
     fn note_later_machines(&mut self, dir: &ResultDir) -> Result<(), ResultsError> {
-        let (environment, testbed) = (self.environment.as_ref(), self.testbed.as_ref());
+        let environment = self.source.environment.as_ref();
+        let testbed = self.source.testbed.as_ref();
         let later = dir.read_later_environments()?.into_iter();
         let later = later.map(|it| (same(environment, Some(&it.environment)), it.runs));
         let what = "another machine or another build";
         self.problems
             .extend(unlike("environment", what, later.collect()));
-        self.later_testbeds = dir.read_later("hosts")?;
-        let later = self.later_testbeds.iter();
+        self.source.later_testbeds = dir.read_later("hosts")?;
+        let later = self.source.later_testbeds.iter();
         let later = later.map(|it| (same_hosts(testbed, Some(it)), it.runs.clone()));
         let what = "hosts with other hardware, round trips or builds";
         self.problems.extend(unlike("hosts", what, later.collect()));

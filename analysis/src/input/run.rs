@@ -165,6 +165,11 @@ impl Run {
         Some(Outage { ms, is_unended })
     }
 
+    /// Returns what the audits of the rows found, or `ok`.
+    pub(crate) fn audits(&self) -> String {
+        unusual_values(self.rows.iter().map(|row| row.audit.as_str()), "ok")
+    }
+
     /// Whether `telegraft stress` made the run. Such a run has faults and a history, and its rates
     /// are not compared.
     pub(crate) fn is_stress(&self) -> bool {

@@ -1,8 +1,7 @@
 //! Plots cumulative distributions: the share of the elections that had ended after each time.
 
-use super::canvas::Canvas;
 use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, Runs};
+use super::panel::{Frame, HEAD, Panel, Runs};
 use super::scale::Scale;
 use super::style::looks;
 use super::text::{float, list};
@@ -29,8 +28,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let looks = looks((0..shown.len()).map(Colour::Hue));
     let legend = Legend::new(of_series(series.iter().map(|it| &*it.label), &looks));
     let top = legend.height + HEAD + 4.0;
-    let canvas = Canvas::new(top + HEIGHT + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
+    let canvas = legend.canvas(top + HEIGHT);
 
     let lines: Vec<Runs> = shown.iter().map(|it| vec![steps(it)]).collect();
     let x = Scale::log(lines.iter().flatten().flatten().map(|point| point.0));
@@ -39,9 +37,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
     let x_name = "time since the kill (ms), logarithmic";
     panel.axes(Some(x_name), "elections that have ended (%)");
-    if !panel.lines(&lines, &looks) {
-        panel.empty();
-    }
+    panel.lines(&lines, &looks);
     let describe = |it: &Series| format!("{}: {} of {}", it.label, it.ended_ms.len(), it.count);
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(

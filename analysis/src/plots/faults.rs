@@ -136,9 +136,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
         _ => "successful operations per second".to_owned(),
     };
     lower.axes(Some(SECONDS), &what);
-    if !lower.lines(&lines, &looks) {
-        lower.empty();
-    }
+    lower.lines(&lines, &looks);
 
     let caption = caption(input, length);
     let mut alt = alt(shown, &lanes, leaders.len());

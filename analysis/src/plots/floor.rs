@@ -1,12 +1,12 @@
 //! Plots the response time and throughput of writes against their lower bound: the time that network and disk alone take.
 
-use super::canvas::{Canvas, WIDTH};
+use super::canvas::WIDTH;
 use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
+use super::panel::{Frame, HEAD, Panel, runs};
 use super::scale::{Scale, extent};
 use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{list, not_drawn, sane, three_digits};
-use super::{Colour, Heading, Plot};
+use super::{Heading, Latency, Plot};
 
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -20,12 +20,7 @@ pub(crate) struct Floor {
 }
 
 /// Configurations that differ in one condition.
-#[derive(Clone, Debug)]
-pub(crate) struct Series {
-    pub(crate) label: String,
-    pub(crate) colour: Colour,
-    pub(crate) points: Vec<Point>,
-}
+pub(crate) type Series = super::Series<Point>;
 
 /// The measurements of one configuration.
 #[derive(Clone, Copy, Debug)]
@@ -50,8 +45,7 @@ pub(crate) fn draw(input: &Floor) -> Plot {
     let legend = Legend::new(entries);
     let top = legend.height + HEAD + 4.0;
     let bottom = top + HEIGHT;
-    let canvas = Canvas::new(bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
+    let canvas = legend.canvas(bottom);
 
     let points = || shown.iter().flat_map(|series| &series.points);
     let floors = || points().filter_map(|point| sane(point.floor_ms));
@@ -95,9 +89,7 @@ fn alt(shown: &[Series], more: usize) -> String {
     }
     let describe = |series: &Series| {
         let points = series.points.iter().map(|point| {
-            let p50 = point.p50_ms.map_or("unknown".to_owned(), |ms| {
-                format!("{} ms", three_digits(ms))
-            });
+            let p50 = point.p50_ms.map_or(Latency::Unknown, Latency::Ms);
             format!("{p50} at {} ms", three_digits(point.floor_ms))
         });
         let points: Vec<String> = points.collect();

@@ -85,9 +85,7 @@ pub(crate) fn draw(input: &Lag) -> Plot {
         panels[1].right_axis(panels[1].frame.top, &right[1], name);
     }
     for (panel, lines) in panels.iter().zip(&lines) {
-        if !panel.lines(lines, &looks) {
-            panel.empty();
-        }
+        panel.lines(lines, &looks);
     }
 
     let caption = caption(rate, length, &stack.marks);

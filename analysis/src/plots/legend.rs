@@ -1,6 +1,7 @@
 //! The legend, which is above the panels so that it covers no data.
 
 use super::canvas::{Canvas, WIDTH, line};
+use super::panel::NAMED_FOOT;
 use super::style::{Look, Marker, Paint, Role};
 use super::text::{FontStyle, float, width, wrap};
 
@@ -113,6 +114,13 @@ impl Legend {
             entries: placed,
             height,
         }
+    }
+
+    /// Returns a canvas with this legend at its top, and with room for a named axis below `bottom`.
+    pub(super) fn canvas(&self, bottom: f64) -> Canvas {
+        let canvas = Canvas::new(bottom + NAMED_FOOT);
+        self.draw(&canvas, 2.0);
+        canvas
     }
 
     pub(super) fn draw(&self, canvas: &Canvas, top: f64) {

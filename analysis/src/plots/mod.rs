@@ -39,6 +39,8 @@ pub(crate) mod sweep;
 pub(crate) mod timeline;
 pub(crate) mod trend;
 
+use std::fmt;
+
 pub(crate) use style::Colour;
 
 #[cfg(test)]
@@ -100,6 +102,24 @@ impl Latency {
             Latency::BeyondTimeout | Latency::Unknown => None,
         }
     }
+}
+
+impl fmt::Display for Latency {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Latency::Ms(ms) => write!(f, "{} ms", text::three_digits(*ms)),
+            Latency::BeyondTimeout => f.write_str("beyond the timeout"),
+            Latency::Unknown => f.write_str("unknown"),
+        }
+    }
+}
+
+/// A line of a plot.
+#[derive(Clone, Debug)]
+pub(crate) struct Series<P> {
+    pub(crate) label: String,
+    pub(crate) colour: Colour,
+    pub(crate) points: Vec<P>,
 }
 
 /// An event during a run.

@@ -1,13 +1,13 @@
 //! Plots response time by offered load, and marks the knee.
 
-use super::canvas::{Canvas, line};
+use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
+use super::panel::{Frame, HEAD, Panel, runs};
 use super::scale::Scale;
 use super::style::{DOTTED, Look, Marker, REFERENCE_DASH, Role, looks};
 use super::text::{fit, float, list, not_drawn, sane, three_digits, width};
-use super::{Colour, Heading, Latency, Plot};
+use super::{Heading, Latency, Plot};
 
 /// The data for the plot of response time by offered load.
 #[derive(Clone, Debug, Default)]
@@ -18,12 +18,7 @@ pub(crate) struct OfferedLoad {
     pub(crate) series: Vec<Series>,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct Series {
-    pub(crate) label: String,
-    pub(crate) colour: Colour,
-    pub(crate) points: Vec<Point>,
-}
+pub(crate) type Series = super::Series<Point>;
 
 /// A run at an offered load.
 #[derive(Clone, Copy, Debug)]
@@ -92,15 +87,15 @@ pub(crate) fn draw(input: &OfferedLoad) -> Plot {
     let head = legend.height + HEAD + 4.0;
     let top = head + 19.0 * float(rows) + 4.0;
     let bottom = top + 270.0;
-    let canvas = Canvas::new(bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
+    let canvas = legend.canvas(bottom);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
     let y_name = "response time (ms), logarithmic";
     panel.axes_below(head, Some("offered load (operations/s)"), y_name);
 
     draw_knees(&panel, &knees, &looks, head);
     for (series, look) in shown.iter().zip(&looks) {
-        draw_series(&panel, series, *look);
+        draw_percentile(&panel, series, *look, DOTTED, |point| point.p50);
+        draw_percentile(&panel, series, *look, 0, |point| point.p99);
     }
     if points().next().is_none() {
         panel.empty();
@@ -137,17 +132,14 @@ fn entries(
     entries
 }
 
-fn draw_series(panel: &Panel, series: &Series, look: Look) {
-    let of = |dash| Look {
-        line: look.line.dashed(dash),
-        ..look
-    };
-    draw_percentile(panel, series, of(DOTTED), |point| point.p50);
-    draw_percentile(panel, series, of(0), |point| point.p99);
-}
-
-fn draw_percentile(panel: &Panel, series: &Series, look: Look, of: fn(&Point) -> Latency) {
-    let paint = look.line;
+fn draw_percentile(
+    panel: &Panel,
+    series: &Series,
+    look: Look,
+    dash: u8,
+    of: fn(&Point) -> Latency,
+) {
+    let paint = look.line.dashed(dash);
     let points = series.points.iter();
     let known = points.filter(|point| of(point) != Latency::Unknown);
     let drawn = known.map(|point| (point.offered_per_s, of(point).ms()));
@@ -228,14 +220,7 @@ fn alt(shown: &[Series], knees: &[Option<Knee>], more: usize) -> String {
     let describe = |(series, knee): (&Series, &Option<Knee>)| {
         let mut points: Vec<&Point> = series.points.iter().collect();
         points.sort_by(|one, other| one.offered_per_s.total_cmp(&other.offered_per_s));
-        let at = |point: &&Point| {
-            let p99 = match point.p99 {
-                Latency::Ms(ms) => format!("{} ms", three_digits(ms)),
-                Latency::BeyondTimeout => "beyond the timeout".to_owned(),
-                Latency::Unknown => "unknown".to_owned(),
-            };
-            format!("p99 {p99} at {}/s", three_digits(point.offered_per_s))
-        };
+        let at = |it: &&Point| format!("p99 {} at {}/s", it.p99, three_digits(it.offered_per_s));
         let ends = match &points[..] {
             [] => "no data".to_owned(),
             [only] => at(only),

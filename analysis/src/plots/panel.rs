@@ -224,13 +224,15 @@ impl<'a> Panel<'a> {
         }
     }
 
-    /// Draws a curve with markers for each series. Returns whether there was a point to draw.
-    pub(super) fn lines(&self, lines: &[Runs], looks: &[Look]) -> bool {
+    /// Draws a curve with markers for each series. If none has a point, it says so.
+    pub(super) fn lines(&self, lines: &[Runs], looks: &[Look]) {
         for (at, (runs, look)) in lines.iter().zip(looks).enumerate() {
             self.curve(runs, look.line, 1.8);
             self.marks_along(runs, *look, (at, lines.len()));
         }
-        lines.iter().any(|runs| !runs.is_empty())
+        if lines.iter().all(Vec::is_empty) {
+            self.empty();
+        }
     }
 
     /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the label below its left end,

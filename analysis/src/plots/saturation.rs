@@ -1,13 +1,13 @@
 //! Plots the median response time against the throughput, as the clients of closed loops grow.
 
-use super::canvas::{Canvas, WIDTH};
+use super::canvas::WIDTH;
 use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel};
+use super::panel::{Frame, HEAD, Panel};
 use super::scale::Scale;
 use super::style::looks;
 use super::text::{decimal, float, list, sane, three_digits, width};
-use super::{Colour, Heading, Plot};
+use super::{Heading, Plot};
 
 /// The height of the panel, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -16,12 +16,7 @@ const HEIGHT: f64 = 270.0;
 const HEADROOM: f64 = 1.1;
 
 /// The configurations of one cluster, from the fewest clients.
-#[derive(Clone, Debug)]
-pub(crate) struct Series {
-    pub(crate) label: String,
-    pub(crate) colour: Colour,
-    pub(crate) points: Vec<Point>,
-}
+pub(crate) type Series = super::Series<Point>;
 
 /// The measurements of one configuration.
 #[derive(Clone, Debug)]
@@ -44,8 +39,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let looks = looks(shown.iter().map(|it| it.colour));
     let legend = Legend::new(of_series(series.iter().map(|it| &*it.label), &looks));
     let top = legend.height + HEAD + 4.0;
-    let canvas = Canvas::new(top + HEIGHT + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
+    let canvas = legend.canvas(top + HEIGHT);
 
     let points = || shown.iter().flat_map(Series::drawable);
     let x = Scale::linear(points().map(|it| it.ok_per_s * HEADROOM), 6);

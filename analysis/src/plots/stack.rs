@@ -3,7 +3,7 @@
 use super::Mark;
 use super::canvas::Canvas;
 use super::legend::Legend;
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel};
+use super::panel::{FOOT, Frame, HEAD, Panel};
 use super::scale::Scale;
 use super::time::Marks;
 
@@ -41,8 +41,7 @@ impl<'a> Stack<'a> {
         };
         let upper = frame(head + marks.height, heights[0]);
         let lower = frame(upper.bottom + FOOT + heights[1] + 8.0, heights[2]);
-        let canvas = Canvas::new(lower.bottom + NAMED_FOOT);
-        legend.draw(&canvas, 2.0);
+        let canvas = legend.canvas(lower.bottom);
         Stack {
             canvas,
             marks,

@@ -4,10 +4,10 @@
 //! log write runs while the entry is replicated: it delays the commit only if the leader's vote was
 //! needed. It therefore has a thin bar of its own below, which starts with the commit.
 
-use super::canvas::{Canvas, WIDTH, line};
+use super::canvas::{WIDTH, line};
 use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
-use super::panel::{Frame, NAMED_FOOT, Panel};
+use super::panel::{Frame, Panel};
 use super::scale::Scale;
 use super::style::{Paint, Role};
 use super::text::{
@@ -111,8 +111,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
         top,
         bottom: top + lanes.max(LANE),
     };
-    let canvas = Canvas::new(frame.bottom + NAMED_FOOT);
-    legend.draw(&canvas, 2.0);
+    let canvas = legend.canvas(frame.bottom);
     let panel = Panel::new(&canvas, frame, x, Scale::places(&[]));
     panel.x_axis(Some("mean time since the request was queued (ms)"));
     canvas.text((WIDTH - 8.0, head), "queue + commit + apply", Anchor::Left);

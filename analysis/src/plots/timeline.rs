@@ -65,11 +65,10 @@ pub(crate) fn draw(input: &TimelinePlot) -> Plot {
     ];
     stack.axes(&panels, names);
     let [upper, lower] = panels;
-    if !upper.lines(&ops, &looks) {
-        upper.empty();
-    }
-    if !lower.lines(&p99, &looks) && !beyond {
-        lower.empty();
+    upper.lines(&ops, &looks);
+    // A panel with marks for timeouts is not empty.
+    if !beyond || values(&p99).next().is_some() {
+        lower.lines(&p99, &looks);
     }
     let mut taken: Vec<f64> = Vec::new();
     for (times_s, look) in beyond_s.iter().zip(&looks) {

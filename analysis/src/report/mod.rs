@@ -107,15 +107,14 @@ pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft
     let context = Context::new(&data);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
-    let of_program = data.of_program.as_deref().map(self::document);
-    let quoted = of_program.as_ref().unwrap_or(&document);
+
     let report = Report {
         markdown: markdown::markdown(&document),
         terminal: terminal::terminal(&context, &document),
     };
     Ok(Draft {
         values: values::values(&context, &summary, &document),
-        layout: Layout::new(&context).with_tables(context.for_answers(), quoted),
+        layout: Layout::new(&context).with_tables(context.for_answers()),
         summary,
         document,
         report,

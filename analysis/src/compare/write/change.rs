@@ -2,29 +2,8 @@
 
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
-use crate::number::{TIMES, all_digits, percent_off, times};
+use crate::number::{TIMES, all_digits, change_in_words, percent_off, times};
 use crate::stats::{Interval, Verdict};
-
-/// How much larger a value is than another.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Amount {
-    /// This many times as large.
-    Times(String),
-    /// Larger by this percentage.
-    More(String),
-    /// Smaller by this percentage.
-    Less(String),
-}
-
-impl Amount {
-    pub(super) fn of(ratio: f64) -> Amount {
-        match ratio {
-            TIMES.. => Amount::Times(times(ratio)),
-            1.0.. => Amount::More(percent_off(ratio)),
-            _ => Amount::Less(percent_off(ratio)),
-        }
-    }
-}
 
 /// Returns the result of a row, for example `12 % slower (6 to 18 %)`. `letters` are those of its
 /// sides.
@@ -54,25 +33,20 @@ fn change(row: &MetricRow) -> String {
     let Some(ratio) = row.ratio() else {
         return String::new();
     };
-    let [as_much, more, less] = match row.measure {
-        Statistic::OkPerS => ["as fast", "faster", "slower"],
-        Statistic::P50 | Statistic::P99 => ["as long", "longer", "shorter"],
-        Statistic::Arrived => ["as many", "more", "fewer"],
+    let words = match row.measure {
+        Statistic::OkPerS => ["slower", "faster", "fast"],
+        Statistic::P50 | Statistic::P99 => ["shorter", "longer", "long"],
+        Statistic::Arrived => ["fewer", "more", "many"],
     };
-    let (text, write, unit): (_, fn(f64) -> String, _) = match Amount::of(ratio.value) {
-        Amount::Times(n) => (format!("{n} times {as_much}"), times, ""),
-        Amount::More(n) => (format!("{n} % {more}"), percent_off, " %"),
-        Amount::Less(n) => (format!("{n} % {less}"), percent_off, " %"),
-    };
+    let text = change_in_words(ratio.value, words);
     let Some(Interval { low, high }) = ratio.interval else {
         return text;
     };
-    let (near, far) = if ratio.value < 1.0 {
-        (high, low)
-    } else {
-        (low, high)
-    };
-    format!("{text} ({} to {}{unit})", write(near), write(far))
+    match ratio.value {
+        TIMES.. => format!("{text} ({} to {})", times(low), times(high)),
+        1.0.. => format!("{text} ({} to {} %)", percent_off(low), percent_off(high)),
+        _ => format!("{text} ({} to {} %)", percent_off(high), percent_off(low)),
+    }
 }
 
 /// Names a row that differs, and its change: `chat: telegraft ×3, send p99 ms: 12 % longer (6 to 18 %)`.

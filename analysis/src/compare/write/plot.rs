@@ -5,9 +5,10 @@ use crate::compare::pairs::name;
 use crate::compare::rows::Sample;
 use crate::compare::trend_rows::{Trend, TrendRow};
 use crate::compare::trial::Statistic;
+use crate::plots::Plot;
 use crate::plots::sweep::DrawnEstimate;
 use crate::plots::trend::{self, Measurement, Series};
-use crate::plots::{Heading, Plot};
+use crate::report::wording::cells::heading;
 
 impl Comparison {
     /// Draws the trend of each configuration, those with the largest changes first. Returns `None` if
@@ -27,10 +28,7 @@ impl Comparison {
             letter: side.letter.to_owned(),
         };
         Some(trend::draw(&trend::TrendPlot {
-            heading: Heading {
-                name: "trend".to_owned(),
-                title: "Change since the first measurement".to_owned(),
-            },
+            heading: heading("trend", "Change since the first measurement"),
             measurements: trend.sides.iter().map(measurement).collect(),
             series,
         }))

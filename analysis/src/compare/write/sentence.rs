@@ -4,7 +4,7 @@ use telegraft_formats::results::{ELECTION, FIRST_WRITE};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::SEEN;
 
-use super::change::{Amount, ranges};
+use super::change::ranges;
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
@@ -13,7 +13,7 @@ use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
 use crate::lists::listed;
-use crate::number::percent_off;
+use crate::number::{TIMES, change_in_words, percent_off, than_or_as, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more than
@@ -47,11 +47,9 @@ impl Comparison {
         if let Some(found) = self.regressions.as_ref().filter(|_| !self.is_empty()) {
             return self.sentence_of_check(found);
         }
-        if let Some(why) = self.why_no_valid_trials() {
+        let no_pairs = || self.is_empty().then(|| self.why_no_pairs());
+        if let Some(why) = self.why_no_valid_trials().or_else(no_pairs) {
             return format!("There is nothing to compare: {why}.");
-        }
-        if self.is_empty() {
-            return self.nothing_to_compare_text();
         }
         if self.what == Compared::Halves {
             return self.halves();
@@ -130,23 +128,16 @@ impl Comparison {
         pairs.map(|rows| ConfigurationRows { rows }).collect()
     }
 
-    fn nothing_to_compare_text(&self) -> String {
+    fn why_no_pairs(&self) -> String {
         let [a, b] = &self.short;
         match self.what {
             Compared::Sides | Compared::Trend => {
-                format!("There is nothing to compare: {a} and {b} have no configuration in common.")
+                format!("{a} and {b} have no configuration in common")
             }
-            Compared::Setting(Setting::Part) => {
-                "There is nothing to compare: no part repeats a configuration.".to_owned()
-            }
-            Compared::Setting(setting) => format!(
-                "There is nothing to compare: no two configurations differ in {} alone.",
-                setting.name()
-            ),
+            Compared::Setting(Setting::Part) => "no part repeats a configuration".to_owned(),
+            Compared::Setting(it) => format!("no two configurations differ in {} alone", it.name()),
             Compared::Halves => {
-                "There is nothing to compare: no configuration has an odd and an even \
-                             trial that count."
-                    .to_owned()
+                "no configuration has an odd and an even trial that count".to_owned()
             }
         }
     }
@@ -259,11 +250,7 @@ impl Comparison {
         let Some((row, [before, after], ratio)) = largest else {
             return String::new();
         };
-        let names = Names {
-            subject: after.short.clone(),
-            condition: String::new(),
-            other: before.short.clone(),
-        };
+        let names = Names::of_sides(&before.short, &after.short);
         let changed = Changed {
             op: &row.op,
             is_total: row.is_total,
@@ -281,12 +268,7 @@ impl Comparison {
     /// Describes a row's change: `after handles 5 % more operations a second than before`, with the names of the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
-        let sides = || Names {
-            subject: b.clone(),
-            condition: String::new(),
-            other: a.clone(),
-        };
-        let names = row.names.clone().unwrap_or_else(sides);
+        let names = row.names.clone().unwrap_or_else(|| Names::of_sides(a, b));
         format!("{} {}", names.subject, predicate(row.into(), Some(&names)))
     }
 
@@ -294,14 +276,10 @@ impl Comparison {
     pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
         let pair = &self.pairs[stalls.pair];
         let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
-        let (subject, condition, other) = match &pair.names {
-            Some(names) => (
-                &names.subject,
-                format!(" {}", names.condition),
-                &names.other,
-            ),
-            None => (&self.short[1], String::new(), &self.short[0]),
-        };
+        let [a, b] = &self.short;
+        let names = pair.names.clone().unwrap_or_else(|| Names::of_sides(a, b));
+        let (subject, other) = (names.subject, names.other);
+        let condition = format!(" {}", names.condition);
         let place = match pair.names {
             Some(_) => format!(" in {}", pair.workload),
             None => self.place_of(&pair.workload, &pair.system),
@@ -505,50 +483,31 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
 /// Returns the predicate of the sentence, for example `takes 10 % longer than before to answer sends (median)`. Without
 /// `names`, the part with `than` is left out.
 pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
-    let than = |word: &str| match names {
+    let word = than_or_as(changed.ratio);
+    let than = match names {
         Some(names) if names.condition.is_empty() => format!(" {word} {}", names.other),
         Some(names) => format!(" {} {word} {}", names.condition, names.other),
         None => String::new(),
     };
-    let amount = Amount::of(changed.ratio);
-    let percentile = match changed.measure {
-        Statistic::OkPerS => {
-            let ops = if changed.is_total {
-                "operations".to_owned()
-            } else {
-                plural(changed.op)
-            };
-            return match amount {
-                Amount::Times(n) if changed.is_total => {
-                    format!("is {n} times as fast{}", than("as"))
-                }
-                Amount::Times(n) => {
-                    format!("handles {n} times as many {ops} a second{}", than("as"))
-                }
-                Amount::More(n) => format!("handles {n} % more {ops} a second{}", than("than")),
-                Amount::Less(n) => format!("handles {n} % fewer {ops} a second{}", than("than")),
-            };
-        }
-        Statistic::Arrived => {
-            let share = "of the messages";
-            return match amount {
-                Amount::Times(n) => format!("delivers {n} times as many {share}{}", than("as")),
-                Amount::More(n) => format!("delivers {n} % more {share}{}", than("than")),
-                Amount::Less(n) => format!("delivers {n} % fewer {share}{}", than("than")),
-            };
-        }
-        percentile => percentile.noun(),
-    };
+    let many = change_in_words(changed.ratio, ["fewer", "more", "many"]);
+    let long = change_in_words(changed.ratio, ["less time", "longer", "long"]);
+    let percentile = changed.measure.noun();
     let answer = match changed.op {
         SEEN => format!("until a message is seen ({percentile})"),
         ELECTION => format!("to elect a leader ({percentile})"),
         FIRST_WRITE => format!("until the first write after a kill of the leader ({percentile})"),
         op => format!("to answer {} ({percentile})", plural(op)),
     };
-    match amount {
-        Amount::Times(n) => format!("takes {n} times as long{} {answer}", than("as")),
-        Amount::More(n) => format!("takes {n} % longer{} {answer}", than("than")),
-        Amount::Less(n) => format!("takes {n} % less time{} {answer}", than("than")),
+    match changed.measure {
+        Statistic::OkPerS if changed.is_total && changed.ratio >= TIMES => {
+            format!("is {} times as fast{than}", times(changed.ratio))
+        }
+        Statistic::OkPerS if changed.is_total => {
+            format!("handles {many} operations a second{than}")
+        }
+        Statistic::OkPerS => format!("handles {many} {} a second{than}", plural(changed.op)),
+        Statistic::Arrived => format!("delivers {many} of the messages{than}"),
+        Statistic::P50 | Statistic::P99 => format!("takes {long}{than} {answer}"),
     }
 }
 
@@ -556,10 +515,8 @@ pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
 fn plural(op: &str) -> String {
     match op {
         "all" => "requests".to_owned(),
-        "send" => "sends".to_owned(),
-        "read" => "reads".to_owned(),
+        "send" | "read" | "join" => format!("{op}s"),
         "inbox" => "inbox reads".to_owned(),
-        "join" => "joins".to_owned(),
         ELECTION => "elections".to_owned(),
         other => format!("{other} operations"),
     }

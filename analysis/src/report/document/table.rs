@@ -188,6 +188,10 @@ impl Cell {
         Cell::Marked(Box::new(self))
     }
 
+    pub(crate) fn marked_if(self, is_marked: bool) -> Self {
+        if is_marked { self.marked() } else { self }
+    }
+
     /// Whether the cell contains [`MARK`].
     pub(crate) fn is_marked(&self) -> bool {
         match self {

@@ -134,11 +134,9 @@ fn remove_others(
 
 /// Whether a report can have a table with this name.
 fn has_table_name(path: &Path) -> bool {
-    let part =
-        |part: Option<&std::ffi::OsStr>| part.and_then(|part| part.to_str()).map(str::to_owned);
-    let (stem, ending) = (part(path.file_stem()), part(path.extension()));
-    stem.is_some_and(|stem| stem == VALUES || TITLES.iter().any(|(name, _)| *name == stem))
-        && ending.is_some_and(|ending| TABLE_ENDINGS.contains(&ending.as_str()))
+    let mut names = TITLES.iter().map(|it| it.0).chain([VALUES]);
+    let has_ending = |it: &&str| path.extension() == Some(it.as_ref());
+    names.any(|it| path.file_stem() == Some(it.as_ref())) && TABLE_ENDINGS.iter().any(has_ending)
 }
 
 #[cfg(test)]

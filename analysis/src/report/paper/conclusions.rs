@@ -31,6 +31,9 @@ const IMMEDIATE_MS: f64 = 100.0;
 /// A time is much longer than another from this factor on.
 const MUCH: f64 = 1.5;
 
+/// What the cluster has, and its ceiling lacks.
+const CONSENSUS: &str = "consensus with its log";
+
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
     pub(super) lesson: String,
@@ -152,12 +155,7 @@ fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Di
 /// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
     let (group, found) = beside_ceiling(context)?;
-    Some(effect_for_abstract(
-        context,
-        group,
-        "consensus with its log",
-        found,
-    ))
+    Some(effect_for_abstract(context, group, CONSENSUS, found))
 }
 
 /// Gives the cost of the largest cluster, for the abstract.
@@ -209,7 +207,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
         )
     });
     let (mut others, losses) = other_losses(context, group);
-    let lesson = effect(context, group, "consensus with its log", found) + &losses;
+    let lesson = effect(context, group, CONSENSUS, found) + &losses;
     others.push(group);
     Conclusion::new(context, &others, lesson, [Some(rates), parts])
 }

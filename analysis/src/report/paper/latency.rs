@@ -26,7 +26,7 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut usual = context.usual_groups();
     usual.retain(|it| !it.counted.is_empty());
     let mut usual = of_first_directory(usual, |it| it.directory());
-    let is_calm = |it: &&Group<'_>| it.is_open() && !it.runs.iter().any(|run| run.has_faults());
+    let is_calm = |it: &&Group<'_>| it.is_open() && !it.has_faults();
     if usual.iter().any(is_calm) {
         usual.retain(is_calm);
     } else {

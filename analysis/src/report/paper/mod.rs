@@ -172,14 +172,15 @@ fn paragraph(text: &Text) -> String {
 }
 
 fn list(items: &[Text]) -> String {
-    let item = |text: &Text| format!("\\item {}\n", escape::marked_up(text.spans()));
     match items {
         [] => String::new(),
-        items => format!(
-            "\\begin{{itemize}}\n{}\\end{{itemize}}\n\n",
-            items.iter().map(item).collect::<String>()
-        ),
+        items => itemize(items.iter().map(|it| escape::marked_up(it.spans()))) + "\n",
     }
+}
+
+fn itemize(items: impl Iterator<Item = String>) -> String {
+    let items = String::from_iter(items.map(|it| format!("\\item {it}\n")));
+    format!("\\begin{{itemize}}\n{items}\\end{{itemize}}\n")
 }
 
 fn lessons(conclusions: &[Conclusion]) -> String {
@@ -187,10 +188,9 @@ fn lessons(conclusions: &[Conclusion]) -> String {
         let evidence = [&it.reasons[..], &it.caveats].concat().join(" ");
         let [lesson, evidence] =
             [&it.lesson, &evidence].map(|it| escape::marked_up(Text::plain(it).spans()));
-        format!("\\item \\textbf{{{lesson}}} {evidence}\n")
+        format!("\\textbf{{{lesson}}} {evidence}")
     };
-    let items: String = conclusions.iter().map(item).collect();
-    format!("\\begin{{itemize}}\n{items}\\end{{itemize}}\n")
+    itemize(conclusions.iter().map(item))
 }
 
 /// Returns the threats to validity, and then the warnings without their references to a report.
@@ -222,11 +222,7 @@ fn origin(data: &Data) -> String {
 
 /// Returns the macros that tell `main.tex` its subject, and the version of Telegraft.
 fn credit(context: &Context<'_>) -> String {
-    let built = context
-        .data
-        .sources
-        .iter()
-        .find_map(|it| it.environment.as_ref());
+    let built = context.data.environments().next();
     let version = built.map_or("unknown".to_owned(), |it| {
         let revision = it.git_revision.as_deref().unwrap_or("unknown");
         format!("{}, revision {revision:.12}", it.version)

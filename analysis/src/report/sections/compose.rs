@@ -16,7 +16,7 @@ use crate::report::wording::{conditions, hosts};
 
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
-    let environment = data.sources.iter().find_map(|s| s.environment.as_ref());
+    let environment = data.environments().next();
     let of_first_run = data.runs.first().map(|run| &run.any().started_at);
     let started_at = environment.map(|it| &it.started_at).or(of_first_run);
     let mut title = "Telegraft".to_owned();

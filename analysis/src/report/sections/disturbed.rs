@@ -18,15 +18,13 @@ use crate::stats::MIN_TRIALS;
 
 /// Returns a warning for each kind of disturbance that may have made a figure wrong.
 pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
-    let mut groups = context.all();
-    groups.retain(|group| !is_unharmed(context, group));
+    let groups = context.select(|group| !is_unharmed(context, group));
     sentences(context, &groups, reader)
 }
 
 /// Returns one note on all other disturbances. It gives no advice.
 pub(crate) fn note(context: &Context<'_>) -> Option<String> {
-    let mut groups = context.all();
-    groups.retain(|group| is_unharmed(context, group));
+    let groups = context.select(|group| is_unharmed(context, group));
     let text = sentences(context, &groups, Reader::Examiner).join(" ");
     (!text.is_empty())
         .then(|| text + " The figures include such runs, and agree with the undisturbed trials.")

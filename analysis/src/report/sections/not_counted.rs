@@ -5,7 +5,7 @@ use telegraft_formats::results::cause::{verdict_advice, why_invalid};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
-use crate::input::run::{Run, missed};
+use crate::input::run::{Run, missed, recorded};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::cells::{latency, why_not};
 use crate::report::wording::context::Context;
@@ -30,16 +30,12 @@ const INVALID: &str = "invalid:";
 /// Returns the table. Stress runs are left out, because their histories judge them.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let runs = context.data.runs.iter();
-    let runs: Vec<&Run> = runs
-        .filter(|run| !run.valid() && !run.is_stress())
-        .collect();
     let mut table = Table::new("not-counted", Text::parse(CAPTION), &COLUMNS);
-    for run in runs {
+    for run in runs.filter(|run| !run.valid() && !run.is_stress()) {
         let why = why_not(run);
-        let at = |per_mille| match (run.row(ALL), run.latencies_of(ALL, "")) {
+        let at = |per_mille: u64| match (run.row(ALL), run.latencies_of(ALL, "")) {
             (_, Some(latencies)) => latency(latencies.at(per_mille, run.total(missed))),
-            (Some(row), None) if per_mille == 500 => latency(row.response_p50_us),
-            (Some(row), None) => latency(row.response_p99_us),
+            (Some(row), None) => latency(recorded(row, per_mille.into())),
             (None, None) => Cell::Unknown,
         };
         table.row(vec![

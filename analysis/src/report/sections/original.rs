@@ -140,13 +140,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 }
 
 fn row(workload: &str, replicas: usize, who: &str, numbers: [Cell; NUMBERS + 1]) -> Vec<Cell> {
-    let mut cells = vec![
-        Cell::text(workload),
-        Cell::text(replicas.to_string()),
-        Cell::text(who),
-    ];
-    cells.extend(numbers);
-    cells
+    let names = [workload, &replicas.to_string(), who].map(Cell::text);
+    names.into_iter().chain(numbers).collect()
 }
 
 /// Returns the published values with their published digits.
@@ -161,10 +156,9 @@ fn theirs(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
             Cell::Number(Number { value, decimals })
         })
     };
-    let mut numbers = line.numbers.iter().map(number);
     std::array::from_fn(|at| match at {
         0 => offered(line.target.parse().ok()),
-        _ => numbers.next().unwrap_or(Cell::Unknown),
+        _ => number(&line.numbers[at - 1]),
     })
 }
 

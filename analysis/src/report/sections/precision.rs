@@ -7,7 +7,6 @@ use telegraft_formats::suite::{MOST_ROUNDS, precision_of};
 
 use super::results::{replicas, settings, systems};
 use crate::groups::group::{Group, ceiling};
-use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{all_digits, percent_off};
@@ -37,11 +36,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     let mut widths = Vec::new();
     let own_groups = || context.groups.iter().filter(|it| is_own(it));
     for group in own_groups().filter(|it| is_needed(it)) {
-        let metric = if group.is_open() {
-            Metric::P50
-        } else {
-            Metric::OkPerS
-        };
+        let metric = group.main_metric();
         let has_group = |(of, to): &&(&Group<'_>, &Group<'_>)| {
             is_own(of) && is_own(to) && [of, to].iter().any(|it| std::ptr::eq(**it, group))
         };

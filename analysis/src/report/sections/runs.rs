@@ -96,11 +96,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
         cells.extend([
             busy,
-            if run.causes().iter().any(|it| matches!(it, Cause::Host(_))) {
-                stolen.marked()
-            } else {
-                stolen
-            },
+            stolen.marked_if(run.causes().iter().any(|it| matches!(it, Cause::Host(_)))),
         ]);
         cells.push(match limit(run) {
             Some(Limit::By(resource, share)) => {
@@ -200,10 +196,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(marked(run)),
             Cell::text(run.verdict()),
-            Cell::text(unusual_values(
-                run.rows.iter().map(|row| row.audit.as_str()),
-                "ok",
-            )),
+            Cell::text(run.audits()),
             Cell::number(Some(run.ok_per_s())),
             Cell::count(run.total(|row| row.ok)),
             Cell::count(run.total(|row| row.failed)),

@@ -31,7 +31,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
     curves.retain(|curve| curve.iter().filter(|it| !it.counted.is_empty()).count() > 1);
     // Faults would hide the effect of the number of replicas, and the usual response times of systems.
-    let is_calm = |curve: &Curve<'_, '_>| !curve[0].runs.iter().any(|run| run.has_faults());
+    let is_calm = |curve: &Curve<'_, '_>| !curve[0].has_faults();
     if varied.setting == Setting::Replicas
         || (varied.setting == Setting::System && curves.iter().any(is_calm))
     {

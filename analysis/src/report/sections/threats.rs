@@ -121,8 +121,7 @@ fn directories(runs: &[Run]) -> Option<&'static str> {
 }
 
 fn short_trials(context: &Context<'_>) -> Threat {
-    let mut groups = context.all();
-    groups.retain(|group| !group.is_stress());
+    let groups = context.select(|group| !group.is_stress());
     let extent = trials::extent(&groups);
     let subject = if groups.len() < context.groups.len() {
         "Apart from stress runs, a"

@@ -4,11 +4,11 @@ use telegraft_formats::run_table::{Column, Meaning, RunTable};
 
 use crate::lists::{distinct, evenly, grouped_by};
 use crate::number::{sig3, signed_percent};
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
+use crate::plots::sweep::{self, Point, Quantity, Sweep};
 use crate::plots::{Colour, MOST_LINES};
 use crate::report::document::Figure;
 use crate::report::document::text::one_line;
-use crate::report::wording::cells::{heading, numbered};
+use crate::report::wording::cells::{estimate_in_plot, heading, numbered};
 use crate::report::wording::phrases::counted;
 use crate::stats::{self, Estimate, Sample};
 
@@ -109,11 +109,9 @@ pub(super) fn effects(table: &RunTable) -> (Vec<String>, Vec<Figure>) {
 
 fn panel(axis: &Column, figure: &Column, curves: &[Curve<'_>], places: &[String]) -> Quantity {
     let point = |rows: &&Vec<usize>| {
-        let found = estimate(figure, rows)?;
-        let (value, interval) = (found.value, found.interval.map(|it| (it.low, it.high)));
         Some(Point {
             place: places.iter().position(|it| *it == axis.texts[rows[0]])?,
-            value: PointValue::Known(DrawnEstimate { value, interval }),
+            value: estimate_in_plot(Some(estimate(figure, rows)?)),
             trials: Some(trials(figure, rows))
                 .filter(|it| it.len() > 1)
                 .unwrap_or_default(),

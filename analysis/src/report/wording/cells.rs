@@ -28,11 +28,7 @@ pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
 pub(crate) fn system(group: &Group<'_>) -> Cell {
     let replicas = group.any().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
-    if has_many_invalid(group) {
-        cell.marked()
-    } else {
-        cell
-    }
+    cell.marked_if(has_many_invalid(group))
 }
 
 /// Returns the cells that say what a row is about: workload, operation and system.
@@ -189,11 +185,6 @@ pub(crate) fn range(values: &[f64]) -> Cell {
         }
         _ => Cell::Unknown,
     }
-}
-
-/// The mean; unknown if there are no values.
-pub(crate) fn mean(values: &[f64]) -> Cell {
-    Cell::number((!values.is_empty()).then(|| values.iter().sum::<f64>() / values.len() as f64))
 }
 
 /// The name and title of a plot.

@@ -180,6 +180,11 @@ impl<'a> Context<'a> {
         }
     }
 
+    /// Returns the groups that are wanted, in their order.
+    pub(crate) fn select(&self, is_wanted: impl Fn(&Group<'a>) -> bool) -> Vec<&Group<'a>> {
+        self.groups.iter().filter(|it| is_wanted(it)).collect()
+    }
+
     /// All groups.
     pub(crate) fn all(&self) -> Vec<&Group<'a>> {
         self.groups.iter().collect()

@@ -12,7 +12,7 @@ use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
 use crate::lists::{distinct, listed};
-use crate::number::{TIMES, count, percent_off, times};
+use crate::number::{change_in_words, count, than_or_as};
 use crate::stats::{MIN_TRIALS, Verdict};
 
 /// The numbers that are written as words.
@@ -29,7 +29,8 @@ pub(crate) fn number(n: usize) -> String {
 
 /// For example `1 run` or `1,200 runs`.
 pub(crate) fn counted(number: usize, noun: &str) -> String {
-    let plural = if number == 1 { "" } else { "s" };
+    let ending = if noun.ends_with('s') { "es" } else { "s" };
+    let plural = if number == 1 { "" } else { ending };
     format!("{} {noun}{plural}", count(number as u64))
 }
 
@@ -202,15 +203,6 @@ fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     decide.then(|| weight(kind) / sum)
 }
 
-/// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.
-fn change(difference: Difference, [less, more, much]: [&str; 3]) -> String {
-    match difference.ratio.value {
-        ratio @ TIMES.. => format!("{} times as {much}", times(ratio)),
-        ratio @ 1.0.. => format!("{} % {more}", percent_off(ratio)),
-        ratio => format!("{} % {less}", percent_off(ratio)),
-    }
-}
-
 /// Returns the clause that says that two figures show no difference, with their interval. Returns `None` if they do differ.
 pub(crate) fn unseen(difference: Difference) -> Option<String> {
     let range = difference.unseen_range()?;
@@ -255,20 +247,17 @@ pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>
     if let Some(unseen) = unseen(difference) {
         return figures(difference, unit, &other("with")) + &unseen;
     }
-    let change = change(difference, ["fewer", "more", "many"]);
-    let than = other(if change.ends_with("many") {
-        "as"
-    } else {
-        "than"
-    });
+    let change = change_in_words(difference.ratio.value, ["fewer", "more", "many"]);
+    let than = other(than_or_as(difference.ratio.value));
     format!("{change}{unit}{than}{}", basis(difference))
 }
 
 /// Describes the ratio of two latencies, after `the p99 is`: `27 % lower`.
 pub(crate) fn latency(difference: Difference) -> String {
+    let change = change_in_words(difference.ratio.value, ["lower", "higher", "high"]);
     match unseen(difference) {
         Some(unseen) => figures(difference, "", "") + &unseen,
-        None => change(difference, ["lower", "higher", "high"]) + &basis(difference),
+        None => change + &basis(difference),
     }
 }
 

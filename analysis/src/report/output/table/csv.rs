@@ -40,9 +40,8 @@ impl Table {
     pub(crate) fn csv(&self) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
         let mut put = |record: Vec<String>| {
-            let spreadsheet_text = writer.write_record(record);
-            spreadsheet_text
-                .expect("rows have a cell for each column, and memory takes all of them");
+            let written = writer.write_record(record);
+            written.expect("rows have a cell for each column, and memory takes all of them");
         };
         let more = self.more_columns();
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();

@@ -89,10 +89,8 @@ fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     };
     // A run of less than a second may have no sample.
     let is_sampled =
-        |group: &&Group<'_>| group.any().duration_s >= 1.0 || group.runs.iter().any(has_lag);
-    let mut groups = context.all();
-    groups.retain(|group| !group.is_baseline() && !group.is_stress() && is_sampled(group));
-    groups
+        |group: &Group<'_>| group.any().duration_s >= 1.0 || group.runs.iter().any(has_lag);
+    context.select(|group| !group.is_baseline() && !group.is_stress() && is_sampled(group))
 }
 
 /// Lag and staleness of replicas by workload and system.

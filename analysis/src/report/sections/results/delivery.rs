@@ -8,7 +8,7 @@ use crate::groups::group::Group;
 use crate::input::op::{SEND, seen};
 use crate::input::run::sum;
 use crate::lists::listed;
-use crate::number::{count, sig3};
+use crate::number::{count, mean, sig3};
 use crate::report::document::{Cell, Column, Table};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
@@ -35,10 +35,6 @@ fn has_seen(group: &Group<'_>) -> bool {
     group.runs.iter().any(|run| run.row(&seen()).is_some())
 }
 
-fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    context.groups.iter().filter(|it| has_seen(it)).collect()
-}
-
 /// Whether deliveries were measured in every workload.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     let mut usual = context.usual_groups().into_iter().peekable();
@@ -47,8 +43,7 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 
 /// Names the median of each configuration of a directory.
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
-    let mut groups = measured(context);
-    groups.retain(|group| group.directory() == directory);
+    let groups = context.select(|group| has_seen(group) && group.directory() == directory);
     let median = |group: &&Group<'_>| {
         let workload = &group.any().workload;
         let alike = groups.iter().filter(|it| it.any().workload == *workload);
@@ -91,7 +86,7 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let groups = measured(context);
+    let groups = context.select(has_seen);
     // The answer quotes the usual percentiles, so they stay beside the chosen ones.
     let shown = &context.data.percentiles | &BTreeSet::from([500_u64, 990, 1000].map(Into::into));
     let times = shown.iter().map(|at| Column {
@@ -107,11 +102,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let rows = || group.counted.iter().copied().filter_map(|run| run.row(&op));
         let mut row = vec![Cell::text(&group.any().workload), cells::system(group)];
         row.extend(shown.iter().map(|at| cells::pooled(times.as_deref(), *at)));
+        let cores = group.per_trial(|run| Some(run.any().cluster_cpu_cores));
         row.extend([
             cells::pooled(sends.as_deref(), 500),
             Cell::count(sum(rows().map(|row| row.ok))),
             Cell::count(sum(rows().map(|row| row.unfinished))),
-            cells::mean(&group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
+            Cell::number(mean(&cores)),
             cells::trials(group),
         ]);
         table.row(row);

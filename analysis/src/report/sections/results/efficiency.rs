@@ -4,6 +4,7 @@ use super::sharing::leader_us;
 use crate::input::cluster::{Rate, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
+use crate::number::mean;
 use crate::report::document::{Cell, Column, Table};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::Context;
@@ -36,7 +37,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
         });
         let [per_cpu_s, interval] = estimate(stats::rate(&trials));
-        let mean = |values: Vec<f64>| cells::mean(&values);
+        let mean = |values: Vec<f64>| Cell::number(mean(&values));
         table.row(vec![
             Cell::text(&group.any().workload),
             cells::system(group),
@@ -64,6 +65,5 @@ fn per_message(run: &Run, done: impl Fn(&ReplicaTotals) -> Option<Rate>) -> Opti
         .filter(|replica| replica.seconds > 0)
         .map(|replica| done(replica).map(Rate::per_s))
         .collect();
-    let rates = rates.filter(|rates| !rates.is_empty() && sends_per_s > 0.0)?;
-    Some(rates.iter().sum::<f64>() / rates.len() as f64 / sends_per_s)
+    Some(mean(&rates?)? / sends_per_s).filter(|_| sends_per_s > 0.0)
 }

@@ -7,7 +7,7 @@ use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed, span};
-use crate::number::{Number, all_digits, count, sig3};
+use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, Text};
 use crate::report::wording::cells::{self, heading};
@@ -71,7 +71,7 @@ impl Elections<'_, '_> {
     fn means_of_trials(&self) -> Option<Vec<f64>> {
         let of_trial = |run: &Run| {
             let times: Option<Vec<f64>> = run.elections.iter().map(|row| row.elected_ms).collect();
-            Some(mean(&times?))
+            mean(&times?)
         };
         audited(self.group)
             .filter(|run| !run.elections.is_empty())
@@ -87,7 +87,7 @@ impl Elections<'_, '_> {
     /// Returns the mean number of terms that an election began, if all had a winner.
     fn mean_terms(&self) -> Option<f64> {
         let terms = Vec::from_iter(self.rows.iter().map(|row| row.terms as f64));
-        (self.unended() == 0).then(|| mean(&terms))
+        mean(&terms).filter(|_| self.unended() == 0)
     }
 
     fn limit_ms(&self) -> f64 {
@@ -98,10 +98,6 @@ impl Elections<'_, '_> {
 /// Returns a percentile of sorted values, by the nearest-rank method.
 fn percentile(ascending: &[f64], percent: usize) -> f64 {
     ascending[(ascending.len() * percent).div_ceil(100) - 1]
-}
-
-fn mean(values: &[f64]) -> f64 {
-    values.iter().sum::<f64>() / values.len() as f64
 }
 
 /// Returns the runs whose audit has not failed. Their elections are valid even if the load before them was not.
@@ -151,8 +147,7 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     let rows = |group: &Group<'a>| -> Vec<&'a ElectionRow> {
         audited(group).flat_map(|run| &run.elections).collect()
     };
-    let mut groups = context.all();
-    groups.retain(|group| !rows(group).is_empty());
+    let mut groups = context.select(|group| !rows(group).is_empty());
     groups.sort_by_key(|group| timeout(group));
     let label = |group: &Group<'_>| {
         // Labels name the settings in which a group differs from the last one, which serves as the reference.
@@ -288,7 +283,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::count(elected.len() as u64),
             time(percentile(&elected, 50)),
             time(percentile(&elected, 99)),
-            Cell::number(Some(mean(&elected)).filter(|ms| ms.is_finite())),
+            Cell::number(mean(&elected).filter(|ms| ms.is_finite())),
             it.means_of_trials()
                 .map_or(Cell::Unknown, |means| cells::range(&means)),
             time(percentile(&elected, 100)),

@@ -40,8 +40,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 
 /// All probes, by rate.
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let mut groups = context.all();
-    groups.retain(|group| !context.source(group).probes.is_empty());
+    let groups = context.select(|group| !context.source(group).probes.is_empty());
     let mut shown = BTreeSet::from(RECORDED.map(Percentile::per_mille));
     shown.extend(&context.data.percentiles);
     let workloads = groups.iter().filter_map(|it| context.workload(it));

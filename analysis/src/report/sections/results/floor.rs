@@ -103,11 +103,7 @@ pub(crate) fn short_table(context: &Context<'_>) -> Table {
         let mut words = vec![phrases::replicas(context, group)];
         words.extend(phrases::settings(context, group, &[Setting::Clients]));
         let cell = Cell::text(words.join(", "));
-        if cells::system(group).is_marked() {
-            cell.marked()
-        } else {
-            cell
-        }
+        cell.marked_if(cells::system(group).is_marked())
     })
 }
 

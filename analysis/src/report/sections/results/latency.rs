@@ -58,8 +58,7 @@ pub(crate) fn response(context: &Context<'_>) -> Table {
 /// Pooled percentiles of service time for open loops. In closed loops, service time equals response
 /// time.
 pub(crate) fn service(context: &Context<'_>) -> Table {
-    let (name, mut open) = ("service-time", context.all());
-    open.retain(|group| group.is_open());
+    let (name, open) = ("service-time", context.select(Group::is_open));
     pooled(context, name, SERVICE_CAPTION, &open, SERVICE_SUFFIX)
 }
 
@@ -86,8 +85,7 @@ fn pooled(
             let some = !group.counted.is_empty();
             lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
             cells.push(match &found {
-                Some(found) if found.left_out == 0 => Cell::count(found.operations()),
-                Some(found) => Cell::count(found.operations()).marked(),
+                Some(found) => Cell::count(found.operations()).marked_if(found.left_out > 0),
                 None if some => Cell::text("none").marked(),
                 None => Cell::Unknown,
             });
@@ -147,7 +145,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
     for at in &shown {
         columns.extend(["response ", "service "].map(|of| Column::percentile(of, *at)));
     }
-    let open: Vec<&Group<'_>> = context.groups.iter().filter(|g| g.is_open()).collect();
+    let open = context.select(Group::is_open);
     let mut table = context.table("open-loop", OPEN_CAPTION, &open, &columns);
     let mut lacking = false;
     for group in open {
@@ -201,8 +199,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let usual = of_first_directory(context.usual_groups(), |group| group.directory());
     // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its latencies are more
     // meaningful.
-    let is_calm = |group: &Group<'_>| !group.runs.iter().any(|run| run.has_faults());
-    let open = usual.iter().find(|group| group.is_open() && is_calm(group));
+    let open = usual.iter().find(|it| it.is_open() && !it.has_faults());
     let group = *open.or(usual.first())?;
     if let Some(seen) = delivery::answer(context, group.directory()) {
         return Some(seen);
@@ -221,12 +218,8 @@ pub(crate) fn of_group(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 /// Like [`of_group`], but calls the load by `label`.
 pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let text = within(context, group, label)?;
-    Some(phrases::ended_with_load(
-        context,
-        &text,
-        group,
-        &implied_settings(context, group),
-    ))
+    let said = implied_settings(context, group);
+    Some(phrases::ended_with_load(context, &text, group, &said))
 }
 
 /// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.
@@ -298,12 +291,7 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = main_op(group);
     let at = |group: &Group<'_>| {
         let latencies = group.latencies(op, "")?;
-        let text = |latency: LatencyUs| match latency {
-            LatencyUs::Known(us) => format!("{} ms", sig3(ms(us))),
-            LatencyUs::BeyondTimeout => "beyond the timeout".to_owned(),
-            LatencyUs::None => "unknown".to_owned(),
-        };
-        Some([text(latencies.at(500)), text(latencies.at(990))])
+        Some([500, 990].map(|at| cells::latency_in_plot(latencies.at(at))))
     };
     let [p50, p99] = at(group)?;
     let baseline = baseline_of(group, &context.groups).and_then(at);
@@ -312,20 +300,16 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     });
     let valid = group.counted.len();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
-        0 => String::new(),
         // Without any histogram, the percentiles come from a trial's row.
-        out if out >= valid => String::new(),
+        out if out == 0 || out >= valid => String::new(),
         out => format!(
             " ({MARK} from {} of {valid} trials: the other histograms are missing)",
-            valid - out.min(valid)
+            valid - out
         ),
     };
     let mut load = vec![phrases::replicas(context, group)];
-    load.extend(phrases::settings(
-        context,
-        group,
-        &implied_settings(context, group),
-    ));
+    let said = implied_settings(context, group);
+    load.extend(phrases::settings(context, group, &said));
     load.push(match group.any().target_rate_per_s {
         Some(rate) => format!("{}{PER_SECOND} offered", crate::number::all_digits(rate)),
         None => format!("{} in a closed loop", Setting::Clients.phrase(group.any())),

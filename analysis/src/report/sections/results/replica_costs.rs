@@ -6,7 +6,6 @@ use telegraft_formats::settings::Setting;
 
 use super::replicas::{curves, sizes_of};
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::system::is_default;
 use crate::number::{sig3, signed_percent};
@@ -36,11 +35,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut note = NOTE.to_owned();
     for groups in rows {
         let (base, name) = (groups[0], name(context, groups[0]));
-        let metric = if base.is_open() {
-            Metric::P50
-        } else {
-            Metric::OkPerS
-        };
+        let metric = base.main_metric();
         let cell = |size: &usize| {
             let group = groups.iter().find(|it| it.any().replicas == *size)?;
             if std::ptr::eq(*group, base) {

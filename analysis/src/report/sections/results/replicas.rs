@@ -106,8 +106,8 @@ pub(super) fn sizes_of<'c, 'a>(
     context: &'c Context<'a>,
     usual: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
-    let mut groups = context.all();
-    groups.retain(|group| same_but_replicas(group, usual) && !group.counted.is_empty());
+    let mut groups =
+        context.select(|group| same_but_replicas(group, usual) && !group.counted.is_empty());
     groups.sort_by_key(|group| group.any().replicas);
     (groups.len() > 1).then_some(groups)
 }
@@ -292,8 +292,7 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c
         let base = similar.min_by_key(|it| (size(it) != USUAL_REPLICAS, size(it)))?;
         (size(base) != size(group)).then_some((group, base))
     };
-    let mut groups = context.all();
-    groups.retain(|group| !group.is_baseline() && !group.is_stress());
+    let groups = context.select(|group| !group.is_baseline() && !group.is_stress());
     groups.into_iter().filter_map(with_base).collect()
 }
 

@@ -5,7 +5,7 @@ use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Kind;
 
 use super::replicas::{RATIO_COLUMNS, comparison, ratio_cells};
-use crate::groups::differences::differing;
+use crate::groups::differences::{differing, same_but};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
@@ -99,17 +99,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// The groups from which others differ only in the consistency and targets of reads.
 fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let groups = context.groups.iter().filter(|group| !group.is_baseline());
-    let several = groups.filter(|group| {
-        context.groups.iter().any(|other| {
-            let changed = differing(group, other).unwrap_or_default();
-            let names = || changed.iter().map(|(name, ..)| *name);
-            let [reads, targets] = [Setting::Consistency, Setting::Targets].map(Aspect::Of);
-            names().any(|name| name == reads)
-                && names().all(|name| name == reads || name == targets)
-        })
-    });
-    several.collect()
+    let differs_in_reads = |one: &Group<'_>, other: &Group<'_>| {
+        same_but(one, other, &[Setting::Consistency, Setting::Targets])
+            && !same_but(one, other, &[Setting::Targets])
+    };
+    let has_twin = |one: &Group<'_>| context.groups.iter().any(|it| differs_in_reads(one, it));
+    context.select(|group| !group.is_baseline() && has_twin(group))
 }
 
 /// Compares the read modes of workloads that ran with several ones.

@@ -27,16 +27,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = &context.data.situations;
     let mut table = Table::new("situations", Text::parse(CAPTION), &COLUMNS);
     for it in all {
-        let standing = Cell::text(it.standing.to_string());
         table.row(vec![
             Cell::text(&context.data.sources[it.source].name),
             Cell::text(&it.system),
             Cell::text(&it.name),
-            if is_wrong(it) {
-                standing.marked()
-            } else {
-                standing
-            },
+            Cell::text(it.standing.to_string()).marked_if(is_wrong(it)),
             Cell::text(&it.text),
             finding(it).map_or(Cell::Unknown, Cell::Text),
         ]);

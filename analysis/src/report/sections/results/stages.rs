@@ -81,10 +81,7 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
 
 /// The groups whose stages are known.
 pub(crate) fn with_stages<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let groups = context.groups.iter();
-    groups
-        .filter(|group| means(group).commit_ms.is_some())
-        .collect()
+    context.select(|group| means(group).commit_ms.is_some())
 }
 
 /// The stages by workload and system.

@@ -154,16 +154,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ];
     // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
     // settings.
-    let is_compared = |group: &&Group<'_>| {
-        let rows = context
-            .groups
-            .iter()
-            .filter(|it| !it.is_baseline())
-            .map(Group::any);
-        let mut others = rows.filter(|row| !is_default(row));
-        !group.is_baseline() && others.any(|row| row.workload == group.any().workload)
-    };
-    let groups: Vec<&Group<'_>> = context.groups.iter().filter(is_compared).collect();
+    let others = context.select(|it| !it.is_baseline() && !is_default(it.any()));
+    let workloads = distinct(others.iter().map(|it| &it.any().workload));
+    let groups = context.select(|it| !it.is_baseline() && workloads.contains(&&it.any().workload));
     let groups = side_by_side(&groups).concat();
     let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
     let mut table = context.table("systems", &caption, &groups, &columns);

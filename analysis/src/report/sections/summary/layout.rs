@@ -1,40 +1,43 @@
 //! What a printed summary has beyond the fields of [`Summary`](super::Summary), which cannot grow.
 
-use crate::report::document::{Column, ColumnKind, Document, Table};
-use crate::report::sections::answers::Question;
-use crate::report::sections::results::places;
+use crate::report::document::{Column, ColumnKind, Table};
+use crate::report::sections::answers::Question::{
+    self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
+};
+use crate::report::sections::results::{
+    actors, delivery, elections, failover, find_max, floor, growth, places, replica_costs,
+    settings, transports,
+};
 use crate::report::sections::warnings;
 use crate::report::wording::context::Context;
 use crate::report::wording::reader::Reader;
 
+type MakeTable = fn(&Context<'_>) -> Table;
+
 /// The tables with the figures that the answers quote and the main table lacks. Each has the keys of the quoted columns, or none if
 /// all are shown.
-const QUOTED: [(Question, &str, &str); 11] = [
-    (Question::Replicas, "replica-costs", ""),
-    (Question::Speed, "transports", "ops_per_s"),
-    (Question::Limit, "find-max", ""),
-    (Question::Latency, "delivery", ""),
-    (Question::Latency, "growth", "took_s p99_ratio"),
+const QUOTED: [(Question, MakeTable, &str); 11] = [
+    (Replicas, replica_costs::table, ""),
+    (Speed, transports::table, "ops_per_s"),
+    (Limit, find_max::table, ""),
+    (Latency, delivery::table, ""),
+    (Latency, growth::table, "took_s p99_ratio"),
+    (Disk, settings::table, "ops_per_s_ratio ops_per_s_ratio_95"),
+    (Conditions, floor::table, "floor_ms p50_ms above_ms"),
+    (Conditions, places::table, "p50_ms above_ms slowest_ms"),
     (
-        Question::Disk,
-        "settings",
-        "ops_per_s_ratio ops_per_s_ratio_95",
-    ),
-    (Question::Conditions, "floor", "floor_ms p50_ms above_ms"),
-    (Question::Conditions, "places", "p50_ms above_ms slowest_ms"),
-    (
-        Question::Failover,
-        "failover",
+        Failover,
+        failover::table,
         "failover_ms failover_trials_ms election_timeout_ms",
     ),
     (
-        Question::Failover,
-        "elections",
+        Failover,
+        elections::table,
         "elections p50_ms mean_ms max_ms unended",
     ),
     (
-        Question::Sweep,
-        "actors",
+        Sweep,
+        actors::table,
         "ops_per_s heartbeat_ms elections p99_ms",
     ),
 ];
@@ -56,13 +59,11 @@ impl Layout {
         }
     }
 
-    /// Adds the parts of the document's tables that the answers quote.
-    pub(crate) fn with_tables(mut self, context: &Context<'_>, document: &Document) -> Self {
-        for (question, name, keys) in QUOTED {
-            let Some(mut table) = document.table(name).map(Table::brief) else {
-                continue;
-            };
-            match name {
+    /// Adds the parts of the tables that the answers quote.
+    pub(crate) fn with_tables(mut self, context: &Context<'_>) -> Self {
+        for (question, make, keys) in QUOTED {
+            let mut table = make(context).brief();
+            match table.name {
                 "transports" => keep_rows(&mut table, "transport", "websocket"),
                 "settings" => keep_rows(&mut table, "change", "durability none instead of fsync"),
                 "floor" => keep_rows(&mut table, "clients", "1"),

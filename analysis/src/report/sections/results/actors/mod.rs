@@ -14,13 +14,12 @@ use crate::groups::settings::Aspect;
 use crate::input::cluster::{Actor, Rate};
 use crate::input::run::{Run, sum};
 use crate::lists::listed;
-use crate::number::{Number, count};
+use crate::number::{Number, count, mean};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::caveats::{far_behind, lag};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
-use crate::stats;
 
 /// The settings that the experiment varies. The first two have columns of their own.
 const VARIED: [Setting; 5] = [
@@ -91,7 +90,7 @@ impl RunMetric {
 /// Returns the figure of all trials together.
 fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
-        RunMetric::OfActor(_) => Some(stats::rate(&equally_weighted(group, measure))?.value),
+        RunMetric::OfActor(_) => mean(&measure.by_trial(group)),
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
         RunMetric::P99 => Some(group.figure(main_op(group), Metric::P99).known()?.value / 1e3),
     }
@@ -102,22 +101,13 @@ fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
     overall(group, measure).map(Number::sig3)
 }
 
-/// Returns each trial's value with the weight 1, so that `stats::rate` computes their mean.
-fn equally_weighted(group: &Group<'_>, measure: RunMetric) -> Vec<(f64, f64)> {
-    let trials = measure.by_trial(group).into_iter();
-    trials.map(|value| (value, 1.0)).collect()
-}
-
 fn elections(group: &Group<'_>) -> u64 {
     sum(group.counted.iter().map(|run| run.leader_changes()))
 }
 
 /// The overloaded configurations, by their clients, syncs and bounds. Lanes come before one queue.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let groups = context.groups.iter();
-    let mut groups: Vec<_> = groups
-        .filter(|group| context.is_overload(group) && overall(group, DEPTH).is_some())
-        .collect();
+    let mut groups = context.select(|it| context.is_overload(it) && overall(it, DEPTH).is_some());
     groups.sort_by_key(|group| {
         let row = group.any();
         let bounds = [Setting::Batch, Setting::MailboxSize].map(|it| it.rank(row).to_bits());
@@ -191,17 +181,15 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
             named(format!("{}{}", row.workload, group.label)),
             named(row.replicas.to_string()),
             Cell::text(count(row.clients as u64)),
-            Cell::text(&row.mailbox),
+            Cell::text(&row.mailbox).marked_if(cells::has_many_invalid(group)),
             match settings(group).join(", ") {
                 _ if !has_settings => Cell::Unknown,
                 none if none.is_empty() => Cell::text("defaults"),
                 some => Cell::Text(some),
             },
         ];
-        cells.extend(
-            [RunMetric::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT]
-                .map(|it| shown(group, it).map_or(Cell::Unknown, Cell::Number)),
-        );
+        let metrics = [RunMetric::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT];
+        cells.extend(metrics.map(|it| Cell::number(overall(group, it))));
         cells.push(Cell::count(elections(group)));
         cells.push(
             overall(group, RunMetric::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
@@ -209,9 +197,7 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
         let lags = group.per_trial(lag).into_iter();
         cells.push(lags.max().map_or(Cell::Unknown, Cell::count));
         cells.push(Cell::number(overall(group, SYNCS)));
-        if cells::has_many_invalid(group) {
-            cells[3] = cells[3].clone().marked();
-        }
+
         table.row(cells);
     }
     table.without_empty_columns()
@@ -228,9 +214,7 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
             if !words.is_empty() {
                 row[settings] = Cell::text(words.join(", "));
             }
-            if row[mailbox].is_marked() {
-                row[settings] = row[settings].clone().marked();
-            }
+            row[settings] = row[settings].clone().marked_if(row[mailbox].is_marked());
         }
         table.remove_column(mailbox);
     }

@@ -115,12 +115,9 @@ fn extent(stress: &[Stress]) -> String {
     let replicas = listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and");
     let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
     let acknowledged = total(stress, |it| it.check.acknowledged);
-    let of_one = match replicas.as_str() {
-        "1" => "1 replica".to_owned(),
-        replicas => format!("{replicas} replicas"),
-    };
+    let plural = if replicas == "1" { "" } else { "s" };
     format!(
-        "The check covers {} on {of_one}: {} s with {} operations and {} acknowledged messages, and {} faults of {} \
+        "The check covers {} on {replicas} replica{plural}: {} s with {} operations and {} acknowledged messages, and {} faults of {} \
          that had an effect.",
         runs(stress.len()),
         all_digits(seconds.round()),

@@ -10,9 +10,10 @@ use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
+use crate::plots::faults;
 use crate::plots::replica_lanes::{Replica, Second};
-use crate::plots::{Heading, faults};
 use crate::report::document::Figure;
+use crate::report::wording::cells::heading;
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
 
@@ -95,11 +96,9 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
         .events
         .iter()
         .filter(|event| replicas.is_empty() && event.event == EventKind::Leader);
+    let title = format!("Under faults: {}", marked(stress));
     faults::Faults {
-        heading: Heading {
-            name: format!("stress-{}", run.name),
-            title: format!("Under faults: {}", marked(stress)),
-        },
+        heading: heading(format!("stress-{}", run.name), title),
         series: series.collect(),
         lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
         leaders_s: leaders.map(|event| event.at_s).collect(),

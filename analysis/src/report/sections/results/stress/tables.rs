@@ -11,6 +11,7 @@ use crate::input::stress::{Stress, StressAnswer};
 use crate::number::count;
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
 
 const RUNS_CAPTION: &str = "\
 *Operations*: all that were checked, answered or not. *Messages*: the acknowledged ones. \
@@ -187,11 +188,7 @@ fn of_proxies(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 /// Describes the observed effects of a kind of fault. Events of processes come from `events.csv`,
 /// those of frames from the links.
 fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
-    let several = |n: u64, what: &str| match (n, what) {
-        (1, what) => format!("1 {what}"),
-        (n, "process") => format!("{} processes", count(n)),
-        (n, what) => format!("{} {what}s", count(n)),
-    };
+    let several = |n: u64, what| counted(n as usize, what);
     let frames = |of, how: &str| format!("{} {how}", several(of_proxies(context, of), "frame"));
     let events = || {
         let runs = context.data.stress.iter();
@@ -212,8 +209,12 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
                 frames(|it| it.dropped_by_cuts, "vanished"),
                 several(of_proxies(context, |it| it.broken), "connection")
             );
-            let counted = |verdict: &&StressVerdict| in_namespaces(verdict) && verdict.cuts_counted;
-            let kernels = || verdicts(context).filter(counted).map(|it| it.link_totals);
+            let has_counts = |it: &&StressVerdict| in_namespaces(it) && it.cuts_counted;
+            let kernels = || {
+                verdicts(context)
+                    .filter(has_counts)
+                    .map(|it| it.link_totals)
+            };
             let by_kernel = format!(
                 "in network namespaces {} vanished, {} answered by a reset",
                 several(sum(kernels().map(|it| it.dropped_by_cuts)), "packet"),
@@ -221,7 +222,7 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
             );
             match (
                 verdicts(context).any(|verdict| !in_namespaces(verdict)),
-                verdicts(context).any(|verdict| counted(&verdict)),
+                kernels().next().is_some(),
             ) {
                 (true, true) => format!("{by_proxies}; {by_kernel}"),
                 (false, true) => by_kernel,

@@ -72,7 +72,8 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
             ]);
         };
         for (rule, n) in &verdict.check.violated {
-            row(rule, *n, explained(verdict, rule));
+            let explained = verdict.check.violations.iter();
+            row(rule, *n, explained.filter(|it| it.rule == *rule).count());
         }
         if verdict.wrong_answers > 0 {
             let examples = verdict.wrong_examples.len();
@@ -80,13 +81,6 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
         }
     }
     table
-}
-
-fn explained(verdict: &StressVerdict, rule: &str) -> usize {
-    let violations = verdict.check.violations.iter();
-    violations
-        .filter(|violation| violation.rule == rule)
-        .count()
 }
 
 fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &mut Section) {
