@@ -1,5 +1,6 @@
 //! The connections of a thread's clients to the replicas.
 
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -17,8 +18,8 @@ use crate::driver::retry::Trouble;
 pub struct Connections {
     pub(super) pool: Pool,
     pub(super) sockets: Sockets,
-    /// Takes the place of `pool` once it is set.
-    reqwest: Arc<OnceLock<reqwest::Client>>,
+    /// Takes the place of `pool` once it is set. The wrapper keeps this public type `UnwindSafe`.
+    reqwest: Arc<AssertUnwindSafe<OnceLock<reqwest::Client>>>,
 }
 
 impl Connections {
