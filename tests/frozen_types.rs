@@ -1,7 +1,10 @@
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
+//!
 //! Users' programs may build these structs and match these enums in full, so none of them can gain or lose a field or a
 //! variant. This test only compiles. If it does not, undo the change to the type, and leave its entry as it is.
 //!
-//! The lists have every open type of the API docs, under its public path. The fields of a tuple are its numbers.
+//! The lists have every open type that is promised, under one of its paths. The fields of a tuple are its numbers.
 
 /// Stands for the value of any field.
 fn any<T>() -> T {
@@ -480,3 +483,239 @@ enums! { telegraft_analysis::write_up:
     }
     WriteUpError { Analysis(0) Io(action path source) Markers(path errors) }
 }
+
+structs! { telegraft_formats::places:
+    Even { rtt client_rtt sync }
+}
+
+enums! { telegraft_formats::places:
+    MatrixError {
+        NoSites NoCorner(0) SecondTable(0) Width(0 1 2) NoPair(0) OneWay(0) Unit(0 1) NoTime(0 1 2) Ambiguous(0 1 2)
+    }
+    PlaceError {
+        NoSites(0) UnknownSite(setting site known) Count(0 1) LeaderAlone(0 1) NoSuchReplica(0 1) MissingPair(0 1)
+        TooFar(0 1 2) TooSlow(0)
+    }
+}
+
+structs! { telegraft_formats::results:
+    ElectionRow { schema_version run_id killed leader elected_ms uncertainty_ms first_write_ms terms limit_ms }
+    Probed { environment fdatasync_stalls }
+}
+
+enums! { telegraft_formats::results:
+    MeasuredColumn {
+        ConnectionsUsed ConnectionsLacking MachineOthers PausedMs ListenOverflows ConnectionsAllowed Overloaded
+        CpusExceeded
+    }
+    SanityCheck { Certain(0 1) Likely(0 1) }
+    SettingValue { Number(0) Word(0) }
+}
+
+enums! { telegraft_formats::results::cause:
+    Cause {
+        Overload(0) Pause(0) Connections(0 1) Opening(0) ListenQueue(0) Generator(0) OtherPrograms(0) OverShare(0)
+        Host(0) Backlog(0 1) FullMachine(0) Stall(0)
+    }
+}
+
+structs! { telegraft_formats::results::slo:
+    Measured {
+        operation due missed ok_per_s response_p50 response_p90 response_p95 response_p99 response_p999 response_max
+    }
+    Miss { operation what measured bound factor }
+}
+
+structs! { telegraft_formats::results::stress:
+    LinkTotals { frames lost duplicated reordered delayed dropped_by_cuts broken }
+    StressVerdict {
+        schema_version run_id judgement reasons command seed replicas clients rooms duration_s links cuts_counted
+        durability faults course skipped passed_over link_totals heal_ms deaths failures wrong_answers wrong_examples
+        retries refused_below_window refused_as_dropped checkpoints_received delivered check
+    }
+    Tally { scheduled done happened }
+}
+
+enums! { telegraft_formats::results::stress:
+    FaultKind { Kill Pause Restart Partition Delay Throttle Loss Duplicate Reorder DiskFull Members }
+    Judgement { Violated Interrupted Failed Inconclusive Consistent }
+    Situation { IsolatedLeader PausedLeader LaggingFollower KilledLeader KilledCluster }
+}
+
+enums! { telegraft_formats::settings:
+    Kind { Count(0 1) Size(0) Rate Cpus Bandwidth Delay(0) Timeout Interval Sites(0) Words(0) }
+    Refusal {
+        Text(0) Timeout(0) NoTimeout Sites(0) Zero NoRate(0) NoCpus(0) TooLong(0) TooNarrow Unknown(0) Bounds(0 1 2)
+    }
+    Topic { Subject Volume Arrival Requests ClientNetwork Replicas Tuning Security Conditions Places Peers Elections }
+    Value { Count(0) Bytes(0) Rate(0) Cpus(0) Time(0) Timeout(0) Word(0) }
+}
+
+enums! { telegraft_formats::settings::sites:
+    BadText { Name(0) Reserved Pairs(0) SparePair(0 1) TooManySites }
+    Form { Site Placement RoundTrips }
+}
+
+structs! { telegraft_formats::suite:
+    Loaded { suite note has_duration precision }
+}
+
+structs! { telegraft_formats::systems:
+    SystemFile { name path directory text command peer has }
+}
+
+enums! { telegraft_formats::systems:
+    System { Telegraft Null Etcd Nats File(0) }
+}
+
+structs! { telegraft_formats::workload::text:
+    NulBytes {}
+}
+
+structs! { telegraft_formats::workload::trace:
+    RecordingSummary { path steps }
+}
+
+enums! { telegraft_formats::workload::trace:
+    Meaning { Offset Date Time User Operation Room Size Text }
+    RecordError { Io(action path source) Lost(path lost steps) TooMany(path) Nothing(path) }
+}
+
+structs! { telegraft_generator::audit:
+    Expected { nonce rooms share ledgers gapless }
+    ReplicaView { replica content messages findings }
+}
+
+structs! { telegraft_generator::body:
+    MessageId { client number }
+}
+
+structs! { telegraft_generator::driver:
+    Applied { id index last_index }
+    Delivered { room_id seq id }
+    Endpoint { url advertised }
+    Failed { trouble maybe detail }
+    FileProgram { 0 }
+    InboxRead { messages cursor }
+    Installed { system binary version warning }
+    Limits { operation attempt }
+    NewMessage { id room_id content }
+    Page { room_id after limit }
+    Populated { users rooms sessions }
+    Programs { etcd nats }
+    Sent { room_id seq index }
+    SetUpParams {
+        nonce people connections consistency targets transport has_ids prefill_bytes share all_users deadline
+    }
+    Tries { attempts troubles }
+}
+
+enums! { telegraft_generator::driver:
+    NotInstalled {
+        Missing(program origin option) OnHost(0) Unusable(binary reason) Old(binary version oldest origin option)
+    }
+    SetUpError {
+        Routes(0) EmptyShard(share connections) Request(method path reason) Answer(method path reason) Missing(path)
+        FirstMessages(0) Task(0)
+    }
+    Trouble { Refused Reset Timeout Malformed Wrong Status(0) }
+}
+
+structs! { telegraft_generator::driver::telegraft::call:
+    Caller { connections routes client operations limits delay transport }
+    FailedTry { failed names_leader body }
+}
+
+structs! { telegraft_generator::driver::telegraft::inspector:
+    Status { role term applied_index last_index }
+}
+
+enums! { telegraft_generator::driver::telegraft::routes:
+    RoutesError { Empty NotHttp(0) NotUrl(url reason) }
+}
+
+enums! { telegraft_generator::driver::telegraft::target:
+    AddressError { Empty NotUrl(text reason) NotHttp(0) NotBare(0) NoHost(0) }
+    StatusError { Request(0) NotReplica }
+    TargetError {
+        Empty Unusable(url reason is_only_one) SeveralNulls DifferentClusters(0) SameReplica(urls id cluster) IsNull(0)
+        Other(0) IsReplica(url id)
+    }
+}
+
+structs! { telegraft_generator::engine:
+    Load { threads work start window drain stop seconds recording }
+    Loaded { clients writes timing backlog recording }
+}
+
+enums! { telegraft_generator::engine:
+    LoadError { Thread(0) Runtime(0) Timer(0) ThreadPanicked ClientPanicked(0) }
+    LoadPlan { Closed(0) Open(timeline targets growth) }
+}
+
+enums! { telegraft_generator::engine::client:
+    Ending { Ok Failed Unknown }
+}
+
+structs! { telegraft_generator::engine::collect:
+    Collected { total rows ok p50_us }
+    Tick { second counts queued }
+}
+
+structs! { telegraft_generator::engine::ledger:
+    Ledger { sent acknowledged unknown last_index hash }
+    Receipt { room_id seq author bytes }
+}
+
+structs! { telegraft_generator::engine::recorder:
+    Counts { attempts retries ok failed unknown unfinished completed ok_per_100ms troubles response service }
+    Second { second counts queued }
+    Times { due taken done }
+    Timing { lag queue delay busy most_open }
+    Window { from to }
+}
+
+enums! { telegraft_generator::engine::world:
+    Checks { Full MayBeStale Ascending(fresh) Shape }
+}
+
+enums! { telegraft_generator::plan:
+    StepSource { Drawn(0) Recorded(trace speed) }
+}
+
+enums! { telegraft_generator::plan::draw:
+    DrawError { Choice(0) SizeOrder(min max) Median(0) Sigma(0) }
+    Sizes { Uniform(min max) LogNormal(median sigma min max) Table(sizes weights) }
+}
+
+enums! { telegraft_loadgen::job:
+    JobError {
+        Suite(0) Results(0) Resume(directory reason) Random(0) Scenario(0) LongRecording(0) Faults(0) Record(runs)
+        Search(0) NotInstalled(0) Hosts(0) Run(run_id reason)
+    }
+    ResumeError {
+        Results(0) NoNonce Rows(problems suite) NotOurs(0) NoSystemFile(0) NoHosts(0) OtherMachines OtherTestbed(0)
+        OtherSystem(0) SystemFileChanged(given copy) RecordingChanged(0)
+    }
+    SearchError { Bounds(option value bounds) Recording(0) Faults(0) NoSlo(0) }
+}
+
+// This type is hidden, but `Places::uneven` returns it.
+structs! { telegraft_cluster::testbed::conditions:
+    Uneven { round_trips slow_disk }
+}
+
+// A renamed item keeps its former name.
+#[expect(deprecated, reason = "older programs use these names")]
+const _: () = {
+    use telegraft_formats::results::{Ceiling, Measure, RunLine, SanityCheck};
+    use telegraft_generator::driver::{Scene, SetUpParams};
+    use telegraft_generator::engine::Load;
+    use telegraft_generator::engine::recorder::{Recorder, Second};
+
+    let _: fn(&RunLine) -> Option<f64> = |line| line.measures.get(Measure::PausedMs);
+    let _: SanityCheck = Ceiling::Certain("ok", 1.0);
+    let _: fn(Scene) -> SetUpParams = |scene| scene;
+    let _: fn(&mut Recorder) -> Option<Second> = Recorder::take_over;
+    let _: fn(&Load) -> usize = Load::thread_count;
+};

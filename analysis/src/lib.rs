@@ -15,7 +15,10 @@
 //!
 //! # Entry points
 //!
-//! Other programs can call these functions. They stay compatible with the examples in `analysis/examples/`.
+//! Other programs can call these functions. The examples are in `analysis/examples/`.
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
 //!
 //! | function | result | example |
 //! |---|---|---|

@@ -46,8 +46,11 @@
 //! | [`chat::Chat`] | the chat's state machine alone | `chat_state` |
 //! | [`log::Log`] | the log alone | `durable_log` |
 //!
-//! The examples are in `cluster/examples/`. These items stay compatible with them. A node takes its clock,
+//! The examples are in `cluster/examples/`. A node takes its clock,
 //! disk, network, threads and randomness from an [`Env`](env::Env): the operating system's, or a simulated one.
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
 
 pub mod chat;
 #[doc(hidden)]

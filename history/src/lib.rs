@@ -12,7 +12,10 @@
 //! | [`Violation`], [`timeline_svg`] | draw the operations of a violation over time | `use_history` |
 //! | [`parse_line`], [`export`] | parse single lines, and convert a history for other checkers | `use_history` |
 //!
-//! The examples are in `history/examples/`. These items stay compatible with them. This is the shortest check:
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
+//!
+//! The examples are in `history/examples/`. This is the shortest check:
 //!
 //! ```
 //! use telegraft_history::{Completion, History, Op, check};

@@ -11,8 +11,10 @@
 //! | [`results::ResultDir`] | read the results | `load_cluster` |
 //! | [`trace::Trace`] | read a recording | `read_recording` |
 //!
-//! The examples are in `loadgen/examples/`. These items stay compatible with them. Hidden items are public for
-//! the `telegraft` program, the analysis and the tests, and may change.
+//! The examples are in `loadgen/examples/`.
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
 //!
 //! # Modules
 //!

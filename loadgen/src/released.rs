@@ -8,7 +8,7 @@ pub mod audit {
 
 /// The errors of a load.
 pub mod job {
-    pub use crate::jobs::JobError;
+    pub use crate::jobs::{JobError, ResumeError, SearchError};
 }
 
 /// One run on a cluster that is already up.
@@ -34,7 +34,8 @@ pub mod results {
         Word, add, latency_histogram, utc,
     };
     pub use telegraft_formats::results::{
-        ELECTION, ElectionRow, FIRST_WRITE, NOTHING, PROBE_FILE, Probed, RunLine, SettingValue,
+        ELECTION, ElectionRow, FIRST_WRITE, MeasuredColumn, Measures, NOTHING, PROBE_FILE, Probed,
+        RunLine, SettingValue,
     };
     pub use telegraft_formats::systems::{Promise, Promises};
     pub use telegraft_formats::workload::SEEN;

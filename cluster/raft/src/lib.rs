@@ -53,6 +53,11 @@
 //!   checkpoint to the followers that [need](PeerProgress::needs_checkpoint) these entries.
 //! - Storing the commit index: after a restart a replica learns it from its leader.
 //!
+//! # Compatibility
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
+//!
 //! # Files
 //!
 //! | file | subject |

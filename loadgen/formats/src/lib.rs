@@ -1,6 +1,9 @@
 //! The formats of the files that Telegraft's load generator reads and writes. This crate starts and sends nothing.
 //!
-//! Other programs use `telegraft-loadgen`, which re-exports what stays compatible. All other items may change.
+//! The entry points for other programs are in `telegraft-loadgen`.
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
 //!
 //! Each module uses only those above it in this table.
 //!
@@ -12,7 +15,7 @@
 //! | [`settings`] | the table of settings, from which options, keys, columns and phrases follow |
 //! | [`places`] | the sites of replicas and clients, and the floor that follows from them |
 //! | [`results`] | the result files and verdicts |
-//! | [`run_table`] | users' own tables of results |
+//! | `run_table` | users' own tables of results |
 //! | [`suite`] | the files that say which systems run which workloads |
 
 #![warn(
@@ -23,6 +26,7 @@
 pub mod csv_reader;
 pub mod places;
 pub mod results;
+#[doc(hidden)]
 pub mod run_table;
 pub mod settings;
 pub mod suite;

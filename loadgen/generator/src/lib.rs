@@ -1,6 +1,9 @@
 //! The part of Telegraft's load generator that makes requests and times them. `telegraft-formats` has what it reads and writes.
 //!
-//! Other programs use `telegraft-loadgen`, which re-exports what stays compatible. All other items may change.
+//! The entry points for other programs are in `telegraft-loadgen`.
+//!
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
+//! Other hidden items may change.
 //!
 //! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through them.
 //!

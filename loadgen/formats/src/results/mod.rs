@@ -75,5 +75,13 @@ pub use sanity::SanityCheck;
 pub use table::{BadValue, Row, Rows};
 pub use wording::{NOTHING, SettingValue};
 
+/// The former name of [`MeasuredColumn`].
+#[deprecated(note = "use `MeasuredColumn`")]
+pub type Measure = MeasuredColumn;
+
+/// The former name of [`SanityCheck`].
+#[deprecated(note = "use `SanityCheck`")]
+pub type Ceiling = SanityCheck;
+
 /// The format version of every file. Files of later versions are refused.
 pub const SCHEMA_VERSION: u32 = 1;

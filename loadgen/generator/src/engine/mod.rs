@@ -255,6 +255,12 @@ impl Threads {
 }
 
 impl Load {
+    /// The former name of [`Threads::count`].
+    #[deprecated(note = "use `threads.count()`")]
+    pub fn thread_count(&self) -> usize {
+        self.threads.count()
+    }
+
     /// Runs the load until its window and its drain are over, or until it is stopped.
     ///
     /// # Errors
