@@ -409,7 +409,7 @@ impl Leader {
 fn send_missing(common: &mut Common, now: Time, id: NodeId, peer: &mut Progress, round: u64) {
     while peer.next_index <= common.log.last()
         && peer.may_send(common)
-        && let Some(max_bytes) = peer.allowance.next_message(common)
+        && let Some(max_bytes) = peer.next_message_bytes(common)
     {
         let in_memory = peer.next_index >= common.log.tail_first();
         let entries = if in_memory {

@@ -12,7 +12,7 @@ pub struct Options {
     pub(crate) spare: SparePace,
     /// The most bytes in flight to a follower; none if only the number of messages is limited.
     pub(crate) max_window_bytes: Option<usize>,
-    /// A follower's window holds as many bytes as the follower can store in this time.
+    /// A follower's window grows to at most the bytes that the follower can store in this time.
     pub(crate) longest_wait: Duration,
     /// How long after a commit a leader tells its idle followers; none if they wait for a heartbeat.
     pub(crate) announce_after: Option<Duration>,
@@ -33,9 +33,10 @@ pub struct Options {
 impl Options {
     /// Fits what a leader has in flight to each follower, so that writes and reads take one round trip at any distance.
     ///
-    /// A follower gets as many bytes as it stores within `longest_wait`, up to about `max_bytes`. Heartbeats may wait that
-    /// long behind them, so choose a time between the round trip and the election timeout. While two or more messages are
-    /// unanswered, entries and reads gather for 1 ms, or for less than 1 % of a long round trip.
+    /// A follower gets about twice what its link carries in the shortest round trip, and always two messages. The window grows
+    /// to at most `max_bytes`, and to at most what the follower stores within `longest_wait`. Choose a time between two round
+    /// trips and the election timeout. While two or more messages are unanswered, entries and reads gather for 1 ms, or for
+    /// less than 1 % of a long round trip.
     /// [`Config::max_inflight_appends`](crate::Config::max_inflight_appends) still holds, and should be a few hundred.
     ///
     /// By default, only `max_inflight_appends` limits the messages, and at most two rounds of reads are unanswered.

@@ -9,7 +9,7 @@ use super::leader::lost_entries::History;
 use super::log::RaftLog;
 use super::spare::{Allowance, StoreTime};
 use super::types::{LogIndex, Term};
-use super::window::{UNDELAYED_MESSAGES, Window};
+use super::window::{Window, min_message_bytes};
 use crate::time::Time;
 
 /// How the leader sends entries to a follower.
@@ -100,11 +100,22 @@ impl Progress {
             Pace::Probe { waiting } => return !waiting,
             Pace::Replicate(window) => window,
         };
-        let limit = window.limit.max(common.config.max_append_bytes);
         let max_bytes = common.options.max_window_bytes;
-        let has_room = max_bytes.is_none_or(|most| window.bytes < limit.min(most));
-        let messages = window.ends().len();
-        messages < common.config.max_inflight_appends && (has_room || messages < UNDELAYED_MESSAGES)
+        window.ends().len() < common.config.max_inflight_appends
+            && max_bytes.is_none_or(|most| window.has_room(most))
+    }
+
+    /// The most bytes for the next message; none if the follower must wait for its allowance.
+    pub(super) fn next_message_bytes(&self, common: &Common) -> Option<usize> {
+        let allowed = self.allowance.next_message(common)?;
+        Some(match (&self.pace, common.options.max_window_bytes) {
+            (Pace::Replicate(window), Some(_)) => allowed.min(window.next_message_bytes()),
+            // A long probe may be in vain, and would delay the message that measures the round trip.
+            (Pace::Probe { .. }, Some(_)) => {
+                min_message_bytes(common.config.max_append_bytes).min(allowed)
+            }
+            (_, None) => allowed,
+        })
     }
 
     /// How much longer to hold new entries back for batching, because the last message was sent only just now.
@@ -157,7 +168,7 @@ impl Progress {
                 // Entries that the follower has but that are not durable there are sent again.
                 // There are rarely many.
                 self.next_index = self.lowest_next();
-                self.pace = Pace::Replicate(Window::default());
+                self.pace = Pace::Replicate(Window::new(common.config.max_append_bytes));
             }
             Pace::Replicate(window) => {
                 window.answered(now, durable, common.options.longest_wait);

@@ -1,7 +1,8 @@
 //! How much a leader sends to a follower before it has an answer, and in how many messages.
 //!
-//! A distant follower needs many bytes in flight, or new entries wait for a round trip. On a slow link, as many bytes
-//! would delay the heartbeats. So the window's size follows the rate at which the follower has stored entries.
+//! A distant follower needs many bytes in flight, or new entries wait for a round trip. On a full link, further bytes only
+//! form a queue, in which heartbeats and reads wait. So the window holds twice what the link carries in its shortest round
+//! trip, as in BBR. A round trip includes the follower's sync.
 //!
 //! Each message costs the follower a wake-up and a sync. So the leader batches entries between two messages, but only for a
 //! small fraction of a round trip. Reads are batched into rounds by the same rule.
@@ -18,13 +19,27 @@ pub(super) const UNDELAYED_MESSAGES: usize = 2;
 const SHORTEST_GAP: Duration = Duration::from_millis(1);
 /// The most messages per round trip, roughly. An operation then waits for 0.4 % of a round trip on average.
 const MESSAGES_PER_ROUND_TRIP: u32 = 128;
-/// A window grows to at most this multiple of the bytes that were in flight. One fast answer says little about a link.
-const MAX_GROWTH: f64 = 2.0;
+/// A window holds at least what the link carries in this time. Shorter delays may be the noise of a busy machine.
+const SHORTEST_TARGET: Duration = Duration::from_millis(20);
+/// A window holds at least this many times the bytes that one answer covers. A follower with a slow disk syncs one half of
+/// the window while the other half waits, and would take more in the same time.
+const ANSWERS_PER_WINDOW: usize = 3;
+/// A window holds at least this many messages. ⚠ With no more than [`ANSWERS_PER_WINDOW`], it could never shrink.
+const MESSAGES_PER_WINDOW: usize = 8;
+/// The longest message is this many times as long as the shortest one into which entries are split.
+const MESSAGE_RANGE: usize = 64;
+/// A window that stays full for this many target times drains once. That leaves the link idle for under 2 % of the time.
+const TARGETS_UNTIL_DRAIN: u32 = 32;
 
 /// Returns the earliest time for the next message, given when the oldest and the newest unanswered message were sent. The gap
 /// grows while no answer comes, so a follower that hangs gets only a few hundred messages.
 pub(super) fn earliest_next_send(oldest: Time, newest: Time) -> Time {
     newest + SHORTEST_GAP.max(newest.since(oldest) / MESSAGES_PER_ROUND_TRIP)
+}
+
+/// The length of the shortest message into which entries are split.
+pub(super) fn min_message_bytes(max_message_bytes: usize) -> usize {
+    max_message_bytes.div_ceil(MESSAGE_RANGE)
 }
 
 /// An unanswered message.
@@ -39,17 +54,55 @@ struct Sent {
 }
 
 /// The unanswered messages to one receiver, and how many bytes they may have.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Window {
     sent: VecDeque<Sent>,
     /// The bytes in flight.
     pub bytes: usize,
-    /// The bytes that may be in flight, judged by the last answer; 0 before the first one.
-    pub limit: usize,
+    /// The bytes that may be in flight.
+    limit: usize,
+    max_message_bytes: usize,
+    /// The shortest round trip since the link was last empty.
+    round_trip: Option<Duration>,
+    /// Since when every answer has shown a full window.
+    full_since: Option<Time>,
+    /// Whether nothing is sent until all messages are answered. Only an empty link shows whether its round trip has changed.
+    is_draining: bool,
 }
 
 impl Window {
+    /// Returns an empty window, with room for two of the longest messages.
+    pub fn new(max_message_bytes: usize) -> Self {
+        Window {
+            sent: VecDeque::new(),
+            bytes: 0,
+            limit: max_message_bytes.saturating_mul(UNDELAYED_MESSAGES),
+            max_message_bytes,
+            round_trip: None,
+            full_since: None,
+            is_draining: false,
+        }
+    }
+
+    /// Whether another message may be sent. Beyond the first two messages, `max_bytes` bounds the window.
+    pub fn has_room(&self, max_bytes: usize) -> bool {
+        let fits = self.bytes < self.limit.min(max_bytes);
+        !self.is_draining && (fits || self.sent.len() < UNDELAYED_MESSAGES)
+    }
+
+    /// The most bytes for the next message.
+    pub(super) fn next_message_bytes(&self) -> usize {
+        let least = min_message_bytes(self.max_message_bytes);
+        if self.round_trip.is_none() && self.sent.is_empty() {
+            // This message measures the round trip, so its own length must add little.
+            return least;
+        }
+        let room = self.limit.saturating_sub(self.bytes);
+        let bytes = room.min(self.limit / MESSAGES_PER_WINDOW);
+        bytes.clamp(least, self.max_message_bytes)
+    }
+
     /// Records a message that ends at the position `last`.
     pub fn sent(&mut self, now: Time, last: u64, bytes: usize) {
         self.bytes += bytes;
@@ -61,13 +114,47 @@ impl Window {
         });
     }
 
-    /// Records the answer to all messages up to the position `through`. The limit becomes what the receiver would take
-    /// within `longest_wait`, at the rate that this answer shows.
+    /// Records the answer to all messages up to the position `through`, and fits the limit to the rate that it shows. The
+    /// window grows beyond its first size only as far as the receiver takes it within `longest_wait`.
     pub fn answered(&mut self, now: Time, through: u64, longest_wait: Duration) {
+        let (before, mut newest) = (self.bytes, None);
         while let Some(sent) = self.sent.pop_front_if(|sent| sent.last <= through) {
             self.bytes -= sent.bytes;
-            let growth = MAX_GROWTH.min(longest_wait.div_duration_f64(now.since(sent.at)));
-            self.limit = (sent.in_flight as f64 * growth) as usize;
+            newest = Some(sent);
+        }
+        let Some(Sent { in_flight, at, .. }) = newest else {
+            return;
+        };
+        let took = now.since(at).max(SHORTEST_GAP);
+        let short = min_message_bytes(self.max_message_bytes);
+        // So few bytes form no queue. If they took longer than before, the link or the disk has changed.
+        let known = self.round_trip.filter(|_| in_flight > short);
+        let round_trip = known.map_or(took, |known| known.min(took));
+        self.round_trip = Some(round_trip);
+        let target = SHORTEST_TARGET.max(2 * round_trip);
+
+        let carried_in = |time: Duration| (in_flight as f64 * time.div_duration_f64(took)) as usize;
+        let least = short * UNDELAYED_MESSAGES;
+        let first = self.max_message_bytes.saturating_mul(UNDELAYED_MESSAGES);
+        let fitting = carried_in(target)
+            .max(ANSWERS_PER_WINDOW * (before - self.bytes))
+            .min(carried_in(longest_wait).max(first))
+            .max(least);
+        // Without a queue, the rate is that of the clients, and the link may carry much more.
+        let has_queued = took > target && in_flight > least;
+        if has_queued || fitting > self.limit {
+            self.limit = fitting;
+        }
+        self.drain_if_due(now, in_flight >= self.limit / 4 * 3, target);
+    }
+
+    /// Starts to drain a window that has long been full, and forgets the round trip once it is empty.
+    fn drain_if_due(&mut self, now: Time, is_full: bool, target: Duration) {
+        let since = self.full_since.unwrap_or(now);
+        self.full_since = is_full.then_some(since);
+        self.is_draining |= is_full && now.since(since) > TARGETS_UNTIL_DRAIN * target;
+        if self.is_draining && self.sent.is_empty() {
+            (self.is_draining, self.round_trip, self.full_since) = (false, None, None);
         }
     }
 

@@ -3,6 +3,7 @@
 mod details;
 mod disk_space;
 mod distance;
+mod full_links;
 mod member_status;
 mod operation;
 mod readiness;

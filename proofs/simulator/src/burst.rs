@@ -1,13 +1,17 @@
-//! A burst of long messages puts no sound replica out of service. The subscribers notice if it does.
+//! A burst of long messages puts no sound replica out of service. The subscribers notice if it does. On thin links,
+//! a burst deposes no leader.
 //!
 //! Source: faults.md, row 20.
 
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
+use telegraft_cluster::raft::NodeId;
 use tokio::time::sleep;
 
 use crate::ask::ask_together;
 use crate::operation::{Call, MessageId, Reply, Write};
+use crate::rule::{Broken, Rule};
 use crate::sometimes::Situation;
 use crate::world::World;
 
@@ -16,6 +20,8 @@ const MESSAGES: u64 = 160;
 const MESSAGE_BYTES: usize = 60_000;
 /// A replica counts as behind within this time.
 const SHOWS_WITHIN: Duration = Duration::from_secs(4);
+/// A burst on thin links fills them for this many milliseconds.
+const FULL_FOR_MS: usize = 2_000;
 /// The number of the client that sends the burst.
 const BURST_CLIENT: usize = 97;
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -25,7 +31,44 @@ pub(crate) async fn send(world: &World) {
     let Some(leader) = world.judge().leader() else {
         return;
     };
-    let sends = (1..=MESSAGES).map(|number| Call::Write {
+    if is_taken(world, leader, MESSAGES).await {
+        world.judge().saw(Situation::BurstTaken);
+    }
+    sleep(SHOWS_WITHIN).await;
+}
+
+/// Makes all links thin, fills them with a burst, and checks that the leader stays.
+pub(crate) async fn fill_thin_links(
+    world: &World,
+    bytes_per_ms: NonZeroUsize,
+) -> Result<(), Broken> {
+    let judge = world.judge();
+    let leadership = || {
+        judge
+            .leader()
+            .map(|id| (id, judge.facts(|facts| facts.nodes[&id].term)))
+    };
+    let Some((leader, term)) = leadership() else {
+        return Ok(());
+    };
+    judge.log(|| format!("all links carry {bytes_per_ms} kB a second"));
+    world.network().set_bandwidth(Some(bytes_per_ms));
+    let messages = (bytes_per_ms.get() * FULL_FOR_MS).div_ceil(MESSAGE_BYTES);
+    if is_taken(world, leader, messages as u64).await {
+        judge.saw(Situation::ThinLinksFilled);
+    }
+    world.network().set_bandwidth(None);
+    if leadership() == Some((leader, term)) {
+        return Ok(());
+    }
+    Err(Rule::FullLinksKeepTheLeader.broken(format!(
+        "node {leader} has lost the lead of term {term} on links of {bytes_per_ms} kB a second"
+    )))
+}
+
+/// Sends so many long messages in one turn, and returns whether all are committed.
+async fn is_taken(world: &World, leader: NodeId, messages: u64) -> bool {
+    let sends = (1..=messages).map(|number| Call::Write {
         write: Write::Send {
             room: 1,
             // The chat refuses the messages of this user. So they fill the log, and no later read has to return them.
@@ -36,8 +79,5 @@ pub(crate) async fn send(world: &World) {
         key: None,
     });
     let replies = ask_together(world, BURST_CLIENT, leader, sends.collect(), DEADLINE).await;
-    if replies.iter().all(|reply| matches!(reply, Reply::Done(_))) {
-        world.judge().saw(Situation::BurstTaken);
-    }
-    sleep(SHOWS_WITHIN).await;
+    replies.iter().all(|reply| matches!(reply, Reply::Done(_)))
 }

@@ -1,5 +1,6 @@
 //! The plan of a run: everything that a seed decides. A plan can be made smaller.
 
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use rand::rngs::StdRng;
@@ -110,6 +111,8 @@ pub struct Plan {
     pub siege: Vec<Due>,
     /// Whether a client sends a burst after all faults have ended.
     pub has_burst: bool,
+    /// The bytes a millisecond of thin links, which a client fills after all faults have ended.
+    pub thin_links: Option<NonZeroUsize>,
     /// Whether a majority loses the ends of its logs at the end of the run.
     pub loses_log_ends: bool,
     /// The seeds of the subscribers.
@@ -190,6 +193,7 @@ impl Plan {
             mailbox_size: DEFAULT_MAILBOX_SIZE,
             open_bytes: None,
             has_burst: false,
+            thin_links: None,
             loses_log_ends: false,
             subscribers: Vec::new(),
         }

@@ -97,6 +97,8 @@ pub enum Rule {
     ServesUnderLoad,
     /// While a sound majority runs, writes succeed whatever the other replicas do.
     MajorityMakesProgress,
+    /// A leader stays in office while its links are full.
+    FullLinksKeepTheLeader,
     /// A subscriber gets every message soon, or an error.
     SubscribersMissNothing,
     /// A copy from the time when a node was the only voter stops once a voter reaches it.

@@ -211,6 +211,9 @@ async fn heal(world: &World) -> Result<(), Broken> {
         if world.plan().has_burst {
             burst::send(world).await;
         }
+        if let Some(bytes_per_ms) = world.plan().thin_links {
+            burst::fill_thin_links(world, bytes_per_ms).await?;
+        }
         Ok(())
     };
     writer.during(world, checks).await

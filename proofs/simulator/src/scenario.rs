@@ -1,6 +1,7 @@
 //! Adds to a plan what random faults do not bring about. The size of the cluster, the operator's mistakes and the last
 //! parts of the run are drawn independently, so that every combination occurs.
 
+use std::num::NonZeroUsize;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -34,12 +35,14 @@ pub(crate) fn add(plan: &mut Plan) {
 
 /// Draws smaller bounds for the actors, or a burst that needs the usual ones.
 fn draw_bounds(plan: &mut Plan, rng: &mut StdRng) {
+    let burst_fits = plan.disk_bytes.is_none() && plan.open_bytes.is_none();
     match rng.random_range(0..10) {
         0 | 1 => plan.batch = 1 << rng.random_range(0..4),
         // A siege demands that no write is refused.
         2 | 3 if plan.siege.is_empty() => plan.mailbox_size = rng.random_range(1..=4),
         4 if plan.siege.is_empty() => plan.open_bytes = Some(1 << rng.random_range(9..13)),
-        5 => plan.has_burst = plan.disk_bytes.is_none() && plan.open_bytes.is_none(),
+        5 => plan.has_burst = burst_fits,
+        6 | 7 if burst_fits => plan.thin_links = NonZeroUsize::new(125 << rng.random_range(0..4)),
         _ => {}
     }
 }

@@ -141,6 +141,8 @@ pub enum Situation {
     SmallDisksWrittenThrough,
     /// A leader took a burst of long messages.
     BurstTaken,
+    /// A leader committed a burst that filled thin links.
+    ThinLinksFilled,
     /// A node took the first sends of a turn, and refused the others.
     TurnPartlyRefused,
     /// A majority lost the ends of its logs.

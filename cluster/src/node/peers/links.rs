@@ -4,6 +4,7 @@
 //! for a peer wait in its [`Outbox`].
 
 mod connect;
+mod heartbeat;
 
 use std::io;
 use std::pin::pin;
@@ -20,7 +21,7 @@ use tokio::time::timeout;
 use super::handshake::Connection;
 use super::local::Local;
 use super::outbox::{Outbox, Outgoing, outbox};
-use super::wire::{Frame, ReadError, WireError, read_frame};
+use super::wire::{Frame, ReadError, WireError, read_more};
 use super::{directories, member_status};
 use crate::codec::DecodeError;
 use crate::env::Stream;
@@ -30,10 +31,11 @@ use crate::node::mailboxes::consensus::Input;
 use crate::node::settings::timing::LONGEST_PROMISE;
 use crate::raft::{Body, NodeId};
 pub(crate) use connect::accept;
+use heartbeat::LastHeartbeat;
 
 /// About how much to write to a connection at once, in bytes.
 const WRITE_BYTES: usize = 512 << 10;
-/// How long a write to a connection may wait for the peer to accept the bytes.
+/// How long a write to a connection may wait for the peer to accept any bytes.
 const IO_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Starts the link to `peer` and returns its outbox and its task. The link ends when the outbox is dropped and empty.
@@ -122,15 +124,24 @@ impl Link {
                 }
                 next = self.frames.try_next();
             }
+            let mut rest = buffer.as_slice();
+            while !rest.is_empty() {
+                if unless_stuck(stream.write_buf(&mut rest)).await? == 0 {
+                    return Err(io::ErrorKind::WriteZero.into());
+                }
+            }
             // TLS keeps the last bytes if the socket is full, until they are flushed.
-            let sending = async { stream.write_all(&buffer).await.and(stream.flush().await) };
-            timeout(IO_TIMEOUT, sending).await.map_err(|_| {
-                io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes")
-            })??;
+            unless_stuck(stream.flush()).await?;
             buffer.clear();
             buffer.shrink_to(2 * WRITE_BYTES);
         }
     }
+}
+
+/// Gives a write up after [`IO_TIMEOUT`].
+async fn unless_stuck<T>(write: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+    let written = timeout(IO_TIMEOUT, write).await;
+    written.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the peer takes no bytes"))?
 }
 
 /// Reads from one connection until it breaks or sends something wrong.
@@ -142,24 +153,38 @@ async fn receive_frames(
 ) {
     // ⚠ Each connection begins with the longest promise: the peer may have restarted with another timeout or version.
     let mut promise = LONGEST_PROMISE;
-    let mut goes_on = true;
-    while goes_on {
-        match read_frame(&mut stream, &mut input, Frame::decode).await {
-            Ok(frame) => goes_on = deliver(local, peer, frame, &mut promise).await,
-            Err(ReadError::Io(error)) => {
-                tracing::debug!(peer, "a peer's connection ended: {error}");
-                return;
+    let mut heartbeat = LastHeartbeat::default();
+    loop {
+        match Frame::decode(&mut input) {
+            Ok(Some(frame)) => {
+                heartbeat.note(&frame);
+                if !deliver(local, peer, frame, &mut promise).await {
+                    return;
+                }
             }
-            Err(ReadError::Wire(WireError::Decode(error @ DecodeError::Later { .. }))) => {
+            Ok(None) => {
+                if !input.is_empty()
+                    && let Some(frame) = heartbeat.repeat(local.context.now(), promise)
+                {
+                    deliver(local, peer, frame, &mut promise).await;
+                }
+                if let Err(error) = read_more(&mut stream, &mut input).await {
+                    tracing::debug!(peer, "a peer's connection ended: {error}");
+                    return;
+                }
+            }
+            Err(WireError::Decode(error @ DecodeError::Later { .. })) => {
                 return local.context.fatal.raise(format!(
                     "a later telegraft wrote this: an entry from replica {peer} ({error}). \
                      {USE_LATER}"
                 ));
             }
             Err(error) => {
-                local.context.metrics.reject_peer(error.reason());
                 tracing::warn!(peer, "a peer's connection was dropped: {error}");
-                return;
+                return local
+                    .context
+                    .metrics
+                    .reject_peer(ReadError::Wire(error).reason());
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Brings the leader's checkpoint to a replica that lacks entries which the leader has dropped.
 //!
-//! The leader offers its checkpoint. The replica asks for as many pieces at once as its link carries in time, and writes them
+//! The leader offers its checkpoint. The replica asks for as many pieces at once as keep its link busy, and writes them
 //! to its disk. If a piece is lost, or another replica leads by now, the replica asks again for what is missing. Then it checks
 //! the whole file and [starts again](crate::node::Node::starts_again) from it.
 
@@ -138,7 +138,7 @@ impl Transfers {
         let (index, offset) = match &mut self.arriving {
             Some(arriving) if now < arriving.last + LOST_AFTER => return,
             Some(arriving) => {
-                arriving.asked = Window::default();
+                arriving.asked = Window::new(PIECE_BYTES);
                 (arriving.at.0, arriving.file.received())
             }
             None => (0, 0),
@@ -208,7 +208,10 @@ impl Transfers {
                 let durability = self.durability;
                 tracing::info!(leader, index = piece.index, "receiving a checkpoint");
                 let receive = move || NewCheckpoint::receive(disk, &directory, at, durability);
-                (self.context.blocking(receive).await?, Window::default())
+                (
+                    self.context.blocking(receive).await?,
+                    Window::new(PIECE_BYTES),
+                )
             }
         };
         // A piece may arrive twice. Only the first copy is written and triggers further requests.
@@ -224,9 +227,10 @@ impl Transfers {
             tokio::time::sleep(PAUSE).await;
             let now = self.context.now();
             asked.answered(now, file.received(), self.longest_wait);
-            let pieces = (asked.limit / PIECE_BYTES).clamp(1, MAX_OPEN_PIECES);
-            let offsets = (file.received()..length).step_by(PIECE_BYTES).take(pieces);
-            for offset in offsets.skip(asked.bytes / PIECE_BYTES) {
+            while asked.has_room(MAX_OPEN_PIECES * PIECE_BYTES)
+                && let offset = file.received() + asked.bytes as u64
+                && offset < length
+            {
                 asked.sent(now, offset + PIECE_BYTES as u64, PIECE_BYTES);
                 self.send(leader, Transfer::Ask { index, offset });
             }

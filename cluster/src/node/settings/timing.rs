@@ -12,7 +12,7 @@ use super::ELECTION_TIMEOUT;
 /// need exactly this promise, so it must never change.
 pub(crate) const LONGEST_PROMISE: Duration = Duration::from_millis(600);
 /// By default, a leader sends this many heartbeats per shortest election timeout. Only one must arrive in time.
-const HEARTBEATS_PER_TIMEOUT: u32 = 6;
+pub(crate) const HEARTBEATS_PER_TIMEOUT: u32 = 6;
 /// Caps the default heartbeat: a follower with a short timeout waits only [`LONGEST_PROMISE`], whatever its leader's is.
 const LONGEST_DERIVED_HEARTBEAT: Duration = Duration::from_millis(200);
 /// A shorter election timeout gets a warning, because a busy machine or a slow sync can delay a replica this long.
@@ -194,7 +194,7 @@ impl Timing {
         self.election_timeout.shortest.min(LONGEST_PROMISE)
     }
 
-    /// How long the bytes in flight to a peer may take to arrive and be stored. On a slow link, heartbeats wait behind them.
+    /// A window grows to at most the bytes that its peer receives and stores in this time.
     pub(crate) fn longest_wait(self) -> Duration {
         (self.election_timeout.shortest * 3 / 4).min(LONGEST_WAIT)
     }

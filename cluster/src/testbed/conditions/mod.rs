@@ -23,8 +23,8 @@ pub const MAX_ROUND_TRIP: Duration = Duration::from_millis(300);
 /// is durable.
 pub const MAX_SYNC_TIME: Duration = Duration::from_millis(300);
 
-/// The lowest bandwidth of a connection, in bytes a second. With much less, a large frame would delay heartbeats for longer
-/// than the election timeout.
+/// The lowest bandwidth of a connection, in bytes a second. With much less, a burst of long messages would take longer than
+/// requests wait.
 pub const MIN_BYTES_PER_S: u64 = 1_000_000;
 
 /// The network and the disk that a replica pretends to have.

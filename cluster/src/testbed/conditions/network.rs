@@ -21,6 +21,9 @@ const MAX_BYTES_IN_FLIGHT: usize = 16 << 20;
 /// The largest piece that is taken from the sender at once.
 const PIECE_BYTES: usize = 64 << 10;
 
+/// With a limited bandwidth, a piece has the bytes of a millisecond, so that a long frame arrives bit by bit as on a real link.
+const NARROW_PIECES_PER_S: u64 = 1000;
+
 /// Connects to peers over a slow network.
 #[derive(Debug)]
 pub(super) struct SlowTransport {
@@ -133,6 +136,8 @@ impl Direction {
         mut to: impl AsyncWrite + Unpin,
     ) -> io::Result<()> {
         let mut input = BytesMut::new();
+        let rate = self.network.bytes_per_s.map_or(u64::MAX, u64::from);
+        let piece_bytes = usize::try_from(rate.div_ceil(NARROW_PIECES_PER_S)).unwrap_or(usize::MAX);
         let mut ended = false;
         loop {
             let next = self.pieces.front().map(|(due, _)| *due);
@@ -149,10 +154,9 @@ impl Direction {
                     to.write_all(&piece).await?;
                 }
                 read = from.read_buf(&mut input), if !ended && has_room => {
-                    if read? == 0 {
-                        ended = true;
-                    } else {
-                        self.push(input.split().freeze());
+                    ended = read? == 0;
+                    while !input.is_empty() {
+                        self.push(input.split_to(input.len().min(piece_bytes)).freeze());
                     }
                     input.reserve(PIECE_BYTES);
                 }

@@ -1,6 +1,7 @@
 //! A simulated connection: one pipe for each direction, and the state that each end knows of.
 
 use std::io;
+use std::num::NonZeroUsize;
 use std::task::Waker;
 use std::time::Duration;
 
@@ -84,11 +85,12 @@ impl Connection {
         broken && !std::mem::replace(&mut self.counted, broken)
     }
 
-    /// Reads the bytes that have arrived at `side`.
+    /// Reads the bytes that have arrived at `side`. A thin link passes at most `bytes_per_ms`.
     pub(super) fn read(
         &mut self,
         side: Side,
         now: Instant,
+        bytes_per_ms: Option<NonZeroUsize>,
         buffer: &mut ReadBuf<'_>,
         waker: &Waker,
     ) -> Step {
@@ -98,9 +100,14 @@ impl Connection {
         }
         let gives_up = self.pipes[side].gives_up_at();
         let pipe = &mut self.pipes[1 - side];
-        let max_bytes = buffer.remaining();
+        let max_bytes = buffer
+            .remaining()
+            .min(bytes_per_ms.map_or(usize::MAX, usize::from));
         let was_full = pipe.is_full();
         let read = pipe.read(now, max_bytes, |bytes| buffer.put_slice(bytes));
+        if bytes_per_ms.is_some() && read > 0 {
+            pipe.busy_until = now + Duration::from_millis(1);
+        }
         if was_full
             && !pipe.is_full()
             && let Some(writer) = pipe.writer.take()

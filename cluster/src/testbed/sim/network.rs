@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::Waker;
 use std::time::Duration;
@@ -51,6 +52,8 @@ struct Network {
     start: Instant,
     /// The shortest and the longest time that a frame takes.
     latency: (Duration, Duration),
+    /// The bandwidth of each connection; none if it has no limit.
+    bytes_per_ms: Option<NonZeroUsize>,
     /// The listening node and its backlog, by address.
     listeners: BTreeMap<String, (NodeId, Backlog)>,
     /// The processes given to [`SimNetwork::attach`].
@@ -82,6 +85,7 @@ impl SimNetwork {
             rng: StdRng::seed_from_u64(seed),
             start: Instant::now(),
             latency,
+            bytes_per_ms: None,
             listeners: BTreeMap::new(),
             nodes: BTreeMap::new(),
             cuts: BTreeMap::new(),
@@ -140,6 +144,12 @@ impl SimNetwork {
     /// Sets the faults for frames from one node to the other.
     pub fn set_faults(&self, from: NodeId, to: NodeId, faults: LinkFaults) {
         self.lock().faults.insert((from, to), faults);
+    }
+
+    /// Limits the bytes that each connection carries in a millisecond, in each direction. None lifts the limit.
+    #[doc(hidden)]
+    pub fn set_bandwidth(&self, bytes_per_ms: Option<NonZeroUsize>) {
+        self.lock().bytes_per_ms = bytes_per_ms;
     }
 
     /// Removes the faults of all links.
@@ -240,7 +250,7 @@ impl SimNetwork {
         let network = &mut *network;
         let connection = network.connections.get_mut(&id);
         let connection = connection.expect("a connection is kept until both streams are dropped");
-        let step = connection.read(side, Instant::now(), buffer, waker);
+        let step = connection.read(side, Instant::now(), network.bytes_per_ms, buffer, waker);
         network.counts.broken += u64::from(connection.has_newly_broken());
         step
     }

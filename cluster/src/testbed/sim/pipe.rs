@@ -63,6 +63,8 @@ pub(super) struct Pipe {
     last_arrival: Instant,
     /// The earliest arrival after a mended cut, because retransmission takes time.
     not_before: Instant,
+    /// On a thin link, the time at which the next bytes can be read.
+    pub(super) busy_until: Instant,
     /// The time at which the end of the stream arrives.
     pub(super) end: Option<Instant>,
     /// Whether this direction is cut silently.
@@ -92,6 +94,7 @@ impl Pipe {
             read_in_silence: 0,
             last_arrival: now,
             not_before: now,
+            busy_until: now,
             end: None,
             silent: false,
             silent_back: false,
@@ -225,13 +228,16 @@ impl Pipe {
 
     /// The time of the next arrival, if anything can arrive.
     pub(super) fn next_arrival(&self) -> Option<Instant> {
+        if !self.current.is_empty() {
+            return Some(self.busy_until);
+        }
         if self.silent {
             return None;
         }
         let queued = self.queue.front().map(|(arrival, _)| *arrival);
         let held = self.held.iter().map(|held| held.until).min();
         let next = queued.into_iter().chain(held).min().or(self.end);
-        next.map(|next| next.max(self.not_before))
+        next.map(|next| next.max(self.not_before).max(self.busy_until))
     }
 
     /// Whether the end of the stream has arrived.
@@ -251,7 +257,7 @@ impl Pipe {
         mut sink: impl FnMut(&[u8]),
     ) -> usize {
         let mut read = 0;
-        while read < limit {
+        while read < limit && now >= self.busy_until {
             if self.current.is_empty() {
                 match self.arrived(now) {
                     Some(frame) => self.current = frame,

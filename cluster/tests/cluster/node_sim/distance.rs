@@ -7,7 +7,7 @@ use tokio::time::{Instant, sleep};
 use super::operation::{long, retaining};
 use super::*;
 
-const MS: Duration = Duration::from_millis(1);
+pub(super) const MS: Duration = Duration::from_millis(1);
 
 fn one_way(delay: Duration) -> LinkFaults {
     LinkFaults {
@@ -16,13 +16,33 @@ fn one_way(delay: Duration) -> LinkFaults {
     }
 }
 
+impl Cluster {
+    pub(super) fn set_round_trip(&self, round_trip: Duration) {
+        for (from, to) in (1..=3).flat_map(|from| (1..=3).map(move |to| (from, to))) {
+            self.network.set_faults(from, to, one_way(round_trip / 2));
+        }
+    }
+
+    /// Crashes `away`, and writes until it needs a checkpoint of 4 MB.
+    pub(super) async fn leave_behind_a_long_checkpoint(&mut self, away: NodeId) {
+        self.crash(away);
+        // Only the HTTP interface limits the length of names.
+        for number in 0..100 {
+            let name = format!("{number} {}", "x".repeat(40_000));
+            self.write(Action::CreateUser { name }, None).await;
+        }
+        sleep(self.limits.follower_patience).await;
+        for number in 0..100 {
+            self.write(long(number), None).await;
+        }
+    }
+}
+
 #[test]
 fn a_thousand_sends_and_reads_a_second_each_take_one_round_trip() {
     simulate(async {
         let (cluster, leader, _) = Cluster::of_three(node::Limits::default()).await;
-        for (from, to) in (1..=3).flat_map(|from| (1..=3).map(move |to| (from, to))) {
-            cluster.network.set_faults(from, to, one_way(100 * MS));
-        }
+        cluster.set_round_trip(200 * MS);
         let mut operations = JoinSet::new();
         for number in 0..2000 {
             let node = cluster.nodes[&leader].0.clone();
@@ -57,16 +77,7 @@ fn a_thousand_sends_and_reads_a_second_each_take_one_round_trip() {
 fn a_checkpoint_of_many_pieces_arrives_although_frames_are_lost_doubled_and_reordered() {
     simulate(async {
         let (mut cluster, leader, [away, _]) = Cluster::of_three(retaining(5)).await;
-        cluster.crash(away);
-        // These names take 4 MB in a checkpoint. Only the HTTP interface limits their length.
-        for number in 0..100 {
-            let name = format!("{number} {}", "x".repeat(40_000));
-            cluster.write(Action::CreateUser { name }, None).await;
-        }
-        sleep(cluster.limits.follower_patience).await;
-        for number in 0..100 {
-            cluster.write(long(number), None).await;
-        }
+        cluster.leave_behind_a_long_checkpoint(away).await;
         let faults = LinkFaults {
             loss: 0.05,
             duplicate: 0.1,

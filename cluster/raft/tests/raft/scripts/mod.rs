@@ -58,7 +58,7 @@ enum Command {
         /// How long after a commit the leader tells its idle followers, in milliseconds.
         #[arg(key)]
         announce_after: Option<u64>,
-        /// The most bytes in a window that adapts. It holds what the follower stores in 60 ms.
+        /// The most bytes in a window that adapts. It grows to at most what the follower stores in 60 ms.
         #[arg(key)]
         window: Option<usize>,
     },

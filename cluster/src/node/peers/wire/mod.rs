@@ -29,5 +29,5 @@ pub(crate) use framing::{
 };
 pub(crate) use handshake::{Hello, MemberRole, MemberStatus, Welcome};
 pub(crate) use message::Frame;
-pub(crate) use read::{ReadError, read_frame};
+pub(crate) use read::{ReadError, read_frame, read_more};
 pub(crate) use transfer::{Piece, Transfer};

@@ -45,14 +45,25 @@ pub(crate) async fn read_frame<T>(
         if let Some(frame) = decode(input)? {
             return Ok(frame);
         }
-        // Reuse the buffer while it has space. Decoded entries keep their buffer alive, so a new buffer for each read
-        // would hold far more memory than the entries need.
-        if input.capacity() - input.len() < MIN_READ_BYTES {
-            input.reserve(READ_BYTES);
-        }
-        if stream.read_buf(input).await? == 0 {
-            let ended = io::Error::new(io::ErrorKind::UnexpectedEof, "closed by the peer");
-            return Err(ended.into());
-        }
+        read_more(stream, input).await?;
+    }
+}
+
+/// Waits for at least one more byte.
+pub(crate) async fn read_more(
+    stream: &mut Box<dyn Stream>,
+    input: &mut BytesMut,
+) -> io::Result<()> {
+    // Reuse the buffer while it has space. Decoded entries keep their buffer alive, so a new buffer for each read
+    // would hold far more memory than the entries need.
+    if input.capacity() - input.len() < MIN_READ_BYTES {
+        input.reserve(READ_BYTES);
+    }
+    match stream.read_buf(input).await? {
+        0 => Err(io::Error::new(
+            io::ErrorKind::UnexpectedEof,
+            "closed by the peer",
+        )),
+        _ => Ok(()),
     }
 }
