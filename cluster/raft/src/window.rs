@@ -65,6 +65,8 @@ pub struct Window {
     max_message_bytes: usize,
     /// The shortest round trip since the link was last empty.
     round_trip: Option<Duration>,
+    /// Since when every answer has taken longer than the target time.
+    late_since: Option<Time>,
     /// Since when every answer has shown a full window.
     full_since: Option<Time>,
     /// Whether nothing is sent until all messages are answered. Only an empty link shows whether its round trip has changed.
@@ -80,6 +82,7 @@ impl Window {
             limit: max_message_bytes.saturating_mul(UNDELAYED_MESSAGES),
             max_message_bytes,
             round_trip: None,
+            late_since: None,
             full_since: None,
             is_draining: false,
         }
@@ -140,8 +143,11 @@ impl Window {
             .max(ANSWERS_PER_WINDOW * (before - self.bytes))
             .min(carried_in(longest_wait).max(first))
             .max(least);
-        // Without a queue, the rate is that of the clients, and the link may carry much more.
-        let has_queued = took > target && in_flight > least;
+        // Without a queue, the rate is that of the clients, and the link may carry much more. One slow sync or lost packet
+        // is no queue: a message that left after its end must be late too.
+        let is_late = took > target && in_flight > least;
+        self.late_since = is_late.then(|| self.late_since.unwrap_or(now));
+        let has_queued = self.late_since.is_some_and(|since| at >= since);
         if has_queued || fitting > self.limit {
             self.limit = fitting;
         }

@@ -93,6 +93,24 @@ fn slow_syncs_do_not_count_as_a_full_link() {
     });
 }
 
+#[test]
+fn a_burst_takes_one_round_trip_although_the_send_before_it_was_late() {
+    simulate(async {
+        let (cluster, leader, _) = Cluster::of_three(node::Limits::default()).await;
+        for (round_trip, bytes) in [(100, 1), (400, 2 * BYTES)] {
+            cluster.set_round_trip(round_trip * MS);
+            cluster.write(send(&"x".repeat(bytes)), None).await;
+        }
+        cluster.set_round_trip(100 * MS);
+        sleep(1000 * MS).await;
+        let leader = &cluster.nodes[&leader].0;
+        let before = leader.applied().0;
+        let _clients = send_on(leader, 25);
+        sleep(150 * MS).await;
+        assert_eq!(leader.applied().0 - before, 25);
+    });
+}
+
 /// Returns how long a checkpoint of 4 MB takes. Its receiver is the only follower, and the leader must stay.
 fn time_of_a_checkpoint(round_trip: Duration, bytes_per_ms: Option<NonZeroUsize>) -> Duration {
     simulate(async {
