@@ -35,7 +35,7 @@ pub(super) async fn move_to(
     let is_known = || async {
         let statuses = inspector.statuses().await;
         let last = statuses.get(&id).map(|it| it.last_index);
-        statuses.values().all(|it| Some(it.applied_index) == last)
+        last.is_some_and(|last| statuses.values().all(|it| it.applied_index == last))
     };
     let moving = async {
         loop {
