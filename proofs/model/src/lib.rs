@@ -56,6 +56,10 @@
 //!
 //! The search identifies states by a hash of 64 bits. Among 10^8 states, it takes two different ones for the same
 //! with a probability of 3 in 10 000.
+//!
+//! The crate is empty without the feature `search`. Its tests and examples turn the feature on.
+
+#![cfg(feature = "search")]
 
 mod bounds;
 mod checkpoint;
