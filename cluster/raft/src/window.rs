@@ -21,10 +21,10 @@ const SHORTEST_GAP: Duration = Duration::from_millis(1);
 const MESSAGES_PER_ROUND_TRIP: u32 = 128;
 /// A window holds at least what the link carries in this time. Shorter delays may be the noise of a busy machine.
 const SHORTEST_TARGET: Duration = Duration::from_millis(20);
-/// A window holds at least this many times the bytes that one answer covers. A follower with a slow disk syncs one half of
-/// the window while the other half waits, and would take more in the same time.
-const ANSWERS_PER_WINDOW: usize = 3;
-/// A window holds at least this many messages. ⚠ With no more than [`ANSWERS_PER_WINDOW`], it could never shrink.
+/// A window holds at least this many times the bytes whose answers arrive together. A full link spreads its answers evenly.
+/// Groups of them come from a slow disk or a busy processor, which would take more in the same time.
+const GROUPS_PER_WINDOW: usize = 3;
+/// A window holds at least this many messages. ⚠ With no more than [`GROUPS_PER_WINDOW`], it could never shrink.
 const MESSAGES_PER_WINDOW: usize = 8;
 /// The longest message is this many times as long as the shortest one into which entries are split.
 const MESSAGE_RANGE: usize = 64;
@@ -65,8 +65,10 @@ pub struct Window {
     max_message_bytes: usize,
     /// The shortest round trip since the link was last empty.
     round_trip: Option<Duration>,
-    /// Since when every answer has taken longer than the target time.
-    late_since: Option<Time>,
+    /// When the latest group of answers began to arrive, and the bytes that it covers.
+    group: (Time, usize),
+    /// Since when every answer has taken longer than the target time, and the highest limit that fitted one of them.
+    late: Option<(Time, usize)>,
     /// Since when every answer has shown a full window.
     full_since: Option<Time>,
     /// Whether nothing is sent until all messages are answered. Only an empty link shows whether its round trip has changed.
@@ -82,7 +84,8 @@ impl Window {
             limit: max_message_bytes.saturating_mul(UNDELAYED_MESSAGES),
             max_message_bytes,
             round_trip: None,
-            late_since: None,
+            group: (Time::ZERO, 0),
+            late: None,
             full_since: None,
             is_draining: false,
         }
@@ -128,6 +131,10 @@ impl Window {
         let Some(Sent { in_flight, at, .. }) = newest else {
             return;
         };
+        if now.since(self.group.0) >= SHORTEST_GAP {
+            self.group = (now, 0);
+        }
+        self.group.1 += before - self.bytes;
         let took = now.since(at).max(SHORTEST_GAP);
         let short = min_message_bytes(self.max_message_bytes);
         // So few bytes form no queue. If they took longer than before, the link or the disk has changed.
@@ -140,18 +147,24 @@ impl Window {
         let least = short * UNDELAYED_MESSAGES;
         let first = self.max_message_bytes.saturating_mul(UNDELAYED_MESSAGES);
         let fitting = carried_in(target)
-            .max(ANSWERS_PER_WINDOW * (before - self.bytes))
+            .max(GROUPS_PER_WINDOW * self.group.1)
             .min(carried_in(longest_wait).max(first))
             .max(least);
-        // Without a queue, the rate is that of the clients, and the link may carry much more. One slow sync or lost packet
-        // is no queue: a message that left after its end must be late too.
-        let is_late = took > target && in_flight > least;
-        self.late_since = is_late.then(|| self.late_since.unwrap_or(now));
-        let has_queued = self.late_since.is_some_and(|since| at >= since);
-        if has_queued || fitting > self.limit {
-            self.limit = fitting;
-        }
+        self.resize(now, at, fitting, took > target && in_flight > least);
         self.drain_if_due(now, in_flight >= self.limit / 4 * 3, target);
+    }
+
+    /// Raises the limit at once, and lowers it only for a queue. Without one, the rate is that of the clients, and the link may
+    /// carry much more. One slow sync or lost packet is no queue: a message that left after its end must be late too.
+    fn resize(&mut self, now: Time, sent_at: Time, fitting: usize, is_late: bool) {
+        let (since, highest) = self.late.unwrap_or((now, 0));
+        let highest = highest.max(fitting);
+        if is_late && sent_at >= since {
+            (self.limit, self.late) = (highest, Some((now, fitting)));
+        } else {
+            self.limit = self.limit.max(fitting);
+            self.late = is_late.then_some((since, highest));
+        }
     }
 
     /// Starts to drain a window that has long been full, and forgets the round trip once it is empty.
