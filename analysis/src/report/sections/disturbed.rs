@@ -26,8 +26,17 @@ pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
 pub(crate) fn note(context: &Context<'_>) -> Option<String> {
     let groups = context.select(|group| is_unharmed(context, group));
     let text = sentences(context, &groups, Reader::Examiner).join(" ");
-    (!text.is_empty())
-        .then(|| text + " The figures include such runs, and agree with the undisturbed trials.")
+    // The counts leave out the runs of the warnings, and would seem to contradict them.
+    let opening = if warnings(context, Reader::Examiner).is_empty() {
+        ""
+    } else {
+        "Other configurations had harmless disturbances. "
+    };
+    (!text.is_empty()).then(|| {
+        format!(
+            "{opening}{text} The figures include such runs, and agree with the undisturbed trials."
+        )
+    })
 }
 
 /// Whether enough trials are undisturbed, and each figure of the group lies within the interval of those.
