@@ -260,7 +260,10 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ("replicas-answer", "In the workload write-heavy"),
         ("replicas-answer", "In the workload read-heavy"),
         ("replicas-table", "read-heavy &"),
-        ("elections-answer", "splits the votes: an election takes 2."),
+        (
+            "elections-answer",
+            "splits the votes: an election takes 1.85 terms",
+        ),
         ("replicas-answer", "no clear change from three to five"),
     ] {
         assert!(plain(name).contains(reason), "{reason} in {}", plain(name));

@@ -18,7 +18,11 @@ use crate::stats::MIN_TRIALS;
 
 /// Returns a warning for each kind of disturbance that may have made a figure wrong.
 pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
-    let groups = context.select(|group| !is_unharmed(context, group));
+    let mut groups = context.select(|group| !is_unharmed(context, group));
+    // A paper has no note on the other groups, so its counts must include them.
+    if matches!(reader, Reader::Examiner) && !groups.is_empty() {
+        groups = context.select(|_| true);
+    }
     sentences(context, &groups, reader)
 }
 
@@ -27,7 +31,7 @@ pub(crate) fn note(context: &Context<'_>) -> Option<String> {
     let groups = context.select(|group| is_unharmed(context, group));
     let text = sentences(context, &groups, Reader::Examiner).join(" ");
     // The counts leave out the runs of the warnings, and would seem to contradict them.
-    let opening = if warnings(context, Reader::Examiner).is_empty() {
+    let opening = if warnings(context, Reader::User).is_empty() {
         ""
     } else {
         "Other configurations had harmless disturbances. "

@@ -18,7 +18,7 @@ type MakeTable = fn(&Context<'_>) -> Table;
 /// all are shown.
 const QUOTED: [(Question, MakeTable, &str); 11] = [
     (Replicas, replica_costs::table, ""),
-    (Speed, transports::table, "ops_per_s"),
+    (Speed, transports::table, "ops_per_s ceiling_per_s"),
     (Limit, find_max::table, ""),
     (Latency, delivery::table, ""),
     (Latency, growth::table, "took_s p99_ratio"),
