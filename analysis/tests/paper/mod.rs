@@ -264,10 +264,11 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
             "elections-answer",
             "splits the votes: an election takes 1.85 terms",
         ),
-        ("replicas-answer", "no clear change from three to five"),
     ] {
         assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
     }
+    // In this run, the interval of each step excludes 1.
+    assert!(!plain("replicas-answer").contains("no clear change"));
     assert!(!plain("elections-table").contains("p99"));
 
     let method = plain("method");
