@@ -253,6 +253,9 @@ impl Consensus {
                 if let Some(observer) = &self.context.env.observer {
                     observer.received(now, from, &message);
                 }
+                if matches!(message.body, Body::AppendEntries { .. }) {
+                    self.recent_commits.has_timed_out = false;
+                }
                 self.channels.peers.heard_from(from);
                 self.heartbeats
                     .received(&message, now, &self.context.metrics);

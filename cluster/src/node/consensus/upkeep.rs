@@ -52,6 +52,7 @@ impl Consensus {
                 }
             }
         }
+        self.recent_commits.has_timed_out |= now >= self.core.poll_timeout();
         self.core.handle_timeout(now);
     }
 
