@@ -29,7 +29,7 @@ Examples:
   Measure all five questions, and make a PDF of them:
     telegraft bench exam --out results/my-exam
     telegraft report results/my-exam --paper paper
-    cd paper && pdflatex main && pdflatex main
+    cd paper && pdflatex main && pdflatex main && pdflatex main
 
   Read the numbers with another program:
     telegraft report results/chat --export json | jq .tables.latency.rows
@@ -230,7 +230,10 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
                 main.display()
             );
         }
-        say!("In {}, run: pdflatex main && pdflatex main", out.display());
+        say!(
+            "In {}, run: pdflatex main && pdflatex main && pdflatex main",
+            out.display()
+        );
     }
     Ok(Exit::Done)
 }
