@@ -165,3 +165,9 @@ fn a_leader_gives_way_if_its_disk_holds_writes_up_again_and_again() {
 fn no_copy_is_restored_under_a_leader_that_leaves() {
     assert_eq!(run(&Plan::draw(1_914, 5), false).violation, None);
 }
+
+/// In this seed, a follower's disk hangs before its new term is durable, and then its leader is cut off.
+#[test]
+fn a_follower_that_cannot_campaign_ends_its_subscriptions() {
+    assert_eq!(run_seed(728, 3, false).violation, None);
+}
