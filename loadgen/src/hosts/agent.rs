@@ -131,12 +131,11 @@ impl Agent {
                 lock(&self.programs).insert(system, found.binary.clone());
                 Ok(json(found))
             }
-            Request::Install(installation) => {
+            Request::Install(name, items) => {
                 // Under this lock, no file is written after the clean-up.
                 let slot = lock(&self.part);
                 slot.as_ref().ok_or("the agent has ended")?;
-                let done = installation.carry_out(&self.role()?.hosts, self.workspace.path());
-                done.map(json)
+                self.role()?.hosts.write_files(&name, &items).map(json)
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
             Request::Control(step) => self
@@ -222,8 +221,10 @@ impl Agent {
             Ok::<_, String>(certs)
         });
         let routing = Routing::Relayed(Arc::clone(&self.command));
+        let hosts = Hosts::new(preparation.roster, routing, self.stop.clone());
+        hosts.learn(preparation.programs, directory)?;
         let role = Role {
-            hosts: Arc::new(Hosts::new(preparation.roster, routing, self.stop.clone())),
+            hosts: Arc::new(hosts),
             own: preparation.own,
             address,
             public_address: preparation.public_address,

@@ -13,7 +13,8 @@ use telegraft_formats::results::Environment;
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::Programs;
 
-use super::programs::Installation;
+use super::programs::Description;
+use super::programs::copy::Item;
 use super::transfer::Piece;
 use super::{HostIndex, Roster};
 use crate::launch::Spec;
@@ -30,8 +31,8 @@ pub(crate) enum Request {
     Reach(Vec<SocketAddr>),
     /// Finds the program of another system. The answer is [`Installed`](telegraft_generator::driver::Installed).
     Find(System, Programs, Vec<Durability>),
-    /// Brings a user's own program to the host.
-    Install(Installation),
+    /// Writes files of the user's program with this name.
+    Install(String, Vec<Item>),
     /// Reserves the addresses of a host's replicas. The answer is [`Reserved`].
     Reserve(Box<Reservation>),
     /// Starts, signals or inspects the most recently reserved replicas, or sets the faults of their links.
@@ -87,6 +88,8 @@ pub(crate) struct Preparation {
     /// The most replicas that this host will run at once.
     pub(super) replicas: usize,
     pub(super) certs: Option<CertFiles>,
+    /// The user's own programs.
+    pub(super) programs: Vec<Description>,
 }
 
 /// A host, as its agent sees it.

@@ -8,6 +8,7 @@ use telegraft_cluster::tls::CertFiles;
 use telegraft_formats::results::{Environment, Testbed, TestbedGenerator, TestbedHost};
 use telegraft_formats::suite::HostList;
 
+use super::programs::Upload;
 use super::protocol::{HostDescription, Preparation, Request};
 use super::{HostError, HostIndex, Hosts, echo, in_parallel};
 
@@ -29,6 +30,7 @@ impl Hosts {
         list: &HostList,
         replicas: usize,
         certs: Option<&CertFiles>,
+        uploads: &[Upload],
     ) -> Result<Survey, HostError> {
         let (names, serving) = (&self.roster.names, self.roster.for_replicas());
         let each = replicas.div_ceil(serving.len());
@@ -48,6 +50,7 @@ impl Hosts {
                 base_port: list.base_port,
                 replicas: each,
                 certs: certs.cloned(),
+                programs: uploads.iter().map(Upload::description).collect(),
             }))
         };
         let described: Vec<HostDescription> = all_or_problems(self.ask_each(&all, prepare))?;

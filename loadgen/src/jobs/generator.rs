@@ -10,9 +10,9 @@ use std::{fs, io};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use telegraft_formats::results::{BuildInfo, ResultDir, Testbed};
+use telegraft_formats::results::{BuildInfo, ResultDir, ResultsError, Testbed};
 use telegraft_formats::suite;
-use telegraft_formats::suite::{JobOptions, Overrides, Suite};
+use telegraft_formats::suite::{Overrides, Suite};
 use telegraft_formats::workload::Arrival;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::findings::Findings;
@@ -91,19 +91,6 @@ impl Workplace {
         work: Delegation,
         suite: Option<&Suite>,
     ) -> Result<T, JobError> {
-        match self.ask_generator(work, suite).await? {
-            Outcome::Done(outcome) => Ok(outcome),
-            Outcome::WrongInPilot(id, wrong) => {
-                Err(JobError::in_run(&id)(RunError::WrongInPilot(wrong)))
-            }
-        }
-    }
-
-    async fn ask_generator<T: DeserializeOwned + Send + 'static>(
-        &self,
-        work: Delegation,
-        suite: Option<&Suite>,
-    ) -> Result<Outcome<T>, HostError> {
         let (hosts, generator) = self.generator().expect("the caller has asked for it");
         hosts.receive_in(self.results.path());
         let mut suite = suite.cloned();
@@ -112,8 +99,7 @@ impl Workplace {
         let task = Task {
             work,
             systems: systems.map(|it| it.name().to_owned()).collect(),
-            suite: suite
-                .map(|suite| suite::stored_text(&suite, &JobOptions::default(), &self.nonce)),
+            suite: suite.map(|suite| self.suite_text(&suite)),
             testbed: self.machines.testbed().cloned(),
             nonce: self.nonce.clone(),
             is_in_memory: self.is_in_memory,
@@ -128,11 +114,19 @@ impl Workplace {
             }
             asking.ask(generator, Request::Generate(json(task)))
         }));
-        if let Some(outcome) = self.stop.unless_stopped(&mut working).await {
-            return outcome;
+        let outcome = match self.stop.unless_stopped(&mut working).await {
+            Some(outcome) => outcome,
+            None => {
+                blocking(move || interrupting.ask::<()>(generator, Request::Interrupt)).await?;
+                working.await
+            }
+        };
+        match outcome? {
+            Outcome::Done(outcome) => Ok(outcome),
+            Outcome::WrongInPilot(id, wrong) => {
+                Err(JobError::in_run(&id)(RunError::WrongInPilot(wrong)))
+            }
         }
-        blocking(move || interrupting.ask::<()>(generator, Request::Interrupt)).await?;
-        working.await
     }
 
     /// Moves the result files to the user's machine, if this is the generator's host.
@@ -186,7 +180,7 @@ fn carry_out(
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();
             fs::write(&file, text)
-                .map_err(telegraft_formats::results::ResultsError::io("write", &file))?;
+                .map_err(ResultsError::io("write", &file))?;
             Ok(suite::open(&file.to_string_lossy(), &overrides)?.suite)
         };
         let outcome = Handle::current().block_on(async {

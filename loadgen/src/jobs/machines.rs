@@ -12,7 +12,7 @@ use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{
     BuildInfo, Environment, Probed, ResultDir, ResultsError, Testbed,
 };
-use telegraft_formats::suite::HostList;
+use telegraft_formats::suite::{HostList, JobOptions, Suite, stored_text};
 use telegraft_formats::systems::System;
 use telegraft_formats::workload::counted;
 use telegraft_generator::driver;
@@ -21,7 +21,8 @@ use telegraft_generator::engine::Stop;
 use tempfile::TempDir;
 
 use super::run::RunError;
-use super::{DATA, JobError, environment, new_nonce};
+use super::{DATA, JobError, environment, new_nonce, result_dir};
+use crate::hosts::programs::Upload;
 use crate::hosts::protocol::Request;
 use crate::hosts::survey::{Survey, note_distances};
 use crate::hosts::{HostError, Hosts, blocking, cluster, overview};
@@ -71,6 +72,19 @@ impl Workplace {
         }
     }
 
+    /// Begins a job: creates its result directory with [`result_dir`], and draws its nonce.
+    pub(crate) fn create(
+        machines: Arc<Machines>,
+        out: Option<&Path>,
+        name: &str,
+        stop: Stop,
+        quiet: bool,
+    ) -> Result<Self, JobError> {
+        let place = Workplace::new(machines, result_dir(out, name)?, new_nonce()?, stop, quiet);
+        fs::create_dir(&place.data_dir).map_err(ResultsError::io("make", &place.data_dir))?;
+        Ok(place)
+    }
+
     /// Describes the machine that generates the load, and finds out whether the replicas' data is in memory. If this machine generates
     /// the load, it flushes and measures the disk under the data directory.
     pub(crate) async fn probe(
@@ -94,6 +108,11 @@ impl Workplace {
         Ok(probed)
     }
 
+    /// Returns the text of `suite.toml` for a suite that needs no options of the job.
+    pub(crate) fn suite_text(&self, suite: &Suite) -> String {
+        stored_text(suite, &JobOptions::default(), &self.nonce)
+    }
+
     /// Writes `environment.json`, and `hosts.json` if there are hosts.
     pub(crate) fn record(&self, probed: &Probed) -> Result<(), ResultsError> {
         self.results.write_probed(probed)?;
@@ -102,10 +121,12 @@ impl Workplace {
 }
 
 impl Machines {
-    /// Prepares the machines for clusters of at most `replicas` replicas. Makes certificates if any cluster uses `tls`.
+    /// Prepares the machines for clusters of at most `replicas` replicas, and brings the `uploads` to the hosts. Makes
+    /// certificates if any cluster uses `tls`.
     pub(crate) async fn prepare(
         binary: &Path,
         list: Option<&HostList>,
+        uploads: &[Upload],
         (replicas, tls): (usize, bool),
         stop: &Stop,
         quiet: bool,
@@ -123,24 +144,63 @@ impl Machines {
             say!("Checking {}.", counted(list.hosts.len(), "host"));
         }
         let program = fs::read(binary).map_err(ResultsError::io("read", binary))?;
+        let (surveying, programs) = (Arc::clone(&hosts), uploads.to_vec());
         let checking = blocking(move || {
-            hosts.connect(&list, program, quiet)?;
-            hosts.survey(&list, replicas, files.as_ref())
+            surveying.connect(&list, program, quiet)?;
+            surveying.survey(&list, replicas, files.as_ref(), &programs)
         });
-        let survey = match (stop.unless_stopped(checking).await, machines.lost()) {
-            (_, Some(lost)) => return Err(lost.into()),
-            (None, None) => return Err(JobError::in_run("hosts")(RunError::Interrupted)),
-            (Some(survey), None) => machines.survey.insert(survey?),
-        };
+        let survey = machines.unless_ended(stop, checking).await??;
         note_distances(&survey.testbed);
-        overview::show(survey, replicas, quiet);
+        overview::show(&survey, replicas, quiet);
+        machines.survey = Some(survey);
         if replicas > serving {
             say!(
                 "warning: {replicas} replicas run on {}, so some share a processor and a disk",
                 counted(serving, "host")
             );
         }
+        if !uploads.is_empty() {
+            let installing = machines.install(hosts, uploads, replicas, quiet);
+            machines.unless_ended(stop, installing).await??;
+        }
         Ok(Arc::new(machines))
+    }
+
+    /// Waits for a step of the preparation, unless the user interrupts it or a host is lost.
+    async fn unless_ended<T>(&self, stop: &Stop, step: impl Future<Output = T>) -> Result<T, JobError> {
+        match (stop.unless_stopped(step).await, self.lost()) {
+            (_, Some(lost)) => Err(lost.into()),
+            (None, None) => Err(JobError::in_run("hosts")(RunError::Interrupted)),
+            (Some(done), None) => Ok(done),
+        }
+    }
+
+    /// Uploads the programs, and starts a cluster of each with the job's most `replicas`. Otherwise a program that cannot run
+    /// on a host would fail in every run of a suite, one after the other.
+    async fn install(
+        &self,
+        hosts: Arc<Hosts>,
+        uploads: &[Upload],
+        replicas: usize,
+        quiet: bool,
+    ) -> Result<(), JobError> {
+        let all = uploads.to_vec();
+        blocking(move || hosts.install(&all, replicas, quiet)).await?;
+        for upload in uploads {
+            let system = System::File(upload.file);
+            if !quiet {
+                say!("Checking that {system} starts on the hosts.");
+            }
+            let spec = Spec {
+                system,
+                replicas,
+                ..Spec::default()
+            };
+            let failed = JobError::in_run(system.name());
+            let started = self.start(spec, None, Path::new("")).await;
+            started.map_err(&failed)?.kill_all().await.map_err(failed)?;
+        }
+        Ok(())
     }
 
     /// Returns machines that need no further preparation.

@@ -1,6 +1,6 @@
 //! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the steps of one run, `machines.rs` the machines that it
 //! runs on, and `generator.rs` its way to the generator's host. `goals.rs` judges the results, and `recordings.rs` guards the replayed files.
-//! `install.rs` brings a user's program to the hosts. `pilot/` finds the times of the runs. This file has the result directory, and the nonce in all names.
+//! `pilot/` finds the times of the runs. This file has the result directory, and the nonce in all names.
 
 pub mod bench;
 mod descriptors;
@@ -8,7 +8,6 @@ mod error;
 pub mod find_max;
 pub mod generator;
 pub mod goals;
-mod install;
 pub mod load;
 mod machines;
 mod pilot;
@@ -18,7 +17,6 @@ pub mod run;
 pub mod stress;
 mod system_files;
 
-use std::fs;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
@@ -53,15 +51,6 @@ pub(crate) fn result_dir(out: Option<&Path>, name: &str) -> Result<ResultDir, Re
         Some(path) => pilot::clear_leftovers(path).and_then(|()| ResultDir::create_at(path)),
         None => ResultDir::create(Path::new(RESULTS), name, SystemTime::now()),
     }
-}
-
-/// Creates the directory for the replicas' data in a new result directory.
-///
-/// # Errors
-/// When it cannot be created.
-pub(crate) fn create_data_dir(results: &ResultDir) -> Result<(), ResultsError> {
-    let path = results.path().join(DATA);
-    fs::create_dir(&path).map_err(ResultsError::io("make", &path))
 }
 
 /// Draws the nonce that tells this job's users, rooms and messages from those of all others: eight

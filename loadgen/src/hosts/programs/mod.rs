@@ -5,7 +5,7 @@
 //! ⚠ Only the user's command tells an agent of a program. All other messages have only the program's name.
 //! So no suite and no result can bring a command line along.
 
-mod copy;
+pub(super) mod copy;
 mod selection;
 pub(super) mod start;
 
@@ -34,15 +34,6 @@ const DIRECTORY: &str = "programs";
 pub(crate) struct Upload {
     pub(crate) file: &'static SystemFile,
     selection: Selection,
-}
-
-/// What the user's command asks of an agent before the first run.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) enum Installation {
-    /// Names all programs of the job. Every agent gets this once, also a generator's.
-    Announce(Vec<Description>),
-    /// Writes files of the program with this name.
-    Write(String, Vec<copy::Item>),
 }
 
 /// A [`SystemFile`] without its directory, which is another on each host.
@@ -107,7 +98,7 @@ impl Upload {
         format!("{files} of {} ({bytes})", self.file.name)
     }
 
-    fn description(&self) -> Description {
+    pub(super) fn description(&self) -> Description {
         Description {
             name: self.file.name.clone(),
             path: self.file.path.display().to_string(),
@@ -138,27 +129,24 @@ impl Description {
     }
 }
 
-impl Installation {
-    /// Carries the request out for the agent that has these `hosts` and this `workspace`.
-    pub(super) fn carry_out(self, hosts: &Hosts, workspace: &Path) -> Result<(), String> {
-        match self {
-            Installation::Announce(programs) => {
-                let parent = workspace.join(DIRECTORY);
-                let systems = programs.into_iter().map(|it| it.into_system(&parent));
-                let known = hosts.programs.set(systems.collect::<Result<_, _>>()?);
-                known.map_err(|_| "the agent knows its programs already".to_owned())
-            }
-            Installation::Write(name, items) => {
-                let file = hosts.system(&name)?.file();
-                let directory = &file.ok_or("a built-in system has no files")?.directory;
-                items.iter().try_for_each(|item| item.write(directory))
-            }
-        }
-    }
-}
-
 impl Hosts {
-    /// Tells all agents of the programs, and copies their files to the hosts of the first `replicas` replicas.
+    /// Makes the user's programs known to the agent that has this `workspace`.
+    pub(super) fn learn(&self, programs: Vec<Description>, workspace: &Path) -> Result<(), String> {
+        let parent = workspace.join(DIRECTORY);
+        let systems = programs.into_iter().map(|it| it.into_system(&parent));
+        let systems = systems.collect::<Result<_, _>>()?;
+        self.programs.get_or_init(|| systems);
+        Ok(())
+    }
+
+    /// Writes files of the program with this name, on an agent's host.
+    pub(super) fn write_files(&self, name: &str, items: &[copy::Item]) -> Result<(), String> {
+        let file = self.system(name)?.file();
+        let directory = &file.ok_or("a built-in system has no files")?.directory;
+        items.iter().try_for_each(|item| item.write(directory))
+    }
+
+    /// Copies the files of the programs to the hosts of the first `replicas` replicas.
     pub(crate) fn install(
         &self,
         uploads: &[Upload],
@@ -167,11 +155,6 @@ impl Hosts {
     ) -> Result<(), HostError> {
         let systems = uploads.iter().map(|it| System::File(it.file));
         self.programs.get_or_init(|| systems.collect());
-        let all = Vec::from_iter(0..self.roster.names.len());
-        self.ask_all::<()>(&all, |_| {
-            let programs = uploads.iter().map(Upload::description);
-            Request::Install(Installation::Announce(programs.collect()))
-        })?;
         let mut serving = self.roster.for_replicas();
         serving.truncate(replicas);
         for upload in uploads {
@@ -183,8 +166,7 @@ impl Hosts {
             all_or_problems(in_parallel(&serving, |host| {
                 for batch in copy::batches(&upload.file.directory, &upload.selection) {
                     let (items, bytes) = batch.map_err(|why| self.failed(*host, why))?;
-                    let write = Installation::Write(upload.file.name.clone(), items);
-                    self.ask::<()>(*host, Request::Install(write))?;
+                    self.ask::<()>(*host, Request::Install(upload.file.name.clone(), items))?;
                     meter.advance(bytes);
                 }
                 Ok(())

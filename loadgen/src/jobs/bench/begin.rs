@@ -11,7 +11,7 @@ use telegraft_generator::engine::Stop;
 use super::agenda::Agenda;
 use super::plan::Plan;
 use super::{Job, baseline, checks, lengths, pilots, programs};
-use crate::jobs::{JobError, Workplace, create_data_dir, new_nonce, result_dir, system_files};
+use crate::jobs::{JobError, Workplace, system_files};
 
 pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<Agenda, JobError> {
     let mut plan = Plan::new(job, open_suite(job)?)?;
@@ -22,9 +22,8 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<Agenda, JobError
     let (machines, mut installed) = programs::get_ready(job, &mut plan, stop).await?;
     installed.extend(baseline);
 
-    let results = result_dir(job.out.as_deref(), &plan.suite.name)?;
-    create_data_dir(&results)?;
-    let mut workplace = Workplace::new(machines, results, new_nonce()?, stop.clone(), job.quiet);
+    let (out, name) = (job.out.as_deref(), &plan.suite.name);
+    let mut workplace = Workplace::create(machines, out, name, stop.clone(), job.quiet)?;
     let probed = workplace.probe(&job.build, plan.measured_time()).await?;
     pilots::fit(&mut plan, &workplace, &installed).await?;
 

@@ -27,11 +27,8 @@ pub(super) async fn get_ready(
     let stressed = plan.stress_left().next().map_or(1, |run| run.extent().0);
     let replicas = runs.iter().map(|it| it.replicas).fold(stressed, usize::max);
     let tls = job.needs_tls() || runs.iter().any(|it| it.tls == Tls::On);
-    let hosts = job.hosts.as_ref();
-    let machines = Machines::prepare(&job.binary, hosts, (replicas, tls), stop, job.quiet).await?;
-    machines
-        .install(&plan.uploads, replicas, stop, job.quiet)
-        .await?;
+    let (hosts, needs) = (job.hosts.as_ref(), (replicas, tls));
+    let machines = Machines::prepare(&job.binary, hosts, &plan.uploads, needs, stop, job.quiet).await?;
     let clusters = runs.iter().map(|it| (it.system, it.replicas, &it.added));
     warn_of_timeouts(machines.testbed(), &Vec::from_iter(clusters));
     let installed = find_programs(plan, &job.programs, &machines)?;

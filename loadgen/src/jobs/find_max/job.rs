@@ -13,7 +13,7 @@ use telegraft_formats::results::searches::UNFINISHED;
 use telegraft_formats::results::{BuildInfo, ResultsError};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::suite;
-use telegraft_formats::suite::{HostList, JobOptions, Overrides, RunSettings, Suite, SuiteError};
+use telegraft_formats::suite::{HostList, Overrides, RunSettings, Suite, SuiteError};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Arrival, Share, Slo, Tls};
 use telegraft_generator::driver::telegraft::target::TargetCluster;
@@ -31,8 +31,7 @@ use crate::jobs::load::{check_seen, single_run_suite};
 use crate::jobs::pilot::Given;
 use crate::jobs::run::generators;
 use crate::jobs::{
-    JobError, Machines, Progress, SearchError, Workplace, create_data_dir, generator, new_nonce,
-    result_dir, system_files,
+    JobError, Machines, Progress, SearchError, Workplace, generator, system_files,
 };
 
 /// The default length of a probe, without its warm-up.
@@ -136,7 +135,6 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     };
     options.check()?;
     overrides.rate = Some(start_per_s);
-    overrides.systems = Some(vec![job.system]);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
     check_seen(&own, job.system, Share::WHOLE, suite.duration)?;
@@ -224,17 +222,14 @@ async fn find(job: Job, stop: Stop) -> Result<SearchResult, JobError> {
         say!("{warning}");
     }
     let needs = (replicas.max(1), suite.sweep.tls() == Some(Tls::On));
-    let machines = Machines::prepare(binary, job.hosts.as_ref(), needs, &stop, quiet).await?;
-    machines.install(&uploads, replicas, &stop, quiet).await?;
+    let hosts = job.hosts.as_ref();
+    let machines = Machines::prepare(binary, hosts, &uploads, needs, &stop, quiet).await?;
     let added = suite.sweep.added();
     warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
-    let nonce = new_nonce()?;
-    let results = result_dir(job.out.as_deref(), &suite.name)?;
-    system_files::copy(&suite.systems, &results)?;
-    results.write_suite(&suite::stored_text(&suite, &JobOptions::default(), &nonce))?;
-    results.write(UNFINISHED, b"")?;
-    create_data_dir(&results)?;
-    let mut place = Workplace::new(machines, results, nonce, stop, quiet);
+    let mut place = Workplace::create(machines, job.out.as_deref(), &suite.name, stop, quiet)?;
+    system_files::copy(&suite.systems, &place.results)?;
+    place.results.write_suite(&place.suite_text(&suite))?;
+    place.results.write(UNFINISHED, b"")?;
     let length = suite.duration * USUAL_PROBES;
     let probed = place.probe(&job.build, length).await?;
     place.record(&probed)?;
@@ -326,11 +321,7 @@ impl SearchRuns {
         };
         if self.given.needs_pilot(system, &prober.workload) {
             prober.fit_times(self.given).await?;
-            place.results.write_suite(&suite::stored_text(
-                &prober.suite,
-                &JobOptions::default(),
-                &place.nonce,
-            ))?;
+            place.results.write_suite(&place.suite_text(&prober.suite))?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
         let searched = search(self.options, probe).await;

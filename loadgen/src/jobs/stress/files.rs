@@ -2,37 +2,13 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use telegraft_cluster::node::Retention;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_formats::workload::Tls;
-use telegraft_generator::engine::Stop;
 
 use super::plan::Plan;
-use super::{StressError, config};
-use crate::jobs::{Machines, Workplace, create_data_dir, new_nonce, result_dir, system_files};
 use crate::launch::Spec;
-
-/// Creates the result directory and writes the files that are known before the run.
-pub(super) fn prepare(
-    plan: &Plan,
-    machines: Arc<Machines>,
-    stop: Stop,
-) -> Result<Workplace, StressError> {
-    let results = result_dir(plan.job.out.as_deref(), "stress")?;
-    create_data_dir(&results)?;
-    let nonce = new_nonce()?;
-    system_files::copy(&[plan.job.system], &results)?;
-    results.write_suite(&config::text(plan, &nonce))?;
-    Ok(Workplace::new(
-        machines,
-        results,
-        nonce,
-        stop,
-        plan.job.quiet,
-    ))
-}
 
 pub(super) fn run_id(plan: &Plan) -> String {
     let (system, replicas) = (plan.job.system, plan.job.replicas);

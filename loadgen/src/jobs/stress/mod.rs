@@ -151,21 +151,20 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let uploads = job.uploads()?;
     let plan = Plan::of_job(job)?;
     let stop = Stop::default();
+    let (job, hosts) = (&plan.job, plan.job.hosts.as_ref());
     let checking = async {
-        let (job, system, links) = (&plan.job, plan.job.system, plan.links());
+        let (system, links) = (job.system, plan.links());
         system_files::check(system, job.replicas, links, &job.binary, &stop, job.quiet).await?;
         let needs = (job.replicas, plan.has_tls());
-        let machines =
-            Machines::prepare(&job.binary, job.hosts.as_ref(), needs, &stop, job.quiet).await?;
-        machines
-            .install(&uploads, job.replicas, &stop, job.quiet)
-            .await?;
-        Ok::<_, JobError>(machines)
+        Machines::prepare(&job.binary, hosts, &uploads, needs, &stop, job.quiet).await
     };
     let machines = stop.on(interrupt(), checking).await?;
-    let cluster = (plan.job.system, plan.job.replicas, &plan.job.added);
+    let cluster = (job.system, job.replicas, &job.added);
     warn_of_timeouts(machines.testbed(), &[cluster]);
-    let place = files::prepare(&plan, machines, stop.clone())?;
+    let place = Workplace::create(machines, job.out.as_deref(), "stress", stop.clone(), job.quiet)?;
+    system_files::copy(&[job.system], &place.results)?;
+    let config = config::text(&plan, &place.nonce);
+    place.results.write_suite(&config)?;
     let history = files::history(&plan, &place.results);
     let mut work = boxed(plan, place);
     tokio::select! {
