@@ -126,15 +126,9 @@ impl<'a> Injector<'a> {
         !self.full.is_empty()
     }
 
-    pub(crate) async fn kill(&mut self, id: NodeId) -> Result<(), FaultError> {
-        self.cluster.kill(id).await.map_err(cannot("kill", id))?;
-        self.down.insert(id);
-        Ok(())
-    }
-
     /// Kills replicas in the same moment, so that none of them goes on serving. An error names the first.
-    pub(crate) async fn kill_together(&mut self, ids: &[NodeId]) -> Result<(), FaultError> {
-        let killed = self.cluster.kill_together(ids).await;
+    pub(crate) async fn kill(&mut self, ids: &[NodeId]) -> Result<(), FaultError> {
+        let killed = self.cluster.kill(ids).await;
         killed.map_err(cannot("kill", ids.first().copied().unwrap_or_default()))?;
         self.down.extend(ids);
         Ok(())

@@ -187,7 +187,7 @@ impl Injection<'_> {
         match fault.action {
             FaultAction::Kill => {
                 self.injector.record(EventKind::Kill, id, role);
-                self.injector.kill(id).await?;
+                self.injector.kill(&[id]).await?;
             }
             FaultAction::Pause => {
                 self.injector.record(EventKind::Pause, id, role);
@@ -208,7 +208,7 @@ impl Injection<'_> {
                 return Ok(added);
             }
             FaultAction::Replace => {
-                self.injector.kill(id).await?;
+                self.injector.kill(&[id]).await?;
                 self.outsiders.insert(id);
                 let added = self.add(Some(id))?;
                 self.injector

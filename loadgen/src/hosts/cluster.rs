@@ -250,11 +250,7 @@ impl Launcher for OnHosts {
         self.hosts.lost().is_some()
     }
 
-    fn kill(&mut self, id: NodeId) -> Launching<'_> {
-        self.control(id, |id| Step::Kill(vec![id]))
-    }
-
-    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
+    fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
         let hosts = Arc::clone(&self.hosts);
         let placed = ids
             .iter()
@@ -287,10 +283,6 @@ impl Launcher for OnHosts {
         self.placement.push(host);
         self.replicas.push(replica.clone());
         Ok(replica)
-    }
-
-    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
-        self.set_links(&[(from, to, fault)])
     }
 
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {

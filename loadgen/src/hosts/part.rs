@@ -70,7 +70,7 @@ impl Part {
                 local.cluster.learn_of(all);
                 return local.add().map(json);
             }
-            Step::Kill(ids) => runtime.block_on(local.kill_together(&ids)),
+            Step::Kill(ids) => runtime.block_on(local.kill(&ids)),
             Step::Terminate(id) => runtime.block_on(local.terminate(id)),
             Step::Restart(id) => runtime.block_on(local.restart(id)),
             Step::Pause(id) => runtime.block_on(local.pause(id)),

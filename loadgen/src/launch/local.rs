@@ -61,12 +61,7 @@ impl Launcher for Local {
         self.cluster.limit_cpus(cpus, measured)
     }
 
-    fn kill(&mut self, id: NodeId) -> Launching<'_> {
-        self.cpu_s();
-        Box::pin(self.cluster.kill(id))
-    }
-
-    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
+    fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
         self.cpu_s();
         Box::pin(self.cluster.kill_together(ids))
     }
@@ -92,8 +87,12 @@ impl Launcher for Local {
         self.cluster.add()
     }
 
-    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError> {
-        self.cluster.set_link(from, to, together(self.delay, fault))
+    fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
+        let mut outcome = Ok(());
+        for &(from, to, fault) in links {
+            outcome = outcome.and(self.cluster.set_link(from, to, together(self.delay, fault)));
+        }
+        outcome
     }
 
     fn link_counts(&self) -> Result<LinkCounts, LocalError> {

@@ -60,11 +60,8 @@ pub(crate) trait Launcher: Send + Sync {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Sends SIGKILL, and waits until the process is gone.
-    fn kill(&mut self, id: NodeId) -> Launching<'_>;
-
-    /// Like [`kill`](Self::kill), for several replicas in the same moment.
-    fn kill_together<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a>;
+    /// Sends SIGKILL to these replicas in the same moment, and waits until their processes are gone.
+    fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a>;
 
     /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end cleanly.
     fn terminate(&mut self, id: NodeId) -> Launching<'_>;
@@ -81,16 +78,19 @@ pub(crate) trait Launcher: Send + Sync {
     /// Starts a new replica, which is no member yet.
     fn add(&mut self) -> Result<Replica, LocalError>;
 
-    /// Sets the fault of a link. It adds to the delay that all links of the cluster have.
-    fn set_link(&mut self, from: NodeId, to: NodeId, fault: LinkFault) -> Result<(), LocalError>;
+    /// Sets the faults of links. They add to the delay that all links of the cluster have. If one fails, it sets the rest and
+    /// returns the first error.
+    fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError>;
 
-    /// Sets the faults of several links. If one fails, it sets the rest and returns the first error.
-    fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
-        let mut outcome = Ok(());
-        for &(from, to, fault) in links {
-            outcome = outcome.and(self.set_link(from, to, fault));
+    /// Gives all links the same fault.
+    fn set_all_links(&mut self, fault: LinkFault) -> Result<(), LocalError> {
+        let ids = Vec::from_iter(self.replicas().iter().map(|it| it.id));
+        let mut links = Vec::new();
+        for &from in &ids {
+            let others = ids.iter().filter(|to| **to != from);
+            links.extend(others.map(|&to| (from, to, fault)));
         }
-        outcome
+        self.set_links(&links)
     }
 
     /// Returns what the links have done so far.
@@ -125,12 +125,7 @@ pub(crate) trait Launcher: Send + Sync {
 /// Gives all links the delay that the cluster was started with.
 pub(crate) fn delay_links(cluster: &mut dyn Launcher, delay: LinkFault) -> Result<(), LocalError> {
     if delay != LinkFault::default() {
-        let ids: Vec<NodeId> = cluster.replicas().iter().map(|each| each.id).collect();
-        for from in &ids {
-            for to in ids.iter().filter(|to| *to != from) {
-                cluster.set_link(*from, *to, LinkFault::default())?;
-            }
-        }
+        cluster.set_all_links(LinkFault::default())?;
     }
     Ok(())
 }

@@ -183,9 +183,7 @@ async fn check_once(
     links: Links,
     binary: &Path,
 ) -> Result<bool, InterfaceError> {
-    let directory = tempfile::Builder::new()
-        .prefix("telegraft-check-")
-        .tempdir();
+    let directory = tempfile::TempDir::with_prefix("telegraft-check-");
     let directory = directory.map_err(InterfaceError::Directory)?;
     let options = LocalOptions {
         replicas,

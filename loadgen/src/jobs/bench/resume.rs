@@ -54,14 +54,8 @@ pub(super) async fn interrupted_suite(
         (workplace.machines, installed) = programs::get_ready(job, &mut plan, stop).await?;
         installed.extend(baseline);
         let probed = workplace.probe(&job.build, plan.measured_time()).await?;
-        let missing = plan.ids_left();
-        record_environment(&workplace.results, &probed, &missing, &plan.finished)?;
-        record_hosts(
-            &workplace.results,
-            &workplace.machines,
-            &missing,
-            &plan.finished,
-        )?;
+        record_environment(&workplace.results, &probed, &plan)?;
+        record_hosts(&workplace, &plan)?;
     }
     Ok(Agenda {
         plan,
@@ -159,15 +153,13 @@ fn keep_connections(results: &ResultDir, runs: &mut [Planned]) -> Result<(), Res
     Ok(())
 }
 
-/// Records the machine and the build that measure the `missing` runs. Warns the user if they differ
+/// Records the machine and the build that measure the missing runs. Warns the user if they differ
 /// from those of the finished runs.
 fn record_environment(
     results: &ResultDir,
     probed: &Probed,
-    missing: &BTreeSet<String>,
-    finished: &BTreeSet<String>,
-) -> Result<(), ResultsError> {
-    if finished.is_empty() && !results.path().join("environment.json").exists() {
+plan: &Plan) -> Result<(), ResultsError> {
+    if plan.finished.is_empty() && !results.path().join("environment.json").exists() {
         return results.write_probed(probed);
     }
     let now = &probed.environment;
@@ -186,20 +178,16 @@ fn record_environment(
     }
     results.add_environment(&LaterEnvironment {
         environment: now.clone(),
-        runs: missing.iter().cloned().collect(),
+        runs: Vec::from_iter(plan.ids_left()),
     })
 }
 
-/// Records the hosts that run the replicas of the `missing` runs. Warns the user if they differ from those of the finished
+/// Records the hosts that run the replicas of the missing runs. Warns the user if they differ from those of the finished
 /// runs.
-fn record_hosts(
-    results: &ResultDir,
-    machines: &Machines,
-    missing: &BTreeSet<String>,
-    finished: &BTreeSet<String>,
-) -> Result<(), ResultsError> {
+fn record_hosts(workplace: &Workplace, plan: &Plan) -> Result<(), ResultsError> {
+ let (results, machines) = (&workplace.results, &workplace.machines);
     // Without finished runs, no result depends on the earlier hosts.
-    let first = results.read_testbed()?.filter(|_| !finished.is_empty());
+    let first = results.read_testbed()?.filter(|_| !plan.finished.is_empty());
     let Some((first, mut now)) = first.zip(machines.testbed().cloned()) else {
         return machines.record(results);
     };
@@ -218,6 +206,6 @@ fn record_hosts(
     }
     let lines = String::from_iter(changes.iter().map(|it| format!("\n  {}", printable(it))));
     say!("The suite is resumed on other hosts. {advice}:{lines}");
-    now.runs = missing.iter().cloned().collect();
+    now.runs = Vec::from_iter(plan.ids_left());
     results.write_testbed(&now)
 }

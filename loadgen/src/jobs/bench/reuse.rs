@@ -165,7 +165,9 @@ impl Reuse {
                 earlier = preheat.preheat_cluster(self.preheat).await?;
             }
             run.stop.unless_stopped(cluster.catch_up()).await;
-            cluster.delay_links(planned)?;
+            if let Some(delay) = link_delay(planned) {
+ cluster.launcher.set_all_links(delay)?;
+}
             bench.measure(&run, &mut *cluster.launcher, progress).await
         };
         let outcome = Box::pin(measuring).await;
@@ -276,19 +278,6 @@ impl Shared {
         };
         // A follower that stays behind would do so on a fresh cluster too, so the run goes on.
         let _ = timeout(CATCH_UP, waiting).await;
-    }
-
-    /// Gives all links the delay of the run, if it has one.
-    fn delay_links(&mut self, planned: &Planned) -> Result<(), RunError> {
-        let Some(delay) = link_delay(planned) else {
-            return Ok(());
-        };
-        let ids = Vec::from_iter(self.launcher.replicas().iter().map(|it| it.id));
-        let pairs = ids
-            .iter()
-            .flat_map(|from| ids.iter().map(move |to| (*from, *to, delay)));
-        let links = Vec::from_iter(pairs.filter(|(from, to, _)| from != to));
-        Ok(self.launcher.set_links(&links)?)
     }
 }
 

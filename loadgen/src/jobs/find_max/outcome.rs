@@ -6,6 +6,7 @@ use serde::Serialize;
 use telegraft_formats::results::{ProbeRow, ResultDir};
 use telegraft_formats::suite::{Suite, goals, inline_workloads};
 use telegraft_formats::systems::System;
+use telegraft_formats::workload::counted;
 
 use super::report::table_with;
 use super::{FoundMax, Limit};
@@ -106,8 +107,7 @@ pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
     let workload = &suite.workloads[0];
     let of = match replicas {
         0 => String::new(),
-        1 => ", 1 replica".to_owned(),
-        many => format!(", {many} replicas"),
+        some => format!(", {}", counted(some, "replica")),
     };
     let mut title = format!("{} on {system}{of}", workload.name);
     if let Some(cpus) = suite.sweep.added().cpus() {

@@ -222,14 +222,8 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 /// Judges from a run whether its rate meets the SLO.
 fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     let judgement = &done.judgement;
-    let counts = all(&done.audited.measured.collected.total);
-    let seconds = done
-        .audited
-        .measured
-        .window
-        .length()
-        .as_secs_f64()
-        .max(1e-3);
+    let total = &done.audited.measured.collected.total;
+    let (counts, seconds) = (all(total), done.audited.measured.seconds());
     let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
     let (kept_up, wrong) = match judgement.flaw {
         Some(Flaw::GeneratorSaturated | Flaw::ScheduleMissed | Flaw::NothingDue) => (false, false),
@@ -238,7 +232,6 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
     };
     // A short probe may contain no operation of a rare kind. Ignore the SLO of such a kind, because the rate did not cause the
     // miss.
-    let total = &done.audited.measured.collected.total;
     let absent = Kind::ALL
         .iter()
         .filter(|kind| total[kind.index()].due() == 0);

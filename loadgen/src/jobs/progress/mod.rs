@@ -4,7 +4,7 @@ mod status;
 
 use std::io::{self, Write as _};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -16,6 +16,7 @@ use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;
 
 use super::Lengths;
+use crate::hosts::lock;
 
 /// How often the bars are drawn while nothing is reported.
 pub(super) const REDRAW: Duration = Duration::from_millis(250);
@@ -47,10 +48,6 @@ struct Screen {
 }
 
 impl Screen {
-    fn lock(shared: &Mutex<Screen>) -> MutexGuard<'_, Screen> {
-        shared.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn draw(&mut self) {
         let (status, now) = (&self.status, Instant::now());
         match &mut self.shown {
@@ -108,7 +105,7 @@ impl Progress {
             // Without the thread, each report still draws the screen; ignore the error.
             let _ = thread::Builder::new().spawn(move || {
                 while dropped.recv_timeout(REDRAW) == Err(RecvTimeoutError::Timeout) {
-                    Screen::lock(&screen).draw();
+                    lock(&screen).draw();
                 }
             });
         }
@@ -116,14 +113,14 @@ impl Progress {
     }
 
     fn update(&self, change: impl FnOnce(&mut Status)) {
-        let mut screen = Screen::lock(&self.screen);
+        let mut screen = lock(&self.screen);
         change(&mut screen.status);
         screen.draw();
     }
 
     /// Reports that the next run begins.
     pub(crate) fn begin(&mut self, title: &str, lengths: Lengths) {
-        let Screen { shown, status } = &mut *Screen::lock(&self.screen);
+        let Screen { shown, status } = &mut *lock(&self.screen);
         let now = Instant::now();
         status.begin(title, lengths, now);
         if let Display::Lines { printed } = shown {
@@ -160,7 +157,7 @@ impl Progress {
 
     /// Reports the summary of a finished run.
     pub(crate) fn done(&self, summary: &str) {
-        match &mut Screen::lock(&self.screen).shown {
+        match &mut lock(&self.screen).shown {
             Display::Nowhere => {}
             Display::Lines { printed } => {
                 *printed = None;
@@ -173,14 +170,14 @@ impl Progress {
 
     /// Reports the summary of one of many short runs. A terminal does not show it, because it would scroll without pause.
     pub(crate) fn done_briefly(&self, summary: &str) {
-        if matches!(Screen::lock(&self.screen).shown, Display::Lines { .. }) {
+        if matches!(lock(&self.screen).shown, Display::Lines { .. }) {
             self.done(summary);
         }
     }
 
     /// Removes the bars at the end of the job, and ends the lines of the current run.
     pub(crate) fn finish(&self) {
-        match &mut Screen::lock(&self.screen).shown {
+        match &mut lock(&self.screen).shown {
             Display::Nowhere => {}
             Display::Lines { printed } => *printed = None,
             Display::Bars { suite, run, .. } => {

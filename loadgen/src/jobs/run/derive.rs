@@ -90,7 +90,7 @@ fn row(
         Origin::Running { clock_offset_s } => (None, *clock_offset_s),
     };
     let (machine, busiest_host) = busiest_machine(audited);
-    let seconds = measured.window.length().as_secs_f64().max(1e-3);
+    let seconds = measured.seconds();
     let p99 = |histogram: &Histogram<u64>| {
         (!histogram.is_empty()).then(|| histogram.value_at_quantile(0.99))
     };
@@ -155,7 +155,7 @@ fn row(
 }
 
 fn generators(run: &Run, measured: &Measured) -> Vec<GeneratorRow> {
-    let seconds = measured.window.length().as_secs_f64().max(1e-3);
+    let seconds = measured.seconds();
     let parts = measured.totals.parts.iter();
     let rows = parts.filter_map(|part| {
         let row = part.counts.run_row(Operation::All, seconds);
@@ -270,10 +270,8 @@ fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
 
 /// Returns the processor time of the replicas within the window, in seconds. Without a launcher, only the scrapes show it.
 fn cluster_cpu_s(
-    Audited {
-        measured, facts, ..
-    }: &Audited,
-) -> f64 {
+audited: &Audited) -> f64 {
+    let (measured, facts) = (&audited.measured, &audited.facts);
     if let Some(injected) = &facts.injected {
         return injected.used.cpu_s;
     }
@@ -287,10 +285,8 @@ fn cluster_cpu_s(
 /// replicas, and all of them on this machine.
 fn share_of_others(
     run: &Run,
-    Audited {
-        measured, facts, ..
-    }: &Audited,
-) -> Option<f64> {
+audited: &Audited) -> Option<f64> {
+    let (measured, facts) = (&audited.measured, &audited.facts);
     let injected = facts
         .injected
         .as_ref()

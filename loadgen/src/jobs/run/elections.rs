@@ -172,7 +172,7 @@ impl ElectionRunner<'_> {
         }
         let cannot = |action| move |source| FaultError::Replica { action, id, source };
         // The signal leaves when this future is first polled. The process takes a while to end, and the clock runs meanwhile.
-        let killing = cluster.kill(id);
+        let killing = cluster.kill(std::slice::from_ref(&id));
         let timing = stop.unless_stopped(self.time(&survivors, (id, old.1), Instant::now()));
         let (killed, row) = tokio::join!(killing, timing);
         killed.map_err(cannot("kill"))?;

@@ -87,6 +87,13 @@ pub struct Measured {
     pub processors: Option<usize>,
 }
 
+impl Measured {
+    /// Returns the measured time in seconds. It is at least a millisecond, because rates are divided by it.
+    pub(crate) fn seconds(&self) -> f64 {
+        self.window.length().as_secs_f64().max(1e-3)
+    }
+}
+
 /// What a generator measures over a whole load.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct GeneratorTotals {

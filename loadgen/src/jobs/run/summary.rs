@@ -15,21 +15,14 @@ const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
 pub(crate) fn summary(run: &Run, done: &Done) -> String {
-    let (
-        Audited {
-            measured,
-            facts,
-            audit,
-            ..
-        },
-        judgement,
-    ) = (&done.audited, &done.judgement);
+    let (audited, judgement) = (&done.audited, &done.judgement);
+    let (measured, facts) = (&audited.measured, &audited.facts);
     let mark = if judgement.flaw.is_some() { "⚠ " } else { "" };
     let mut line = format!(
         "{mark}{}: {}, audit {}, {}",
         run.planned.id,
         numbers(measured),
-        audit_text(run.settings().replicas, audit),
+        audit_text(run.settings().replicas, &audited.audit),
         judgement.verdict().name(),
     );
     if !judgement.reason.is_empty() {
@@ -53,7 +46,7 @@ pub(crate) fn summary(run: &Run, done: &Done) -> String {
             times.due()
         ));
     }
-    if let Some(outage) = Outage::of(&done.audited) {
+    if let Some(outage) = Outage::of(audited) {
         let bound = outage.unended_from_ms.map_or("", |_| "more than ");
         let text = format!(
             "; {bound}{:.2} s without a successful write after a fault",
@@ -131,7 +124,7 @@ fn numbers(measured: &Measured) -> String {
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(
         "{:.0}/s, p50 {}, p99 {}, {} missed",
-        counts.completed / measured.window.length().as_secs_f64().max(1e-3),
+        counts.completed / measured.seconds(),
         at(500),
         at(990),
         counts.missed(),

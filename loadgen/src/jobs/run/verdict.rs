@@ -261,10 +261,8 @@ pub(crate) fn misses(
 /// Whether an open loop kept completing less than it offered. What follows a planned fault is the fault's effect.
 pub(super) fn is_overloaded(
     run: &Run,
-    Audited {
-        measured, facts, ..
-    }: &Audited,
-) -> bool {
+audited: &Audited) -> bool {
+    let (measured, facts) = (&audited.measured, &audited.facts);
     let first_fault = facts.faults().first().map(|(at, _)| *at);
     let mut window = measured.window;
     window.to = window.to.min(first_fault.unwrap_or(window.to));
@@ -282,9 +280,7 @@ pub(super) fn is_overloaded(
 
 /// Returns the text for the column `steady`, and how the run was not steady.
 pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>) {
-    let Audited {
-        measured, facts, ..
-    } = audited;
+    let (measured, facts) = (&audited.measured, &audited.facts);
     if let Some(why) = why_not_judged(run.workload(), facts) {
         return (format!("not judged: {why}"), None);
     }

@@ -123,7 +123,7 @@ impl Nemesis<'_> {
         }
         match action {
             Action::Kill(_) => {
-                self.injector.kill_together(&hit).await?;
+                self.injector.kill(&hit).await?;
                 current.had_effect = true;
             }
             Action::Pause(_) => {
