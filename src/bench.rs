@@ -7,6 +7,7 @@ use telegraft_analysis::report::precision_reached;
 use telegraft_formats::results::ResultsError;
 use telegraft_formats::suite::Overrides;
 use telegraft_formats::systems::System;
+use telegraft_formats::workload::counted;
 use telegraft_generator::driver::Programs;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::bench::{self, Job, SuiteTotals};
@@ -285,14 +286,12 @@ fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
     match (outcome.resumed, outcome.runs + outcome.failed) {
         (0, _) => {}
         (kept, 0) if !outcome.interrupted => {
-            notes.push(format!(
-                "Nothing was missing: all {kept} runs were there already."
-            ));
+            let kept = counted(kept, "finished run");
+            notes.push(format!("Nothing was missing: the results have {kept}."));
         }
         (kept, made) => {
-            notes.push(format!(
-                "{kept} runs were there already, {made} were missing."
-            ));
+            let kept = counted(kept, "finished run");
+            notes.push(format!("The resume kept {kept}, and made {made} more."));
         }
     }
     let place = output::shell_word(&outcome.directory);

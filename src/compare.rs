@@ -145,8 +145,8 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
         say!("Not judged: {line}");
     }
     if regressions.without_baseline > 0 {
-        let count = regressions.without_baseline;
-        say!("Not judged: {count} rows without a value in the baseline");
+        let count = counted(regressions.without_baseline, "row");
+        say!("Not judged: {count} without a value in the baseline");
     }
     let limit = Percent(regressions.limit);
     let found = regressions.found.len();

@@ -37,7 +37,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
     let survivor = Survivor::open(&args.data_dir).map_err(|error| match error {
         NodeError::Directory(IdentityError::Empty(path)) => Failure::failed(format!(
-            "{} is no data directory of a replica",
+            "{} is not the data directory of a replica",
             path.display()
         )),
         other => other.into(),

@@ -10,6 +10,7 @@ use telegraft_analysis::report::{
 use telegraft_analysis::write_up::{Outcome, write_up_with};
 use telegraft_cluster::say;
 use telegraft_formats::run_table::Choices;
+use telegraft_formats::workload::counted;
 
 use crate::args::{Format, PercentileArgs};
 use crate::exit::{Exit, Failure};
@@ -341,7 +342,7 @@ fn export_percentiles(args: &Args, out: &Path) -> Result<Exit, Failure> {
         return Err(Failure::failed("there is no histogram to export"));
     }
     if !args.quiet {
-        say!("{} files in {}", done.files.len(), out.display());
+        say!("{} in {}", counted(done.files.len(), "file"), out.display());
     }
     Ok(Exit::Done)
 }

@@ -146,7 +146,7 @@ async fn a_baseline_that_cannot_be_used_is_refused_with_the_reason() {
             1,
             "missing cannot be used: No such file",
         ),
-        (&path_in(dir, ""), &[], 1, "it is no file"),
+        (&path_in(dir, ""), &[], 1, "it is not a file"),
         (&file(dir, "text", "text"), &[], 1, "Permission denied"),
         (&endless, &[], 1, "--version does not name telegraft"),
         (BINARY, &["--systems", "null"], 2, "the suite has none"),

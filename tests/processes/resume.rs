@@ -68,10 +68,8 @@ async fn resume_and_check(dir: &Path, before: &Results) {
 
     let output = run(&["bench", "--resume", &directory]).await.exits_with(0);
     let missing = 4 - kept.len();
-    let line = format!(
-        "{} runs were there already, {missing} were missing",
-        kept.len()
-    );
+    let runs = telegraft_formats::workload::counted(kept.len(), "finished run");
+    let line = format!("The resume kept {runs}, and made {missing} more.");
     assert!(output.stderr.contains(&line), "{}", output.stderr);
     let first_label = format!("[{}/4] ", kept.len() + 1);
     assert!(output.stderr.contains(&first_label), "{}", output.stderr);
@@ -122,7 +120,7 @@ async fn resume_and_check(dir: &Path, before: &Results) {
         .exits_with(0);
     assert_eq!(output.stderr, "");
     let output = run(&["bench", "--resume", &directory]).await.exits_with(0);
-    let line = "Nothing was missing: all 4 runs were there already.";
+    let line = "Nothing was missing: the results have 4 finished runs.";
     assert!(output.stderr.contains(line), "{}", output.stderr);
     assert!(
         !output.stderr.contains("telegraft-1-sends"),

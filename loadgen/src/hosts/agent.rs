@@ -334,7 +334,7 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         return resolve(given)
             .into_iter()
             .find(is_own)
-            .ok_or_else(|| format!("{given:?} is no address of this host. If NAT leads from it to the host, write it as public_address"));
+            .ok_or_else(|| format!("{given:?} is not an address of this host. If NAT leads from it to the host, write it as public_address"));
     }
     // The name may be an alias of ssh, or that of a pod.
     let name = &preparation.roster.names[preparation.own];

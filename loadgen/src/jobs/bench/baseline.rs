@@ -96,7 +96,7 @@ async fn identify(path: &Path) -> io::Result<Installed> {
     // A name without a directory must not be looked up in `PATH`.
     let binary = fs::canonicalize(path)?;
     if !binary.is_file() {
-        return Err(io::Error::other("it is no file"));
+        return Err(io::Error::other("it is not a file"));
     }
     let answer = ask_version(&binary).await?;
     let first_line = answer.lines().next().unwrap_or_default();

@@ -9,7 +9,7 @@ use telegraft_cluster::local::{LinkFault, Links, LocalError};
 use telegraft_cluster::testbed::conditions::Network;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::{Promise, System};
-use telegraft_formats::workload::FaultAction;
+use telegraft_formats::workload::{FaultAction, counted};
 use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Installed};
 use telegraft_generator::plan::Scenario;
@@ -387,7 +387,8 @@ pub(super) fn is_fine(audit: &audit::Verdict) -> bool {
 fn findings(run_id: &str, audit: &audit::Verdict) -> Vec<String> {
     match audit {
         audit::Verdict::Violated(findings) => {
-            let mut notes = vec![format!("{run_id}: {} findings", findings.count())];
+            let count = counted(findings.count() as usize, "finding");
+let mut notes = vec![format!("{run_id}: {count}")];
             let examples = findings.examples().iter();
             notes.extend(examples.map(|finding| format!("  {finding}")));
             notes

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::workload::bounds::MAX_DURATION;
+use telegraft_formats::workload::counted;
 use telegraft_generator::engine::collect::Tick;
 
 use crate::jobs::Lengths;
@@ -115,13 +116,13 @@ impl Status {
         let at =
             |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
         let (rate, p50, p99) = (counts.answered(), at(500), at(990));
-        let errors: u64 = counts.troubles.values().sum();
+        let errors = counted(counts.troubles.values().sum::<u64>() as usize, "error");
         let leader = leader.map_or_else(String::new, |id| format!(", leader {id}"));
         let queued = match tick.queued {
             0 => String::new(),
             queued => format!(", {queued} waiting"),
         };
-        run.doing = format!("{rate}/s, p50 {p50}, p99 {p99}, {errors} errors{queued}{leader}");
+        run.doing = format!("{rate}/s, p50 {p50}, p99 {p99}, {errors}{queued}{leader}");
         if run.rates.len() == CHART_SECONDS {
             run.rates.pop_front();
         }

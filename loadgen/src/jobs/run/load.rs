@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use telegraft_cluster::local::CpuLimiter;
 use telegraft_formats::results::DelayBy;
 use telegraft_formats::systems::Promise;
-use telegraft_formats::workload::Kind;
+use telegraft_formats::workload::{Kind, counted};
 use telegraft_formats::workload::bounds::MIN_BODY_BYTES;
 use telegraft_formats::workload::trace::{RecordError, Recording, RecordingPart};
 use telegraft_generator::driver;
@@ -271,8 +271,8 @@ impl Run {
         let write = move || recording.finish(&|user| names.user(user), &|room| names.room(room));
         match blocking(write).await {
             Ok(it) => Ok(format!(
-                "recorded {} operations in {}",
-                it.steps,
+                "recorded {} in {}",
+                counted(it.steps as usize, "operation"),
                 it.path.display()
             )),
             // An early stop may leave nothing to record. The measurements are still good.

@@ -64,9 +64,9 @@ pub(super) fn text(
     }
     let (reads, checkpoints) = (verdict.refused_as_dropped, verdict.checkpoints_received);
     if reads + checkpoints > 0 {
-        let text = format!(
-            "{reads} reads asked for dropped messages; replicas received {checkpoints} checkpoints"
-        );
+let reads = counted(reads as usize, "read");
+let checkpoints = counted(checkpoints as usize, "checkpoint");
+        let text = format!("{reads} asked for dropped messages; replicas received {checkpoints}");
         lines.push(field("Dropped", &text));
     }
     let faults = verdict.faults.iter().map(|(kind, tally)| {
