@@ -148,6 +148,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             Format::Text if report.details => {
                 format!("{answer}\n{}", report.text(draft, end)?)
             }
+            Format::Text if end.is_empty() => answer,
             Format::Text => format!("{answer}\n{end}\n"),
         })
     };

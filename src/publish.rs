@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use telegraft_analysis::AnalysisError;
 use telegraft_analysis::report::{self, Draft};
 use telegraft_cluster::say;
-use telegraft_formats::results::{Percentile, ResultsError};
+use telegraft_formats::results::{Percentile, ResultDir, ResultsError, RunVerdict};
 
 use crate::args::Format;
 use crate::exit::{Exit, Failure};
@@ -55,6 +55,9 @@ pub(crate) fn finish(
 ) -> Result<Exit, Failure> {
     let directories = [directory.to_owned()];
     let details = report_command(&directories, &["--details"]);
+    // A report without a finished run has no figures, so nothing points to it.
+    let is_empty = !has_finished_run(directory);
+    let text = |draft: &Draft, end: &str| text(draft, if is_empty { "" } else { end });
     let published = publish(&directories, &[], directory, &details, text);
     // Notes and the path are not part of the report, so they go to stderr like the progress.
     for note in notes {
@@ -64,6 +67,12 @@ pub(crate) fn finish(
         say!("Results: {}", directory.display());
     }
     exit.with_output(published)
+}
+
+fn has_finished_run(directory: &Path) -> bool {
+    let runs = ResultDir::open(directory).and_then(|it| it.read_runs());
+    let mut rows = runs.into_iter().flat_map(|it| it.rows);
+    rows.any(|(_, row)| row.verdict != RunVerdict::Interrupted)
 }
 
 /// Writes the report of `directories` into `out`, and prints `text`, even if the report cannot be written.

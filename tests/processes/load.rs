@@ -410,8 +410,9 @@ async fn an_interrupted_load_keeps_what_it_measured() {
     target.wait_for_load().await;
     load.signal(Signal::INT);
     // The advice also fits a run that a lost host has ended.
-    let ended = load.ended().await;
-    ended.exits_with(105).says(&["Measure it again."]);
+    let ended = load.ended().await.exits_with(105);
+    assert!(!ended.stdout.contains("Page: "), "{}", ended.stdout);
+    ended.says(&["Measure it again."]);
     let results = target.results();
     let row = results.only();
     assert_eq!(
