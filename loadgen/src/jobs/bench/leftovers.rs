@@ -20,14 +20,14 @@ pub(super) struct Leftovers {
 }
 
 impl Leftovers {
-    /// Finds the data of the runs `missing`, which are about to run again. The data of other runs
+    /// Finds the data of the clusters that are named after the `killed` runs. The data of other runs
     /// stays: a finished run keeps its data if the audit found something.
     ///
     /// # Errors
     /// When something that no run has made is in the way, or a directory cannot be read.
     pub(super) fn find(
         results: &ResultDir,
-        missing: &BTreeSet<String>,
+        killed: &BTreeSet<String>,
     ) -> Result<Leftovers, ResumeError> {
         let data = results.path().join(DATA);
         let (mut runs, mut probes) = (Vec::new(), Vec::new());
@@ -41,7 +41,7 @@ impl Leftovers {
                 probes.push(entry.path());
             }
         }
-        for run in missing {
+        for run in killed {
             let path = data.join(run);
             if is_directory(&path)? {
                 check_run(&path)?;

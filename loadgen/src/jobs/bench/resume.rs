@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::{
-    LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine,
+    LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine, RunRow, RunVerdict,
 };
 use telegraft_formats::suite::{self, HostList, Overrides};
 use telegraft_formats::systems::System;
@@ -16,7 +16,7 @@ use telegraft_generator::engine::Stop;
 use super::agenda::Agenda;
 use super::leftovers::Leftovers;
 use super::plan::Plan;
-use super::{Job, SUITE_FILE, baseline, checks, lengths, programs};
+use super::{Job, SUITE_FILE, baseline, checks, lengths, programs, reuse};
 use crate::jobs::run::Planned;
 use crate::jobs::{JobError, Machines, ResumeError, Workplace, system_files};
 
@@ -41,7 +41,7 @@ pub(super) async fn interrupted_suite(
     checks::all(job, &plan.runs)?;
     lengths::fit(&mut plan, &job.overrides)?;
 
-    let (results, finished) = make_room(directory, &plan.ids_left(), job.quiet).map_err(refused)?;
+    let (results, finished) = make_room(directory, &plan, job.quiet).map_err(refused)?;
     plan.finished = finished;
     let machines = Arc::new(Machines::with(None));
     let mut workplace = Workplace::new(machines, results, nonce, stop.clone(), job.quiet);
@@ -105,16 +105,16 @@ fn read(
     Ok((nonce, overrides))
 }
 
-/// Locks `directory`, and removes what is in the way of the `planned` runs that it lacks. Nothing is
+/// Locks `directory`, and removes what is in the way of the planned runs that it lacks. Nothing is
 /// changed until everything is checked.
 ///
 /// Returns the directory, and the ids of the runs that are finished already.
 fn make_room(
     directory: &Path,
-    planned: &BTreeSet<String>,
+    plan: &Plan,
     quiet: bool,
 ) -> Result<(ResultDir, BTreeSet<String>), ResumeError> {
-    let results = ResultDir::open_to_write(directory)?;
+    let (results, planned) = (ResultDir::open_to_write(directory)?, &plan.ids_left());
     let recorded = Recorded::read(&results, planned).map_err(|problems| ResumeError::Rows {
         problems,
         suite: directory.join(SUITE_FILE),
@@ -122,7 +122,12 @@ fn make_room(
     let finished = recorded.whole().clone();
     let missing = planned - &finished;
     if !missing.is_empty() {
-        let leftovers = Leftovers::find(&results, &missing)?;
+        let mut killed = missing.clone();
+        if plan.options.preheat.is_some() && !finished.is_empty() {
+            let shared = reuse::of_killed_clusters(&plan.runs, &missing, &failed_audits(&results)?);
+            killed.extend(shared.iter().map(|run| run.id.clone()));
+        }
+        let leftovers = Leftovers::find(&results, &killed)?;
         if let Some(kept) = recorded.make_room(&missing)?
             && !quiet
         {
@@ -134,6 +139,15 @@ fn make_room(
         leftovers.clear()?;
     }
     Ok((results, finished))
+}
+
+/// Returns the ids of the runs whose audit has failed.
+fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
+    let mut failed = BTreeSet::new();
+    results.for_each(|_, row: RunRow| {
+        failed.extend((row.verdict == RunVerdict::AuditFailed).then_some(row.run_id));
+    })?;
+    Ok(failed)
 }
 
 /// Gives each missing run the number of connections that its finished trials had. Earlier versions fixed that number even if

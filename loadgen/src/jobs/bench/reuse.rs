@@ -6,6 +6,7 @@
 //! - Later runs meet a longer log. So every second trial runs backwards, and a pair of trials cancels a steady change.
 //! - ⚠ Runs with faults or elections have fresh clusters. A run that cannot be made, or whose audit fails, ends its cluster.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -103,6 +104,20 @@ pub(super) fn preheat_before(
 ) -> Option<Duration> {
     let follows = nth > 0 && share(runs[nth - 1], runs[nth]);
     preheat.filter(|_| can_share(runs[nth]) && !follows)
+}
+
+/// Returns the runs whose id may be the name of a killed cluster's directory. A shared cluster has the id of its first run, which
+/// may be finished. ⚠ If one of its runs has `failed` its audit, the directory may be kept data, and must stay.
+pub(super) fn of_killed_clusters<'a>(
+    all: &'a [Planned],
+    missing: &BTreeSet<String>,
+    failed: &BTreeSet<String>,
+) -> Vec<&'a Planned> {
+    let shares_with = |run: &Planned, ids: &BTreeSet<String>| {
+        all.iter().any(|it| share(run, it) && ids.contains(&it.id))
+    };
+    let is_killed = |run: &&Planned| shares_with(run, missing) && !shares_with(run, failed);
+    all.iter().filter(is_killed).collect()
 }
 
 /// Makes the runs that share clusters, and holds the cluster between two of them.
@@ -314,6 +329,12 @@ mod tests {
             );
         }
         assert_eq!(shared[0][0].id, "mine-1-write-heavy-t1");
+        let ids = |run: &Planned| BTreeSet::from([run.id.clone()]);
+        let (failed, missing) = (ids(shared[0][1]), ids(shared[0][2]));
+        let killed = of_killed_clusters(&all, &missing, &BTreeSet::new());
+        assert_eq!(killed.len(), shared[0].len());
+        assert_eq!(killed[0].id, shared[0][0].id);
+        assert!(of_killed_clusters(&all, &missing, &failed).is_empty());
         let names =
             |runs: &[&Planned]| Vec::from_iter(runs.iter().map(|it| it.settings.name.clone()));
         let mut backwards = names(shared[0]);
