@@ -61,7 +61,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         "Replicas Three replicas handle 50 % fewer operations a second than one; five handle 70 % fewer than one",
         "Speed",
         "Latency",
-        "Trials 3 of 0.4 s; ranges are 95 % intervals",
+        "Trials 3 trials of 0.4 s; ranges are 95 % intervals",
         "Page: p",
     ];
     assert_order(&printed(&draft), &parts);

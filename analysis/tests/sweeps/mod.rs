@@ -185,7 +185,7 @@ fn a_disturbed_trial_counts_and_gets_one_note() {
     assert!(
         summary
             .notes
-            .contains(&"Trials: 10 of 0.4 s; ranges are 95 % intervals.".to_owned())
+            .contains(&"Trials: 10 trials of 0.4 s; ranges are 95 % intervals.".to_owned())
     );
 }
 

@@ -29,23 +29,18 @@ impl Extent {
     }
 
     /// For example `20 trials of 0.35 s`.
-    fn long(&self) -> String {
+    fn text(&self) -> String {
         if self.is_one {
             format!("one trial of {} s", self.seconds)
         } else {
             format!("{} trials of {} s", self.trials, self.seconds)
         }
     }
-
-    /// For example `20 of 0.35 s`.
-    fn short(&self) -> String {
-        format!("{} of {} s", self.trials, self.seconds)
-    }
 }
 
 /// For example `20 trials of 0.35 s`; `None` if no trial counts.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
-    Some(Extent::of(groups)?.long())
+    Some(Extent::of(groups)?.text())
 }
 
 /// Returns the extents with the names of their workloads. Returns `None` unless workloads differ in them, and have one each.
@@ -75,20 +70,20 @@ pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     };
     let each = each
         .iter()
-        .map(|(extent, names)| format!("{} ({names})", extent.long()));
+        .map(|(extent, names)| format!("{} ({names})", extent.text()));
     Some(listed(&Vec::from_iter(each), "and"))
 }
 
-/// The same after a label: `20 of 0.35 s (chat: 3 of 2.5 s)`.
+/// The same after a label: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
 pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
     let Some(each) = by_workload(groups) else {
-        return Some(Extent::of(groups)?.short());
+        return extent(groups);
     };
     let others = each[1..]
         .iter()
-        .map(|(extent, names)| format!("{names}: {}", extent.short()));
+        .map(|(extent, names)| format!("{names}: {}", extent.text()));
     let others = Vec::from_iter(others).join("; ");
-    Some(format!("{} ({others})", each[0].0.short()))
+    Some(format!("{} ({others})", each[0].0.text()))
 }
 
 /// Returns the length of a trial to the millisecond, because a recording may end at any time.

@@ -195,7 +195,7 @@ fn syncs(groups: &[&Group<'_>]) -> Option<String> {
     has_file.then(|| format!("before the answer: {}", each.join(", ")))
 }
 
-/// For example `18 of 0.35 s (chat: 3 of 2.5 s); ranges are 95 % intervals`.
+/// For example `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % intervals`.
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
     let intervals = if groups.iter().any(|it| it.counted.len() >= MIN_TRIALS) {
         "ranges are 95 % intervals".to_owned()
