@@ -97,7 +97,7 @@ async fn the_advantage_of_a_baseline_is_a_regression() {
     for (more, code, words) in [
         (&[][..], 2, "name its program with --baseline-bin"),
         (&["--baseline-bin", &other], 2, "name the same program"),
-        (&["--baseline-bin", &faster], 0, "all 10 runs were there"),
+        (&["--baseline-bin", &faster], 0, "have 10 finished runs"),
     ] {
         let resumed = run(&[&["bench", "--resume", out], more].concat()).await;
         resumed.exits_with(code).says(&[words]);

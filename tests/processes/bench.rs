@@ -141,7 +141,7 @@ async fn lists_in_options_are_swept_and_compared() {
     assert!(results.dir.path().join("stages.csv").exists());
     let resumed = run(&["bench", "--resume", &path_in(dir.path(), "results")]).await;
     let stderr = resumed.exits_with(0).stderr;
-    assert!(stderr.contains("all 4 runs were there"), "{stderr}");
+    assert!(stderr.contains("have 4 finished runs"), "{stderr}");
 }
 
 #[tokio::test]

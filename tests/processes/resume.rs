@@ -276,5 +276,5 @@ async fn a_resumed_suite_remembers_what_its_earlier_runs_found() {
     let resumed = resume_after("invalid:audit", "a message is lost").await;
     resumed
         .exits_with(3)
-        .says(&["a message is lost", "1 were missing"]);
+        .says(&["a message is lost", "and made 1 more"]);
 }

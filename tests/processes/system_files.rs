@@ -326,7 +326,7 @@ async fn results_have_the_file_and_never_start_it() {
     let others: String = others.map(|line| format!("{line}\n")).collect();
     file(project.path(), "results/runs.csv", &others);
     let ended = project.run(&format!("{resume} mine.toml")).await;
-    ended.exits_with(0).says(&["1 were missing"]);
+    ended.exits_with(0).says(&["and made 1 more"]);
     let resumed = project.results();
     let again = resumed.row("mine-1-write-heavy-t1", "all");
     assert_eq!(again.config_hash, row.config_hash);

@@ -179,8 +179,7 @@ fn carry_out(
         let suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();
-            fs::write(&file, text)
-                .map_err(ResultsError::io("write", &file))?;
+            fs::write(&file, text).map_err(ResultsError::io("write", &file))?;
             Ok(suite::open(&file.to_string_lossy(), &overrides)?.suite)
         };
         let outcome = Handle::current().block_on(async {

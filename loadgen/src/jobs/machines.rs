@@ -167,7 +167,11 @@ impl Machines {
     }
 
     /// Waits for a step of the preparation, unless the user interrupts it or a host is lost.
-    async fn unless_ended<T>(&self, stop: &Stop, step: impl Future<Output = T>) -> Result<T, JobError> {
+    async fn unless_ended<T>(
+        &self,
+        stop: &Stop,
+        step: impl Future<Output = T>,
+    ) -> Result<T, JobError> {
         match (stop.unless_stopped(step).await, self.lost()) {
             (_, Some(lost)) => Err(lost.into()),
             (None, None) => Err(JobError::in_run("hosts")(RunError::Interrupted)),

@@ -29,9 +29,9 @@ use telegraft_cluster::say;
 use telegraft_formats::results::{BuildInfo, Probed, ResultDir, ResultsError};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Overrides, Suite};
-use telegraft_formats::workload::{Workload, counted};
 use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_formats::workload::units::rounded_duration_text;
+use telegraft_formats::workload::{Workload, counted};
 use telegraft_generator::plan::Scenario;
 
 /// The parent of all result directories that the user did not name.
@@ -140,7 +140,7 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
     if let Some(count) = suite.sweep.added().operations() {
-let count = counted(count as usize, "operation");
+        let count = counted(count as usize, "operation");
         text += &format!("\nThe time is a limit: the run ends after {count}.\n");
     }
     Ok(text + &understood)

@@ -388,7 +388,7 @@ fn findings(run_id: &str, audit: &audit::Verdict) -> Vec<String> {
     match audit {
         audit::Verdict::Violated(findings) => {
             let count = counted(findings.count() as usize, "finding");
-let mut notes = vec![format!("{run_id}: {count}")];
+            let mut notes = vec![format!("{run_id}: {count}")];
             let examples = findings.examples().iter();
             notes.extend(examples.map(|finding| format!("  {finding}")));
             notes

@@ -28,7 +28,8 @@ pub(super) async fn get_ready(
     let replicas = runs.iter().map(|it| it.replicas).fold(stressed, usize::max);
     let tls = job.needs_tls() || runs.iter().any(|it| it.tls == Tls::On);
     let (hosts, needs) = (job.hosts.as_ref(), (replicas, tls));
-    let machines = Machines::prepare(&job.binary, hosts, &plan.uploads, needs, stop, job.quiet).await?;
+    let machines =
+        Machines::prepare(&job.binary, hosts, &plan.uploads, needs, stop, job.quiet).await?;
     let clusters = runs.iter().map(|it| (it.system, it.replicas, &it.added));
     warn_of_timeouts(machines.testbed(), &Vec::from_iter(clusters));
     let installed = find_programs(plan, &job.programs, &machines)?;

@@ -172,7 +172,8 @@ fn keep_connections(results: &ResultDir, runs: &mut [Planned]) -> Result<(), Res
 fn record_environment(
     results: &ResultDir,
     probed: &Probed,
-plan: &Plan) -> Result<(), ResultsError> {
+    plan: &Plan,
+) -> Result<(), ResultsError> {
     if plan.finished.is_empty() && !results.path().join("environment.json").exists() {
         return results.write_probed(probed);
     }
@@ -199,9 +200,11 @@ plan: &Plan) -> Result<(), ResultsError> {
 /// Records the hosts that run the replicas of the missing runs. Warns the user if they differ from those of the finished
 /// runs.
 fn record_hosts(workplace: &Workplace, plan: &Plan) -> Result<(), ResultsError> {
- let (results, machines) = (&workplace.results, &workplace.machines);
+    let (results, machines) = (&workplace.results, &workplace.machines);
     // Without finished runs, no result depends on the earlier hosts.
-    let first = results.read_testbed()?.filter(|_| !plan.finished.is_empty());
+    let first = results
+        .read_testbed()?
+        .filter(|_| !plan.finished.is_empty());
     let Some((first, mut now)) = first.zip(machines.testbed().cloned()) else {
         return machines.record(results);
     };

@@ -181,8 +181,8 @@ impl Reuse {
             }
             run.stop.unless_stopped(cluster.catch_up()).await;
             if let Some(delay) = link_delay(planned) {
- cluster.launcher.set_all_links(delay)?;
-}
+                cluster.launcher.set_all_links(delay)?;
+            }
             bench.measure(&run, &mut *cluster.launcher, progress).await
         };
         let outcome = Box::pin(measuring).await;

@@ -30,9 +30,7 @@ use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
 use crate::jobs::pilot::Given;
 use crate::jobs::run::generators;
-use crate::jobs::{
-    JobError, Machines, Progress, SearchError, Workplace, generator, system_files,
-};
+use crate::jobs::{JobError, Machines, Progress, SearchError, Workplace, generator, system_files};
 
 /// The default length of a probe, without its warm-up.
 pub const DURATION: Duration = Duration::from_secs(5);
@@ -321,7 +319,9 @@ impl SearchRuns {
         };
         if self.given.needs_pilot(system, &prober.workload) {
             prober.fit_times(self.given).await?;
-            place.results.write_suite(&place.suite_text(&prober.suite))?;
+            place
+                .results
+                .write_suite(&place.suite_text(&prober.suite))?;
         }
         let probe = async |rate, nth| prober.probe(rate, nth).await;
         let searched = search(self.options, probe).await;

@@ -269,8 +269,7 @@ fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
 }
 
 /// Returns the processor time of the replicas within the window, in seconds. Without a launcher, only the scrapes show it.
-fn cluster_cpu_s(
-audited: &Audited) -> f64 {
+fn cluster_cpu_s(audited: &Audited) -> f64 {
     let (measured, facts) = (&audited.measured, &audited.facts);
     if let Some(injected) = &facts.injected {
         return injected.used.cpu_s;
@@ -283,9 +282,7 @@ audited: &Audited) -> f64 {
 
 /// Returns the share of the processors' time that neither the generator nor the replicas used. That needs the processor time of all
 /// replicas, and all of them on this machine.
-fn share_of_others(
-    run: &Run,
-audited: &Audited) -> Option<f64> {
+fn share_of_others(run: &Run, audited: &Audited) -> Option<f64> {
     let (measured, facts) = (&audited.measured, &audited.facts);
     let injected = facts
         .injected

@@ -19,9 +19,8 @@ const IN_FLIGHT_MS: u64 = 100;
 
 impl Outage {
     /// Returns `None` for a run without faults.
-    pub(super) fn of(
-audited: &Audited) -> Option<Outage> {
-    let (measured, facts) = (&audited.measured, &audited.facts);
+    pub(super) fn of(audited: &Audited) -> Option<Outage> {
+        let (measured, facts) = (&audited.measured, &audited.facts);
         let milli = |moment: Instant| {
             let since = moment.saturating_duration_since(measured.window.from);
             u64::try_from(since.as_millis()).expect("runs are bounded")

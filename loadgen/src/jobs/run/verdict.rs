@@ -259,9 +259,7 @@ pub(crate) fn misses(
 }
 
 /// Whether an open loop kept completing less than it offered. What follows a planned fault is the fault's effect.
-pub(super) fn is_overloaded(
-    run: &Run,
-audited: &Audited) -> bool {
+pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
     let (measured, facts) = (&audited.measured, &audited.facts);
     let first_fault = facts.faults().first().map(|(at, _)| *at);
     let mut window = measured.window;

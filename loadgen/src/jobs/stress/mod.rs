@@ -161,7 +161,13 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let machines = stop.on(interrupt(), checking).await?;
     let cluster = (job.system, job.replicas, &job.added);
     warn_of_timeouts(machines.testbed(), &[cluster]);
-    let place = Workplace::create(machines, job.out.as_deref(), "stress", stop.clone(), job.quiet)?;
+    let place = Workplace::create(
+        machines,
+        job.out.as_deref(),
+        "stress",
+        stop.clone(),
+        job.quiet,
+    )?;
     system_files::copy(&[job.system], &place.results)?;
     let config = config::text(&plan, &place.nonce);
     place.results.write_suite(&config)?;

@@ -64,8 +64,8 @@ pub(super) fn text(
     }
     let (reads, checkpoints) = (verdict.refused_as_dropped, verdict.checkpoints_received);
     if reads + checkpoints > 0 {
-let reads = counted(reads as usize, "read");
-let checkpoints = counted(checkpoints as usize, "checkpoint");
+        let reads = counted(reads as usize, "read");
+        let checkpoints = counted(checkpoints as usize, "checkpoint");
         let text = format!("{reads} asked for dropped messages; replicas received {checkpoints}");
         lines.push(field("Dropped", &text));
     }
