@@ -257,7 +257,7 @@ fn with_advice(error: JobError, files: &str) -> Failure {
         {
             let place = output::shell_word(path);
             Failure::failed(format!(
-                "{error}. Give another --out. If an interrupted `bench` has left it, continue with: telegraft bench --resume {place}{files}"
+                "{error}. Remove it, or give another --out. Only if that `bench` was interrupted, continue it with: telegraft bench --resume {place}{files}"
             ))
         }
         JobError::Resume { directory, .. }
@@ -331,8 +331,17 @@ impl Args {
         options.draft = self.runs.quick;
         let mut systems = self.runs.systems;
         for path in &self.programs.system_file {
-            let system = args::system_file(path)?;
-            systems.get_or_insert_default().push(system);
+            let (system, known) = (args::system_file(path)?, systems.get_or_insert_default());
+            let mut files = known.iter().filter_map(|it| it.file());
+            if let Some(other) = files.find(|it| it.name == system.name()) {
+                return Err(Failure::usage(format!(
+                    "{} and {} both have the name {:?}: change the key `name` in one of them",
+                    other.path.display(),
+                    path.display(),
+                    other.name
+                )));
+            }
+            known.push(system);
         }
         let mut overrides = Overrides {
             systems,

@@ -55,8 +55,8 @@ ends everything at once, and the history is kept.
 Exit codes:
   0    the cluster kept every promise
   1    failed or inconclusive: for example, the cluster did not recover, no
-       send succeeded after the first fault, a fault had no effect, or one of
-       --situations was not reached
+       send succeeded after the first fault, a kind of fault never had an
+       effect, or one of --situations was not reached
   2    wrong arguments
   3    the cluster broke a promise
   105  interrupted";

@@ -162,6 +162,10 @@ async fn a_baseline_that_cannot_be_used_is_refused_with_the_reason() {
         assert!(!dir.join("results").exists());
     }
 
+    let explain = ["bench", "chat", "--systems", "null", "--explain"];
+    let explained = run(&[&explain[..], &["--baseline-bin", BINARY]].concat()).await;
+    explained.exits_with(2).says(&["the suite has none"]);
+
     let old = baseline(dir, "old", "--unheard-of");
     let failed = bench(dir, "", &["--baseline-bin", &old]).await;
     let failed = failed

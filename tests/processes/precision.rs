@@ -55,7 +55,11 @@ async fn the_plan_has_at_least_ten_rounds_and_a_bound() {
     let explain =
         async |more: &[&str]| run(&[&["bench", "write-heavy", "--explain"], more].concat()).await;
     let plan = explain(&["--precision", "5%"]).await.exits_with(0);
-    plan.says(&["10 times", "within ±5 %, up to 200 rounds"]);
+    plan.says(&[
+        "10 times",
+        "expect from about",
+        "within ±5 %, up to 200 rounds",
+    ]);
     let planned = explain(&["--precision", "5%", "--trials", "30"])
         .await
         .exits_with(0);

@@ -428,7 +428,10 @@ async fn wrong_files_and_settings_are_refused_by_name() {
         ("bench --mailbox lanes", "--mailbox"),
         ("bench --sync-time 1ms", "--sync-time"),
         ("bench --consistency local", "does not list \"local-reads\""),
-        ("bench --system-file mine.toml", "named twice"),
+        (
+            "bench --system-file mine.toml",
+            "mine.toml both have the name \"mine\": change the key `name`",
+        ),
         ("bench chat", "mine leaves out chat"),
         ("find-max chat", "does not list \"accounts\""),
         (

@@ -43,26 +43,31 @@ impl Planned {
     }
 }
 
-/// Checks the baseline, if the job or its runs have one. Its version ends with a hash of its file.
+/// Returns the baseline's program, if the job has one.
 ///
 /// # Errors
-/// When only one of the two has a baseline, or the program cannot be used.
-pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed>, JobError> {
-    let refused = |why: &str| Err(SuiteError::Override(why.to_owned()).into());
-    let path = match (&job.baseline, runs.iter().any(Planned::has_baseline)) {
-        (None, false) => return Ok(None),
+/// When only the job or only its runs have a baseline.
+pub(super) fn program<'a>(job: &'a Job, runs: &[Planned]) -> Result<Option<&'a Path>, SuiteError> {
+    let why = match (&job.baseline, runs.iter().any(Planned::has_baseline)) {
+        (None, false) | (Some(_), true) => return Ok(job.baseline.as_deref()),
         (None, true) => {
-            return refused(
-                "the suite has runs of a baseline: name its program with --baseline-bin FILE",
-            );
+            "the suite has runs of a baseline: name its program with --baseline-bin FILE"
         }
         (Some(_), false) if job.resume.is_some() => {
-            return refused("the suite was begun without a baseline: leave --baseline-bin out");
+            "the suite was begun without a baseline: leave --baseline-bin out"
         }
-        (Some(_), false) => {
-            return refused("--baseline-bin is for runs of Telegraft, and the suite has none");
-        }
-        (Some(path), true) => path,
+        (Some(_), false) => "--baseline-bin is for runs of Telegraft, and the suite has none",
+    };
+    Err(SuiteError::Override(why.to_owned()))
+}
+
+/// Checks the baseline, if there is one. Its version ends with a hash of its file.
+///
+/// # Errors
+/// Those of [`program`], and when the program cannot be used.
+pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed>, JobError> {
+    let Some(path) = program(job, runs)? else {
+        return Ok(None);
     };
     let mut installed = identify(path).await.map_err(|why| unusable(path, why))?;
     if content_hash(&job.binary).ok() == content_hash(&installed.binary).ok() {
@@ -75,12 +80,13 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
     if let Some(directory) = &job.resume
         && let Some(earlier) = other_version(directory, &installed)
     {
-        return refused(&format!(
+        let why = format!(
             "the finished runs had the baseline {}, and {} is {}: name the same program",
             printable(&earlier),
             path.display(),
             installed.version
-        ));
+        );
+        return Err(SuiteError::Override(why).into());
     }
     Ok(Some(installed))
 }

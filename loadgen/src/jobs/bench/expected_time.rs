@@ -40,14 +40,14 @@ fn overhead(system: System) -> Overhead {
     system.file().map_or(BUILT_IN, |_| OWN_PROGRAM)
 }
 
-/// Returns the time of the runs that are left; none if a precision or a number of operations decides it.
-pub(super) fn of(plan: &Plan) -> Option<Duration> {
-    let preheat = plan.options.preheat;
-    let runs = reuse::order(plan.runs_left().collect(), &plan.runs, preheat);
-    if plan.rounds.is_some()
-        || runs
-            .iter()
-            .any(|it| it.settings.added.operations().is_some())
+/// Returns the time of the runs that are left, up to this trial; none if a number of operations decides it.
+pub(super) fn of(plan: &Plan, last_trial: u32) -> Option<Duration> {
+    let (preheat, left) = (plan.options.preheat, plan.runs_left());
+    let runs = Vec::from_iter(left.filter(|run| run.trial <= last_trial));
+    let runs = reuse::order(runs, &plan.runs, preheat);
+    if runs
+        .iter()
+        .any(|it| it.settings.added.operations().is_some())
     {
         return None;
     }
@@ -72,10 +72,17 @@ pub(super) fn of(plan: &Plan) -> Option<Duration> {
     Some(Duration::from_secs_f64(seconds))
 }
 
-pub(super) fn describe(time: Duration) -> String {
-    let time = match time.as_secs() as usize {
+/// Says how long the plan takes. With a precision, that is a range.
+pub(super) fn describe(plan: &Plan) -> Option<String> {
+    let text = |time: Duration| match time.as_secs() as usize {
         seconds @ ..90 => counted(seconds.max(1), "second"),
         seconds => counted((seconds + 30) / 60, "minute"),
     };
-    format!("With starts and audits, expect about {time} in all.\n")
+    let longest = text(of(plan, u32::MAX)?);
+    let shortest = plan.rounds.and_then(|it| of(plan, it.fewest)).map(text);
+    let time = match shortest.filter(|it| *it != longest) {
+        Some(shortest) => format!("from about {shortest} to {longest}"),
+        None => format!("about {longest}"),
+    };
+    Some(format!("With starts and audits, expect {time} in all.\n"))
 }

@@ -167,6 +167,7 @@ fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, Job
 /// When the suite, a workload or an override is wrong.
 pub fn explain(job: &Job) -> Result<String, JobError> {
     let mut plan = plan::Plan::new(job, begin::open_suite(job)?)?;
+    baseline::program(job, &plan.runs)?;
     checks::on_hosts(job, &plan.runs)?;
     let fitted = lengths::fit(&mut plan, &job.overrides);
     fitted.inspect_err(|_| crate::jobs::show_span(&plan.recordings))?;

@@ -199,7 +199,7 @@ fn take_trials_that_fit(plan: &mut Plan) -> Result<(), JobError> {
             part.trials = trials;
         }
         (plan.runs, _) = runs_of(&plan.suite)?;
-        if expected_time::of(plan).is_some_and(|it| it <= EXAM_TIME) {
+        if expected_time::of(plan, u32::MAX).is_some_and(|it| it <= EXAM_TIME) {
             break;
         }
     }

@@ -123,7 +123,7 @@ impl Plan {
     pub(super) fn outline(&self) -> Result<String, SuiteError> {
         let mut text = suite::outline(&self.shortest_suite())?;
         text.extend(self.options.preheat.map(reuse::describe));
-        text.extend(expected_time::of(self).map(expected_time::describe));
+        text.extend(expected_time::describe(self));
         Ok(text)
     }
 

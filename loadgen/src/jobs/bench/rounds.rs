@@ -26,7 +26,7 @@ pub type MeasureWidth = fn(&Path) -> Option<f64>;
 pub(super) struct Rounds {
     /// The half width to reach, as a fraction.
     goal: f64,
-    fewest: u32,
+    pub(super) fewest: u32,
     most: u32,
     has_elections: bool,
 }
