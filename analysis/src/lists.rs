@@ -55,8 +55,8 @@ pub(crate) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> 
 }
 
 /// For example `a, b and c`.
-pub(crate) fn listed(items: &[String], and: &str) -> String {
-    match items {
+pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>, and: &str) -> String {
+    match &Vec::from_iter(items.into_iter().map(|it| it.to_string()))[..] {
         [] => String::new(),
         [one] => one.clone(),
         [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
@@ -70,4 +70,23 @@ pub(crate) fn span(
 ) -> Option<String> {
     let found = spread(values)?;
     Some(distinct([found.min, found.max].map(digits)).join(" to "))
+}
+
+/// Returns the items that exist.
+pub(crate) fn present<T, const N: usize>(items: [Option<T>; N]) -> Vec<T> {
+    items.into_iter().flatten().collect()
+}
+
+/// Returns `text` if `is_wanted`, and else an empty text.
+pub(crate) fn text_if(is_wanted: bool, text: impl Into<String>) -> String {
+    if is_wanted {
+        text.into()
+    } else {
+        String::new()
+    }
+}
+
+/// Joins the parts that are not empty.
+pub(crate) fn join_filled(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
+    Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty())).join(separator)
 }

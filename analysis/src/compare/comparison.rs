@@ -15,7 +15,7 @@ use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::situations::Standing;
-use crate::lists::distinct;
+use crate::lists::{distinct, text_if};
 use crate::report::sections::precision::shortfalls;
 
 /// What the two sides of a comparison are.
@@ -202,11 +202,7 @@ impl Comparison {
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let side = if self.what.has_one_source() {
-                        String::new()
-                    } else {
-                        format!(" of {letter}")
-                    };
+                    let side = text_if(!self.what.has_one_source(), format!(" of {letter}"));
                     for it in summarise(data.runs.iter()) {
                         let (runs, advice) =
                             (counted(it.runs, "run"), it.advice.trim_end_matches('.'));

@@ -8,7 +8,6 @@ use telegraft_formats::results::utc;
 use crate::input::data::Data;
 use crate::input::machine_and_build::{BUILD, HOST, MACHINE, OfEnvironment};
 use crate::input::run::Run;
-use crate::input::shards::nonce;
 
 /// The warning if values of a setting were measured in different directories.
 pub(super) const DIRECTORIES: &str = "some values of the setting come from different directories, \
@@ -112,13 +111,9 @@ impl BothSides<'_> {
 
     /// Warns about runs that are on both sides.
     fn shared_runs_warning(&self) -> Option<String> {
-        let nonces = self.data.map(|data| -> Vec<Option<String>> {
-            let suites = data.sources.iter().map(|source| source.suite.as_ref());
-            suites.map(|suite| nonce(suite?)).collect()
-        });
         let [a, b] = self.data;
-        let in_a: HashSet<RunKey<'_>> = keys(a, &nonces[0]).collect();
-        let count = keys(b, &nonces[1]).filter(|key| in_a.contains(key)).count();
+        let in_a: HashSet<RunKey<'_>> = keys(a).collect();
+        let count = keys(b).filter(|key| in_a.contains(key)).count();
         let [one, other] = self.letters;
         (count > 0).then(|| {
             let are = if count == 1 { "run is" } else { "runs are" };
@@ -133,11 +128,9 @@ impl BothSides<'_> {
         let middle = |from: SystemTime, to: SystemTime| {
             from + to.duration_since(from).unwrap_or_default() / 2
         };
-        let within =
-            |moment: SystemTime, from: SystemTime, to: SystemTime| from <= moment && moment <= to;
         // The sides were interleaved if the middle of each period lies within the other one.
-        let by_turns = within(middle(a_from, a_to), b_from, b_to)
-            && within(middle(b_from, b_to), a_from, a_to);
+        let by_turns = (b_from..=b_to).contains(&middle(a_from, a_to))
+            && (a_from..=a_to).contains(&middle(b_from, b_to));
         let [one, other] = self.letters;
         (!by_turns || a_from == a_to).then(|| {
             let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
@@ -184,10 +177,10 @@ pub(super) fn minute(moment: SystemTime) -> String {
 /// Identifies a run independently of its directory.
 type RunKey<'a> = (Option<&'a str>, &'a str, &'a str, u64, &'a str);
 
-fn keys<'a>(data: &'a Data, nonces: &'a [Option<String>]) -> impl Iterator<Item = RunKey<'a>> {
+fn keys(data: &Data) -> impl Iterator<Item = RunKey<'_>> {
     data.runs.iter().map(|run| {
         let row = run.any();
-        let nonce = nonces[run.source].as_deref();
+        let nonce = data.sources[run.source].nonce();
         (
             nonce,
             &*row.run_id,

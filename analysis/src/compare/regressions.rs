@@ -15,6 +15,7 @@ use super::trial::Statistic;
 use super::write::described;
 use crate::lists::distinct;
 use crate::number::sig3;
+use crate::report::wording::phrases::counted;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
@@ -83,10 +84,10 @@ impl Comparison {
             }
         }
         if let Some(machine) = machine.filter(|_| blurred > 0) {
-            let rows = if blurred == 1 { "row" } else { "rows" };
+            let rows = counted(blurred, "row");
             let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
-            let line = format!("{change}, which may {effect} a loss in {blurred} {rows}");
+            let line = format!("{change}, which may {effect} a loss in {rows}");
             found.not_judged.insert(0, line);
         }
         found

@@ -8,7 +8,7 @@ use super::rows::second_and_first;
 use super::trial::{Trial, TrialValue};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, Shared};
-use crate::stats::{Estimate, Interval};
+use crate::stats::Estimate;
 
 /// How many trials of a configuration stalled on each side. It exists only if at least one did.
 #[derive(Clone, Copy, Debug)]
@@ -69,15 +69,7 @@ impl Stalls {
 
     /// Returns the share of trials that stalled on the second side, minus that on the first.
     pub(super) fn rise(&self) -> Estimate {
-        let ratio = self.difference.ratio;
         let share = |ratio: f64| (0.0 - ratio.ln()).clamp(-1.0, 1.0);
-        Estimate {
-            value: share(ratio.value),
-            interval: ratio.interval.map(|it| Interval {
-                low: share(it.high),
-                high: share(it.low),
-            }),
-            ..ratio
-        }
+        self.difference.ratio.converted(share)
     }
 }

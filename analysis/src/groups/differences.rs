@@ -23,8 +23,16 @@ pub(crate) fn differing(
 
 /// Whether two groups can be compared, and are equal in all but the `free` settings.
 pub(crate) fn same_but(one: &Group<'_>, other: &Group<'_>, free: &[Setting]) -> bool {
-    let is_free = |(aspect, ..): &(Aspect, _, _)| aspect.is(|it| free.contains(&it));
-    differing(one, other).is_some_and(|changed| changed.iter().all(is_free))
+    same_unless(one, other, |aspect| aspect.is(|it| free.contains(&it)))
+}
+
+/// Like [`same_but`], for any aspects.
+pub(crate) fn same_unless(
+    one: &Group<'_>,
+    other: &Group<'_>,
+    is_free: impl Fn(Aspect) -> bool,
+) -> bool {
+    differing(one, other).is_some_and(|changed| changed.iter().all(|it| is_free(it.0)))
 }
 
 /// Whether two groups are equal except for the number of replicas.

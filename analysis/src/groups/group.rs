@@ -13,7 +13,7 @@ use super::metric::{Figure, Metric};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{Run, missed, recorded, sum};
+use crate::input::run::{Run, ascending, missed, recorded, sum};
 use crate::input::system::{delay_label, is_baseline, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
@@ -43,6 +43,13 @@ struct Cache {
     /// Pooled latencies by operation and suffix.
     pooled: RefCell<HashMap<(Op, String), Shared>>,
     figures: RefCell<HashMap<(Op, Metric), Rc<Figure>>>,
+}
+
+/// A report has one group for each configuration, so a group equals only itself.
+impl PartialEq for Group<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        std::ptr::eq(self, other)
+    }
 }
 
 impl<'a> Group<'a> {
@@ -222,12 +229,7 @@ impl Pooled {
         if self.rows.is_empty() {
             return self.latencies.percentile(percentile, self.missed);
         }
-        let mut all = Vec::from_iter(self.rows.iter().map(|row| recorded(row, percentile)));
-        all.retain(|it| *it != LatencyUs::None);
-        all.sort_by_key(|it| match it {
-            LatencyUs::Known(us) => *us,
-            _ => u64::MAX,
-        });
+        let mut all = ascending(self.rows.iter().map(|row| recorded(row, percentile)));
         if percentile < Percentile::per_mille(1000) {
             all.truncate(all.len() / 2 + 1);
         }
@@ -325,7 +327,5 @@ pub(crate) fn baseline_of<'g, 'a>(
 /// Returns the baseline's group whose throughput is the upper limit for a group. Only closed
 /// loops have one.
 pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
-    (group.any().arrival == CLOSED)
-        .then(|| baseline_of(group, groups))
-        .flatten()
+    baseline_of(group, groups).filter(|_| !group.is_open())
 }

@@ -5,7 +5,7 @@ use telegraft_formats::results::{LatencyUs, RunRow};
 use super::settings::CLOSED;
 use crate::input::data::Data;
 use crate::input::op::ALL;
-use crate::input::run::Run;
+use crate::input::run::{Run, known_us};
 
 /// The shortest wait that is called a stall, in microseconds.
 const STALL_US: u64 = 100_000;
@@ -25,21 +25,17 @@ pub(crate) struct Waits {
 impl Waits {
     /// Returns `None` if the run has faults or an overload, because these are meant to cause long waits.
     pub(crate) fn of(run: &Run, data: &Data) -> Option<Waits> {
-        let mut workloads = data.sources[run.source].workloads.iter();
-        let is_overload = workloads.any(|it| it.overload && it.name == run.any().workload);
+        let is_overload = data.workload_of(run).is_some_and(|it| it.overload);
         if is_overload || run.is_stress() || run.has_faults() {
             return None;
         }
-        let known = |latency| match latency {
-            LatencyUs::Known(us) => Some(us),
-            LatencyUs::BeyondTimeout | LatencyUs::None => None,
+        let longest = |of: fn(&RunRow) -> LatencyUs| {
+            run.operations().filter_map(|row| known_us(of(row))).max()
         };
-        let longest =
-            |of: fn(&RunRow) -> LatencyUs| run.operations().filter_map(|row| known(of(row))).max();
         // The row has no longest time if an operation got no answer.
         let answered = run
             .latencies_of(ALL, "")
-            .and_then(|it| known(it.at(1000, 0)));
+            .and_then(|it| known_us(it.at(1000, 0)));
         let longest_us = longest(|row| row.response_max_us).max(answered);
         let stood_still = run.any().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {

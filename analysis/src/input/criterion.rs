@@ -18,7 +18,7 @@ use telegraft_formats::results::ResultsError;
 
 use super::locate::{exists, has_results, subdirectories, unreadable};
 use crate::io_failure;
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 
 const NEW: &str = "new";
 const CHANGE: &str = "change";
@@ -177,15 +177,8 @@ fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<()
         inside.filter(|it| exists(it, ESTIMATES) && !it.ends_with(NEW) && !it.ends_with(CHANGE));
     let names =
         BTreeSet::from_iter(saved.filter_map(|it| Some(it.file_name()?.to_str()?.to_owned())));
-    let known = match listed(
-        &Vec::from_iter(names.iter().map(|it| format!("{it:?}"))),
-        "and",
-    )
-    .as_str()
-    {
-        "" => String::new(),
-        names => format!(", only {names}"),
-    };
+    let quoted = listed(names.iter().map(|it| format!("{it:?}")), "and");
+    let known = text_if(!names.is_empty(), format!(", only {quoted}"));
     let reason = format!(
         "no benchmark has the baseline {name:?}{known}. `cargo bench -- --save-baseline NAME` saves one"
     );

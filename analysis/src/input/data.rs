@@ -83,6 +83,17 @@ impl Source {
     pub(crate) fn is_search(&self) -> bool {
         !self.probes.is_empty()
     }
+
+    /// Returns the nonce in `suite.toml`, which is above the first table.
+    pub(crate) fn nonce(&self) -> Option<&str> {
+        let lines = self.suite.as_ref()?.lines();
+        lines
+            .take_while(|line| !line.starts_with('['))
+            .find_map(|line| {
+                let (key, value) = line.split_once('=')?;
+                (key.trim() == "nonce").then(|| value.trim().trim_matches('"'))
+            })
+    }
 }
 
 impl Data {
@@ -111,8 +122,7 @@ impl Data {
     /// Describes the directories in which `bench` has stopped before its last trial.
     pub(crate) fn unfinished(&self) -> Vec<String> {
         let unfinished = |(at, source): (usize, &Source)| {
-            let runs = self.runs.iter();
-            let own = runs.filter(|run| run.source == at && !run.is_external());
+            let own = self.runs_in(at).filter(|run| !run.is_external());
             let reached = own.map(|run| run.any().trial).max()?;
             let planned = source.planned_trials.filter(|_| !source.is_search())?;
             (reached < planned).then(|| {
@@ -153,7 +163,7 @@ impl Data {
     /// Returns [`Data::unread`], and names the directories whose replicas synced their logs to a shared folder.
     pub(crate) fn warnings(&self) -> Vec<String> {
         let shared = |(at, source): (usize, &Source)| {
-            let mut own = self.runs.iter().filter(|run| run.source == at);
+            let mut own = self.runs_in(at);
             own.find(|run| run.any().durability == LogStorage::Fsync)?;
             let machines: Vec<&Environment> = match &source.testbed {
                 Some(testbed) => testbed.hosts.iter().map(|it| &it.environment).collect(),
@@ -182,8 +192,19 @@ impl Data {
 
     /// Returns the rows and seconds of a stress run, if there are any.
     pub(crate) fn run_of(&self, stress: &Stress) -> Option<&Run> {
-        let mut runs = self.runs.iter();
-        runs.find(|run| run.source == stress.source && run.any().run_id == stress.run_id)
+        self.runs_in(stress.source)
+            .find(|run| run.any().run_id == stress.run_id)
+    }
+
+    /// Returns the runs of the directory with this index.
+    pub(crate) fn runs_in(&self, source: usize) -> impl Iterator<Item = &Run> {
+        self.runs.iter().filter(move |run| run.source == source)
+    }
+
+    /// Returns a run's workload as `suite.toml` describes it, if it does.
+    pub(crate) fn workload_of(&self, run: &Run) -> Option<&Workload> {
+        let mut workloads = self.sources[run.source].workloads.iter();
+        workloads.find(|it| it.name == run.any().workload)
     }
 
     /// Returns the machines and builds of the directories, as far as they are known.

@@ -163,13 +163,8 @@ fn names(directories: &[PathBuf]) -> Vec<String> {
         name.to_string_lossy().into_owned()
     };
     let unique: BTreeSet<String> = directories.iter().map(|path| last(path)).collect();
-    let all_differ = unique.len() == directories.len();
-    let name = |path: &PathBuf| {
-        if all_differ {
-            last(path)
-        } else {
-            path.display().to_string()
-        }
-    };
-    directories.iter().map(name).collect()
+    if unique.len() == directories.len() {
+        return directories.iter().map(|path| last(path)).collect();
+    }
+    Vec::from_iter(directories.iter().map(|path| path.display().to_string()))
 }

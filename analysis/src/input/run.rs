@@ -420,6 +420,21 @@ pub(crate) fn unusual_values<'a>(values: impl Iterator<Item = &'a str>, usual: &
     found.join("; ")
 }
 
+/// Returns the microseconds of a percentile, unless it is unknown or beyond the timeout.
+pub(crate) fn known_us(latency: LatencyUs) -> Option<u64> {
+    match latency {
+        LatencyUs::Known(us) => Some(us),
+        LatencyUs::BeyondTimeout | LatencyUs::None => None,
+    }
+}
+
+/// Sorts the percentiles of several trials, and drops the missing ones. Those beyond the timeout come last.
+pub(crate) fn ascending(trials: impl Iterator<Item = LatencyUs>) -> Vec<LatencyUs> {
+    let mut all = Vec::from_iter(trials.filter(|it| *it != LatencyUs::None));
+    all.sort_by_key(|it| known_us(*it).unwrap_or(u64::MAX));
+    all
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 //! Counts and histograms are added, and every percentile comes from the merged histogram. The mean
 //! of the shares' percentiles would be wrong.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use telegraft_formats::results::{
     ArrivalModel, AuditResult, Latencies, LatencyUs, OrOther, Problem, Row as _, RunRow,
@@ -16,7 +16,7 @@ use crate::input::goals::misses_together;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{self, Apart, Run, Shares, missed, unusual_values};
 use crate::input::timeline::Timeline;
-use crate::lists::distinct;
+use crate::lists::{distinct, grouped_by};
 
 /// If the time from the first start to the last end is more than this times the longest share, the
 /// generators' clocks differ, or the shares did not run at the same time.
@@ -24,32 +24,22 @@ const APART: f64 = 1.05;
 
 /// Replaces the shares of each run by one merged run, in the place of the first share.
 pub(crate) fn merge(data: &mut Data) {
-    let mut groups: Vec<Vec<Run>> = Vec::new();
-    let mut places: HashMap<ShareKey, usize> = HashMap::new();
-    let suites = data.sources.iter().map(|source| source.suite.as_ref());
-    let nonces: Vec<Option<String>> = suites.map(|suite| nonce(suite?)).collect();
     // A lone file has no nonce. Its runs give way to those of a directory, which have histograms.
     let is_file = Vec::from_iter(data.sources.iter().map(|it| it.path.is_file()));
     let of_directories = data.runs.iter().filter(|run| !is_file[run.source]);
     let mut known = BTreeSet::from_iter(of_directories.map(fingerprint));
-    let mut copies = Vec::new();
-    for run in std::mem::take(&mut data.runs) {
-        if is_file[run.source] && !known.insert(fingerprint(&run)) {
-            copies.push(run);
-            continue;
-        }
-        let place = nonces[run.source].as_ref().map(|nonce| {
-            let place = places.entry(key(nonce, &run));
-            *place.or_insert(groups.len())
-        });
-        match place.and_then(|place| groups.get_mut(place)) {
-            Some(runs) => runs.push(run),
-            None => groups.push(vec![run]),
-        }
-    }
-    for runs in groups {
+    let mut runs = std::mem::take(&mut data.runs);
+    let is_copy = |run: &mut Run| is_file[run.source] && !known.insert(fingerprint(run));
+    let mut copies = Vec::from_iter(runs.extract_if(.., is_copy));
+    // A run without a nonce stays alone.
+    let same_run = |(at, run): &(usize, Run)| {
+        let nonce = data.sources[run.source].nonce();
+        nonce.map(|nonce| key(nonce, run)).ok_or(*at)
+    };
+    for runs in grouped_by(runs.into_iter().enumerate(), same_run) {
+        let runs = runs.into_iter().map(|(_, run)| run);
         let (alone, shares): (Vec<Run>, Vec<Run>) =
-            runs.into_iter().partition(|run| run.any().shard.is_whole());
+            runs.partition(|run| run.any().shard.is_whole());
         let mut alone = alone.into_iter();
         data.runs.extend(alone.next());
         copies.extend(alone);
@@ -87,16 +77,6 @@ fn fingerprint(run: &Run) -> (ShareKey, String, u64) {
         row.shard.as_str().to_owned(),
         attempts,
     )
-}
-
-/// Returns the nonce in a `suite.toml`, which is above the first table.
-pub(crate) fn nonce(suite: &str) -> Option<String> {
-    let head = suite.lines().take_while(|line| !line.starts_with('['));
-    let mut values = head.filter_map(|line| {
-        let (key, value) = line.split_once('=')?;
-        (key.trim() == "nonce").then(|| value.trim().trim_matches('"').to_owned())
-    });
-    values.next()
 }
 
 /// Adds a problem with the `runs.csv` of a run.
@@ -159,10 +139,8 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let runs: Vec<Run> = found.into_values().collect();
     let (window_s, apart) = window(&runs);
     let lengths = || runs.iter().map(|run| run.any().duration_s);
-    let (shortest, longest) = (
-        lengths().fold(f64::INFINITY, f64::min),
-        lengths().fold(0.0, f64::max),
-    );
+    let shortest = lengths().fold(f64::INFINITY, f64::min);
+    let longest = lengths().fold(0.0, f64::max);
     let shares = Shares {
         of,
         found: names,
@@ -171,8 +149,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
         uneven_s: (longest > shortest * APART).then_some(longest - shortest),
     };
     let mut run = sum(&runs, shares, window_s);
-    let mut workloads = data.sources[run.source].workloads.iter();
-    if let Some(workload) = workloads.find(|it| it.name == run.any().workload) {
+    if let Some(workload) = data.workload_of(&run) {
         judge_goals(&mut run, workload);
     }
     run
@@ -392,12 +369,9 @@ fn audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
 
 /// The worst verdict. One that this version does not know is worse than all others.
 fn verdict(rows: &[&RunRow]) -> OrOther<RunVerdict> {
-    let rank = |verdict: &&OrOther<RunVerdict>| match verdict {
-        OrOther::Other(_) => None,
-        OrOther::Known(verdict) => Some(*verdict),
-    };
     let verdicts = rows.iter().map(|row| &row.verdict);
-    verdicts.min_by_key(rank).cloned().unwrap_or_default()
+    let worst = verdicts.min_by_key(|it| it.known());
+    worst.cloned().unwrap_or_default()
 }
 
 fn slo(rows: &[&RunRow]) -> OrOther<SloResult> {

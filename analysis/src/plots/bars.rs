@@ -24,19 +24,11 @@ const ROW_GAP: f64 = 8.0;
 /// Half the thickness of a bar.
 const HALF_BAR: f64 = 8.0;
 
-/// The data for the plot.
-#[derive(Clone, Debug)]
-pub(crate) struct Bars {
-    pub(crate) heading: Heading,
-    /// The name of the horizontal axis, with the unit.
-    pub(crate) axis: String,
-    /// The names with their values, from the top down.
-    pub(crate) bars: Vec<(String, DrawnEstimate)>,
-}
-
 /// Draws the plot. Values that differ widely get dots on a logarithmic axis, where the length of a bar would mean nothing.
-pub(crate) fn draw(input: &Bars) -> Plot {
-    let bars = input.bars.iter();
+///
+/// `quantity` names the horizontal axis, with the unit. `bars` has the names with their values, from the top down.
+pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEstimate)]) -> Plot {
+    let bars = bars.iter();
     let bars = Vec::from_iter(bars.filter_map(|(name, it)| Some((name, it.sane()?))));
     let values = || bars.iter().map(|it| it.1.value);
     let (least, most) = extent(values()).unwrap_or_default();
@@ -54,24 +46,21 @@ pub(crate) fn draw(input: &Bars) -> Plot {
     };
     let names = Vec::from_iter(bars.iter().map(|it| name_lines(it.0)));
     let height = |name: &Vec<String>| float(name.len()) * LINE_HEIGHT + ROW_GAP;
+    let widest_name = names
+        .iter()
+        .flatten()
+        .map(|it| width(it))
+        .fold(0.0, f64::max);
+    let widths = values().map(|it| width(&three_digits(it)));
     let frame = Frame {
         edge: 0.0,
-        left: names
-            .iter()
-            .flatten()
-            .map(|it| width(it))
-            .fold(0.0, f64::max)
-            + 12.0,
-        right: WIDTH
-            - values()
-                .map(|it| width(&three_digits(it)))
-                .fold(20.0, f64::max)
-            - 14.0,
+        left: widest_name + 12.0,
+        right: WIDTH - widths.fold(20.0, f64::max) - 14.0,
         top: ROW_GAP,
         bottom: ROW_GAP + names.iter().map(height).sum::<f64>().max(LINE_HEIGHT),
     };
     let canvas = Canvas::new(frame.bottom + NAMED_FOOT);
-    let axis = format!("{}{}", input.axis, x.suffix());
+    let axis = format!("{quantity}{}", x.suffix());
     let panel = Panel::new(&canvas, frame, x, Scale::named(&[]));
     panel.x_axis(Some(&axis));
     let (mut top, mut described) = (frame.top, Vec::new());
@@ -95,13 +84,8 @@ pub(crate) fn draw(input: &Bars) -> Plot {
     }
     let has_intervals = bars.iter().any(|it| it.1.interval.is_some());
     let caption = has_intervals.then(|| "Whiskers are 95 % intervals.".to_owned());
-    let alt = format!(
-        "{}: {}. {}.",
-        input.heading.title,
-        input.axis,
-        described.join("; ")
-    );
-    input.heading.plot(canvas, alt, caption.as_slice())
+    let alt = format!("{}: {quantity}. {}.", heading.title, described.join("; "));
+    heading.plot(canvas, alt, caption.as_slice())
 }
 
 fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {

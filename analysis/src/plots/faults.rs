@@ -11,6 +11,7 @@ use super::style::{Marker, Paint, Role, looks};
 use super::text::{fit, float, list, sane, three_digits, width};
 use super::time::{COARSE, FINE, describe_rates, extent, rate};
 use super::{Colour, Heading, Plot};
+use crate::lists::text_if;
 use crate::number::all_digits;
 
 /// The height of the lane for one kind of fault, in pixels.
@@ -256,10 +257,7 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
     if leaders > 0 {
         bands.push(format!("another leader {}", times(leaders)));
     }
-    let bands = if bands.is_empty() {
-        String::new()
-    } else {
-        format!(" Meanwhile: {}.", list(&bands, MOST_LANES))
-    };
+    let meanwhile = format!(" Meanwhile: {}.", list(&bands, MOST_LANES));
+    let bands = text_if(!bands.is_empty(), meanwhile);
     format!("Throughput over the seconds of a stress run. {described}.{bands}")
 }

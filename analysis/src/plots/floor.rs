@@ -11,14 +11,6 @@ use super::{Heading, Latency, Plot};
 /// The height of the panels, in pixels.
 const HEIGHT: f64 = 270.0;
 
-/// The data for the plot.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Floor {
-    pub(crate) heading: Heading,
-    /// One line per series. Only the first ten are drawn.
-    pub(crate) series: Vec<Series>,
-}
-
 /// Configurations that differ in one condition.
 pub(crate) type Series = super::Series<Point>;
 
@@ -32,12 +24,12 @@ pub(crate) struct Point {
     pub(crate) ok_per_s: Option<f64>,
 }
 
-/// Draws the plot.
-pub(crate) fn draw(input: &Floor) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
+/// Draws the plot. Only the first ten series are drawn.
+pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
+    let shown = &all[..all.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let floor = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-    let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
+    let mut entries = of_series(all.iter().map(|series| &*series.label), &looks);
     if !shown.is_empty() {
         let label = "network and disk alone".to_owned();
         entries.push((Symbol::Line(floor, None), label));
@@ -74,9 +66,9 @@ pub(crate) fn draw(input: &Floor) -> Plot {
         times.empty();
         throughput.empty();
     }
-    let alt = alt(shown, input.series.len() - shown.len());
+    let alt = alt(shown, all.len() - shown.len());
     let caption = ["All axes are logarithmic.".to_owned()];
-    input.heading.plot(canvas, alt, &caption)
+    heading.plot(canvas, alt, &caption)
 }
 
 fn draw_series(

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use super::faults::{self, Faults};
-use super::floor::{self, Floor};
+use super::floor;
 use super::lag::{self, Lag};
-use super::offered::{self, OfferedLoad};
+use super::offered;
 use super::percentiles::{self, Percentiles};
-use super::stages::{self, StageMeans, Stages};
+use super::stages::{self, StageMeans};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::escape;
 use super::timeline::{self, TimelinePlot};
@@ -179,7 +179,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
     }
 }
 
-pub(super) fn offered_input() -> OfferedLoad {
+fn offered_plot() -> Plot {
     let series = |label: &str, colour, capacity: f64, base: f64| {
         let rates = [
             1_000.0, 2_000.0, 4_000.0, 6_000.0, 8_000.0, 10_000.0, 12_000.0, 14_000.0,
@@ -208,13 +208,14 @@ pub(super) fn offered_input() -> OfferedLoad {
             points: points.collect(),
         }
     };
-    OfferedLoad {
-        heading: heading("offered", "Response time against offered load"),
-        series: vec![
-            series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
-            series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
-        ],
-    }
+    let all = [
+        series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
+        series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
+    ];
+    offered::draw(
+        &heading("offered", "Response time against offered load"),
+        &all,
+    )
 }
 
 fn marks() -> Vec<Mark> {
@@ -301,7 +302,7 @@ fn outage_input() -> TimelinePlot {
     input
 }
 
-pub(super) fn stages_input() -> Stages {
+fn stages_plot() -> Plot {
     let configuration = |label: &str, [queue, commit, apply, write]: [f64; 4]| StageMeans {
         label: label.to_owned(),
         queue_ms: Some(queue),
@@ -309,15 +310,13 @@ pub(super) fn stages_input() -> Stages {
         apply_ms: Some(apply),
         log_write_ms: Some(write),
     };
-    Stages {
-        heading: heading("stages", "Where the time of a write goes"),
-        configurations: vec![
-            configuration("telegraft ×1", [0.11, 0.82, 0.12, 0.8]),
-            configuration("telegraft ×3", [0.19, 1.43, 0.14, 0.94]),
-            configuration("telegraft ×5", [0.31, 2.05, 0.17, 1.12]),
-            configuration("telegraft ×3, durability none", [0.16, 0.38, 0.11, 0.02]),
-        ],
-    }
+    let all = [
+        configuration("telegraft ×1", [0.11, 0.82, 0.12, 0.8]),
+        configuration("telegraft ×3", [0.19, 1.43, 0.14, 0.94]),
+        configuration("telegraft ×5", [0.31, 2.05, 0.17, 1.12]),
+        configuration("telegraft ×3, durability none", [0.16, 0.38, 0.11, 0.02]),
+    ];
+    stages::draw(&heading("stages", "Where the time of a write goes"), &all)
 }
 
 pub(super) fn lag_input() -> Lag {
@@ -412,7 +411,7 @@ pub(super) fn faults_input() -> Faults {
     }
 }
 
-pub(super) fn floor_input() -> Floor {
+fn floor_plot() -> Plot {
     let series = |label: &str, nth, above_ms, ok_per_s: f64| floor::Series {
         label: label.to_owned(),
         colour: Colour::Hue(nth),
@@ -424,13 +423,14 @@ pub(super) fn floor_input() -> Floor {
             })
             .to_vec(),
     };
-    Floor {
-        heading: heading("floor", "Sends on slower networks and disks"),
-        series: vec![
-            series("1 client, slower network", 0, 0.3, 1e3),
-            series("64 clients, slower network", 1, 2.1, 64e3),
-        ],
-    }
+    let all = [
+        series("1 client, slower network", 0, 0.3, 1e3),
+        series("64 clients, slower network", 1, 2.1, 64e3),
+    ];
+    floor::draw(
+        &heading("floor", "Sends on slower networks and disks"),
+        &all,
+    )
 }
 
 /// Every kind of plot, some with several inputs.
@@ -439,14 +439,14 @@ pub(super) fn all() -> Vec<Plot> {
         percentiles::draw(&percentiles_input()),
         sweep::draw(&replicas_input()),
         sweep::draw(&latency_replicas_input()),
-        offered::draw(&offered_input()),
+        offered_plot(),
         timeline::draw(&timeline_input(60)),
         timeline::draw(&timeline_input(3_600)),
         timeline::draw(&outage_input()),
-        stages::draw(&stages_input()),
+        stages_plot(),
         lag::draw(&lag_input()),
         faults::draw(&faults_input()),
-        floor::draw(&floor_input()),
+        floor_plot(),
     ]
 }
 
@@ -487,17 +487,14 @@ pub(super) fn extremes() -> Vec<Plot> {
             kind: MarkKind::Leader,
         })
         .collect();
-    let single = OfferedLoad {
-        heading: heading("extreme-single", "One point"),
-        series: vec![offered::Series {
-            label: "one".to_owned(),
-            colour: Colour::Shade(0),
-            points: vec![offered::Point {
-                offered_per_s: 5_000.0,
-                p50: Latency::Ms(0.0),
-                p99: Latency::Ms(3.0),
-                valid: true,
-            }],
+    let single = offered::Series {
+        label: "one".to_owned(),
+        colour: Colour::Shade(0),
+        points: vec![offered::Point {
+            offered_per_s: 5_000.0,
+            p50: Latency::Ms(0.0),
+            p99: Latency::Ms(3.0),
+            valid: true,
         }],
     };
     vec![
@@ -505,14 +502,14 @@ pub(super) fn extremes() -> Vec<Plot> {
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&labels),
         sweep::draw(&Sweep::default()),
-        offered::draw(&single),
-        offered::draw(&OfferedLoad::default()),
+        offered::draw(&heading("extreme-single", "One point"), &[single]),
+        offered::draw(&Heading::default(), &[]),
         timeline::draw(&marked),
         timeline::draw(&TimelinePlot::default()),
-        stages::draw(&Stages::default()),
+        stages::draw(&Heading::default(), &[]),
         lag::draw(&Lag::default()),
         faults::draw(&Faults::default()),
-        floor::draw(&Floor::default()),
+        floor::draw(&Heading::default(), &[]),
         saturation::draw(&Heading::default(), &[]),
         saturation::draw(&Heading::default(), &[extreme_clients()]),
     ]

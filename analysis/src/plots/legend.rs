@@ -45,9 +45,14 @@ impl Symbol {
 
     /// The marker of latencies that are beyond the timeout.
     pub(super) fn beyond_timeout() -> Symbol {
+        Symbol::hollow(Marker::Up)
+    }
+
+    /// A hollow marker that belongs to no series.
+    pub(super) fn hollow(shape: Marker) -> Symbol {
         Symbol::Marker {
             paint: Role::Axis.into(),
-            shape: Marker::Up,
+            shape,
             hollow: true,
         }
     }

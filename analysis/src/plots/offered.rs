@@ -5,18 +5,9 @@ use super::drawing::Anchor;
 use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
 use super::panel::{Frame, HEAD, Panel, runs};
 use super::scale::Scale;
-use super::style::{DOTTED, Look, Marker, REFERENCE_DASH, Role, looks};
+use super::style::{DOTTED, Look, Marker, REFERENCE_DASH, looks};
 use super::text::{fit, float, labelled, list, not_drawn, sane, three_digits, width};
 use super::{Heading, Latency, Plot};
-
-/// The data for the plot of response time by offered load.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct OfferedLoad {
-    pub(crate) heading: Heading,
-    /// One series per system or configuration, with p50 and p99 in the same colour. Only the first
-    /// ten are drawn.
-    pub(crate) series: Vec<Series>,
-}
 
 pub(crate) type Series = super::Series<Point>;
 
@@ -66,9 +57,9 @@ pub(crate) fn knee(points: &[Point]) -> Option<Knee> {
     })
 }
 
-/// Draws the plot.
-pub(crate) fn draw(input: &OfferedLoad) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
+/// Draws the plot, with p50 and p99 of a series in the same colour. Only the first ten series are drawn.
+pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
+    let shown = &all[..all.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let points = || shown.iter().flat_map(|series| &series.points);
 
@@ -79,7 +70,7 @@ pub(crate) fn draw(input: &OfferedLoad) -> Plot {
 
     let beyond = points().any(|point| [point.p50, point.p99].contains(&Latency::BeyondTimeout));
     let invalid = points().any(|point| !point.valid);
-    let legend = Legend::new(entries(input, &looks, beyond, invalid));
+    let legend = Legend::new(entries(all, &looks, beyond, invalid));
     // Reserve a row above the panel for each knee's label.
     let seen = knees.iter().flatten().filter(|knee| knee.seen);
     let rows = seen.count().min(3);
@@ -101,29 +92,20 @@ pub(crate) fn draw(input: &OfferedLoad) -> Plot {
         panel.empty();
     }
     let caption = caption(&knees, invalid, beyond);
-    let alt = alt(shown, &knees, input.series.len() - shown.len());
-    input.heading.plot(canvas, alt, &caption)
+    let alt = alt(shown, &knees, all.len() - shown.len());
+    heading.plot(canvas, alt, &caption)
 }
 
-fn entries(
-    input: &OfferedLoad,
-    looks: &[Look],
-    beyond: bool,
-    invalid: bool,
-) -> Vec<(Symbol, String)> {
+fn entries(all: &[Series], looks: &[Look], beyond: bool, invalid: bool) -> Vec<(Symbol, String)> {
     let mut entries = Vec::new();
-    for (series, look) in input.series.iter().zip(looks) {
+    for (series, look) in all.iter().zip(looks) {
         let symbol = |dash| Symbol::Line(look.line.dashed(dash), Some(look.shape));
         entries.push((symbol(0), format!("{}: p99", series.label)));
         entries.push((symbol(DOTTED), "p50".to_owned()));
     }
-    entries.extend(and_more(input.series.len() - looks.len()));
+    entries.extend(and_more(all.len() - looks.len()));
     if invalid {
-        let symbol = Symbol::Marker {
-            paint: Role::Axis.into(),
-            shape: Marker::Circle,
-            hollow: true,
-        };
+        let symbol = Symbol::hollow(Marker::Circle);
         entries.push((symbol, "hollow: invalid run".to_owned()));
     }
     if beyond {

@@ -8,6 +8,7 @@ use super::scale::Scale;
 use super::style::{Look, Marker, looks};
 use super::text::{labelled, list, sane, three_digits};
 use super::{Colour, Heading, Plot};
+use crate::lists::{present, text_if};
 
 /// The data of a plot.
 #[derive(Clone, Debug, Default)]
@@ -191,18 +192,13 @@ fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
         let at = |name: &str, quantile| {
             at_least(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
         };
-        let described = [at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)];
-        let described: Vec<String> = described.into_iter().flatten().collect();
+        let described = present([at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]);
         let described = if described.is_empty() {
             "no percentile known".to_owned()
         } else {
             described.join(", ")
         };
-        let end = if series.beyond_timeout {
-            ", then beyond the timeout"
-        } else {
-            ""
-        };
+        let end = text_if(series.beyond_timeout, ", then beyond the timeout");
         format!("{}: {described}{end}", series.label)
     };
     let described: Vec<String> = shown.iter().zip(lines).map(describe).collect();

@@ -79,6 +79,14 @@ fn multiples(low: f64, high: f64, step: f64) -> Vec<Tick> {
 }
 
 impl Scale {
+    fn new(kind: Spacing, low: f64, high: f64, ticks: Vec<Tick>) -> Scale {
+        Scale {
+            kind,
+            low,
+            high,
+            ticks,
+        }
+    }
     /// Creates a linear scale from zero (or the smallest negative value) to a round number above
     /// the largest value, with about `most` labels.
     pub(super) fn linear(values: impl Iterator<Item = f64>, most: u32) -> Scale {
@@ -90,12 +98,7 @@ impl Scale {
             (low / step).floor() * step,
             (high / step - 1e-9).ceil() * step,
         );
-        Scale {
-            kind: Spacing::Linear,
-            low,
-            high,
-            ticks: multiples(low, high, step),
-        }
+        Scale::new(Spacing::Linear, low, high, multiples(low, high, step))
     }
 
     /// Creates a scale from 0 to `end` seconds, with labels at round seconds and minutes.
@@ -108,12 +111,7 @@ impl Scale {
         let least = end / f64::from(most.max(1));
         let step = round.into_iter().find(|step| *step >= least);
         let step = step.unwrap_or_else(|| nice_step(least));
-        Scale {
-            kind: Spacing::Linear,
-            low: 0.0,
-            high: end,
-            ticks: multiples(0.0, end, step),
-        }
+        Scale::new(Spacing::Linear, 0.0, end, multiples(0.0, end, step))
     }
 
     /// Creates a scale with a margin around `places`, all of which have labels.
@@ -128,36 +126,24 @@ impl Scale {
                 ticks.push(Tick::labelled(at, decimal(at, 0)));
             }
         }
-        Scale {
-            kind: Spacing::Linear,
-            low: low - margin,
-            high: high + margin,
-            ticks,
-        }
+        Scale::new(Spacing::Linear, low - margin, high + margin, ticks)
     }
 
     /// Creates a linear scale with a small margin around `values`, and labels at round numbers.
     pub(super) fn around(values: &[f64]) -> Scale {
         let (low, high) = extent(values.iter().copied()).unwrap_or((0.0, 1.0));
         let span = (high - low).max(1e-6);
-        Scale {
-            kind: Spacing::Linear,
-            low: low - 0.08 * span,
-            high: high + 0.08 * span,
-            ticks: multiples(low, high, nice_step(span / 5.0)),
-        }
+        let (margin, ticks) = (0.08 * span, multiples(low, high, nice_step(span / 5.0)));
+        Scale::new(Spacing::Linear, low - margin, high + margin, ticks)
     }
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
     pub(super) fn named(labels: &[String]) -> Scale {
         let tick =
             |(at, label): (usize, &String)| Tick::labelled(float(at), fit(label, LONGEST_NAME));
-        Scale {
-            kind: Spacing::Linear,
-            low: -0.5,
-            high: float(labels.len().max(1)) - 0.5,
-            ticks: labels.iter().enumerate().map(tick).collect(),
-        }
+        let ticks = labels.iter().enumerate().map(tick).collect();
+        let high = float(labels.len().max(1)) - 0.5;
+        Scale::new(Spacing::Linear, -0.5, high, ticks)
     }
 
     /// Creates a logarithmic scale for the values above zero. Its labels are powers of ten; if
@@ -205,12 +191,7 @@ impl Scale {
             }
         }
         ticks.sort_by(|one, other| one.at.total_cmp(&other.at));
-        Scale {
-            kind: Spacing::Log,
-            low,
-            high,
-            ticks,
-        }
+        Scale::new(Spacing::Log, low, high, ticks)
     }
 
     /// Creates a scale from zero. It is linear if the largest value is below 50; otherwise it uses
@@ -227,12 +208,8 @@ impl Scale {
         let mut ticks = vec![log_tick(0.0)];
         let every = above / (usize::try_from(most.max(2)).unwrap_or(5)) + 1;
         ticks.extend((0..=above).step_by(every).map(|at| log_tick(decades[at])));
-        Scale {
-            kind: Spacing::LogFromZero,
-            low: 0.0,
-            high: decades[above].max(greatest),
-            ticks,
-        }
+        let high = decades[above].max(greatest);
+        Scale::new(Spacing::LogFromZero, 0.0, high, ticks)
     }
 
     /// Creates a scale for quantiles from 0 to `highest`, with the same width for each nine.
@@ -257,12 +234,7 @@ impl Scale {
                 at,
                 label: (!name.is_empty()).then(|| name.to_owned()),
             });
-        Scale {
-            kind: Spacing::Nines,
-            low: 0.0,
-            high: highest,
-            ticks: ticks.collect(),
-        }
+        Scale::new(Spacing::Nines, 0.0, highest, ticks.collect())
     }
 
     /// Returns ticks for a second axis, whose values are `factor` times those of this one.

@@ -15,14 +15,6 @@ use super::text::{
 };
 use super::{Colour, Heading, Plot};
 
-/// The data for the plot of a write's stages.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Stages {
-    pub(crate) heading: Heading,
-    /// One bar per configuration.
-    pub(crate) configurations: Vec<StageMeans>,
-}
-
 /// The mean times of a configuration's writes, in milliseconds. Means can be added up, unlike
 /// medians and percentiles.
 #[derive(Clone, Debug, Default)]
@@ -61,13 +53,13 @@ fn fills() -> [(&'static str, Paint, Paint); 4] {
 
 impl StageMeans {
     fn stages(&self) -> [Option<f64>; 4] {
-        let ms = |ms: Option<f64>| ms.and_then(sane).map(|ms| ms.max(0.0));
-        [
-            ms(self.queue_ms),
-            ms(self.commit_ms),
-            ms(self.apply_ms),
-            ms(self.log_write_ms),
-        ]
+        let all = [
+            self.queue_ms,
+            self.commit_ms,
+            self.apply_ms,
+            self.log_write_ms,
+        ];
+        all.map(|ms| Some(sane(ms?)?.max(0.0)))
     }
 
     /// The lines of the label, which has the numbers on its right.
@@ -86,9 +78,8 @@ impl StageMeans {
     }
 }
 
-/// Draws the plot.
-pub(crate) fn draw(input: &Stages) -> Plot {
-    let shown = &input.configurations;
+/// Draws the plot, with a bar for each configuration.
+pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
     let ends = shown.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
         let write_ends = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
@@ -128,7 +119,7 @@ pub(crate) fn draw(input: &Stages) -> Plot {
          write runs while the entry is replicated, and is drawn below the commit that it overlaps."
             .to_owned(),
     ];
-    input.heading.plot(canvas, alt(shown), &caption)
+    heading.plot(canvas, alt(shown), &caption)
 }
 
 fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {

@@ -7,6 +7,7 @@ use super::canvas::WIDTH;
 use super::drawing::{Anchor, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, sheet};
 use super::text::{SIZE, escape};
+use crate::lists::text_if;
 
 /// Returns the complete SVG. `name` keeps its ids different from those of other plots.
 pub(super) fn svg(drawing: &[Element], height: f64, name: &str, title: &str, alt: &str) -> String {
@@ -68,11 +69,8 @@ fn area((x, y): Position, (x2, y2): Position) -> String {
 }
 
 fn opacity(attribute: &str, paint: Paint) -> String {
-    if paint.opacity < 1.0 {
-        format!(r#" {attribute}="{}""#, number(paint.opacity))
-    } else {
-        String::new()
-    }
+    let text = format!(r#" {attribute}="{}""#, number(paint.opacity));
+    text_if(paint.opacity < 1.0, text)
 }
 
 /// Returns the attributes of a filled or an outlined shape.
@@ -86,11 +84,8 @@ fn attributes(ink: Ink) -> String {
         ),
         Ink::Stroke(paint, width) => {
             let dash: Vec<String> = paint.dashes().iter().map(u8::to_string).collect();
-            let dash = if dash.is_empty() {
-                String::new()
-            } else {
-                format!(r#" stroke-dasharray="{}""#, dash.join(" "))
-            };
+            let pattern = format!(r#" stroke-dasharray="{}""#, dash.join(" "));
+            let dash = text_if(!dash.is_empty(), pattern);
             format!(
                 r#"class="l-{}" stroke="{}" stroke-width="{}"{dash}{}"#,
                 paint.role.class(),
@@ -104,10 +99,7 @@ fn attributes(ink: Ink) -> String {
 
 fn outline(shape: &Shape, ink: Ink) -> String {
     let style = attributes(ink);
-    let hollow = match ink {
-        Ink::Fill(_) => "",
-        Ink::Stroke(..) => r#" fill="none""#,
-    };
+    let hollow = text_if(matches!(ink, Ink::Stroke(..)), r#" fill="none""#);
     match shape {
         Shape::Rect(one, other) => format!("<rect {} {style}{hollow}/>", area(*one, *other)),
         Shape::Path(path) => format!(
@@ -132,11 +124,7 @@ fn written(text: &Label) -> String {
         Anchor::Middle => "middle",
         Anchor::Left => "end",
     };
-    let weight = if text.bold {
-        r#" font-weight="600""#
-    } else {
-        ""
-    };
+    let weight = text_if(text.bold, r#" font-weight="600""#);
     let rim = if text.has_rim { " rim" } else { "" };
     // Some viewers do not support `dominant-baseline`, so `y` is the baseline.
     format!(

@@ -11,6 +11,7 @@ use super::text::{
     FontStyle, LINE_HEIGHT, float, labelled, list, sane, width, with_interval, wrap,
 };
 use super::{Colour, Heading, Plot};
+use crate::lists::text_if;
 
 /// The height of the panels if they form one row, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -129,11 +130,10 @@ impl Point {
     fn estimate(&self) -> Option<DrawnEstimate> {
         match self.value {
             PointValue::Known(estimate) => estimate.sane(),
-            PointValue::MoreThan(value) => DrawnEstimate {
-                value,
+            PointValue::MoreThan(value) => Some(DrawnEstimate {
+                value: sane(value)?,
                 interval: None,
-            }
-            .sane(),
+            }),
             PointValue::BeyondTimeout | PointValue::Unknown => None,
         }
     }
@@ -514,11 +514,8 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
         .ceilings()
         .map(|(label, it)| format!("{label} {}", with_interval(it.value, it.interval)))
         .collect();
-    let ceilings = if ceilings.is_empty() {
-        String::new()
-    } else {
-        format!(" To compare: {}.", list(&ceilings, 6))
-    };
+    let to_compare = format!(" To compare: {}.", list(&ceilings, 6));
+    let ceilings = text_if(!ceilings.is_empty(), to_compare);
     let described = format!("{}.{ceilings}", Vec::from_iter(described).join("; "));
     labelled(&quantity.title, &labelled(&quantity.name, &described))
 }

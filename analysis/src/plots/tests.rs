@@ -8,16 +8,16 @@ use proptest::prelude::*;
 
 use super::canvas::WIDTH;
 use super::faults::{self, Faults};
-use super::floor::{self, Floor};
+use super::floor;
 use super::gallery::{
     all, extremes, lag_input, latency_replicas_input, percentiles_input, replicas_input,
     timeline_input,
 };
 use super::lag::{self, Lag};
-use super::offered::{self, OfferedLoad};
+use super::offered;
 use super::percentiles::{self, Percentiles};
 use super::search;
-use super::stages::{self, StageMeans, Stages};
+use super::stages::{self, StageMeans};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
 use super::text::{self, SIZE};
 use super::timeline::{self, TimelinePlot};
@@ -183,11 +183,11 @@ fn empty_plots_say_so() {
     for plot in [
         percentiles::draw(&Percentiles::default()),
         sweep::draw(&Sweep::default()),
-        offered::draw(&OfferedLoad::default()),
+        offered::draw(&Heading::default(), &[]),
         timeline::draw(&TimelinePlot::default()),
-        stages::draw(&Stages::default()),
+        stages::draw(&Heading::default(), &[]),
         lag::draw(&Lag::default()),
-        floor::draw(&Floor::default()),
+        floor::draw(&Heading::default(), &[]),
     ] {
         check(&plot);
         assert!(plot.svg.contains(">no data<") && plot.alt.contains("no data"));
@@ -484,7 +484,7 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&offered::draw(&OfferedLoad { heading, series: series.collect() }));
+        check(&offered::draw(&heading, &Vec::from_iter(series)));
     }
 
     #[test]
@@ -509,7 +509,7 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&floor::draw(&Floor { heading, series: series.collect() }));
+        check(&floor::draw(&heading, &Vec::from_iter(series)));
     }
 
     #[test]
@@ -537,7 +537,7 @@ proptest! {
         let configurations = configurations.into_iter().map(|(label, [queue_ms, commit_ms, apply_ms, log_write_ms])| StageMeans {
             label, queue_ms, commit_ms, apply_ms, log_write_ms,
         });
-        check(&stages::draw(&Stages { heading, configurations: configurations.collect() }));
+        check(&stages::draw(&heading, &Vec::from_iter(configurations)));
     }
 
     #[test]

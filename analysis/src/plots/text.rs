@@ -1,5 +1,6 @@
 //! Measures, shortens and formats text for plots.
 
+use crate::lists::text_if;
 use crate::number::{Number, group};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -171,10 +172,7 @@ pub(super) fn list(items: &[String], most: usize) -> String {
 
 /// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty if there are none.
 pub(super) fn not_drawn(more: usize) -> String {
-    match more {
-        0 => String::new(),
-        more => format!(" {more} more are not drawn."),
-    }
+    text_if(more > 0, format!(" {more} more are not drawn."))
 }
 
 /// Converts a name to a file name of lower-case ASCII letters, digits, `_` and dashes. If that

@@ -6,6 +6,7 @@ use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
 use super::text::{fit, float, sane, three_digits, width};
 use super::{Mark, MarkKind};
+use crate::lists::text_if;
 use crate::number::all_digits;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
@@ -204,11 +205,8 @@ impl<'a> Marks<'a> {
     pub(super) fn alt(&self) -> String {
         let describe = |mark: &&Mark| format!("{} at {} s", mark.label, all_digits(mark.at_s));
         let described: Vec<String> = self.marks.iter().map(describe).collect();
-        if described.is_empty() {
-            String::new()
-        } else {
-            format!(" Marked: {}.", super::text::list(&described, 8))
-        }
+        let text = format!(" Marked: {}.", super::text::list(&described, 8));
+        text_if(!described.is_empty(), text)
     }
 }
 

@@ -8,6 +8,7 @@ use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
 use super::text::{float, list, not_drawn, three_digits, width, with_interval};
 use super::{Heading, MOST_LINES, Plot};
+use crate::lists::{evenly, present};
 
 /// The data for the plot of a trend.
 #[derive(Clone, Debug, Default)]
@@ -90,8 +91,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     } else {
         (1, HEIGHT)
     };
-    let parts = shown.len().div_ceil(MOST_LINES).max(1);
-    let mut parts: Vec<&[Series]> = shown.chunks(shown.len().div_ceil(parts).max(1)).collect();
+    let mut parts: Vec<&[Series]> = evenly(shown, MOST_LINES).collect();
     parts.resize(parts.len().max(1), &[]);
     let looks = looks((0..MOST_LINES).map(Colour::Hue));
     let legend =
@@ -208,11 +208,10 @@ fn alt(input: &TrendPlot, shown: &[Series]) -> String {
         Some(format!("{name} {sign}{} %", three_digits(last.value)))
     };
     let describe = |series: &Series| {
-        let changes = [
+        let changes = present([
             last(&series.throughput_percent, "operations/s"),
             last(&series.p99_percent, "p99"),
-        ];
-        let changes: Vec<String> = changes.into_iter().flatten().collect();
+        ]);
         if changes.is_empty() {
             format!("{}: not known", series.label)
         } else {

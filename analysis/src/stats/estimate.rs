@@ -54,6 +54,23 @@ pub struct Estimate {
     pub trials: usize,
 }
 
+impl Estimate {
+    /// Converts the value and its interval by a function that only rises, or only falls.
+    pub(crate) fn converted(self, convert: impl Fn(f64) -> f64) -> Estimate {
+        let interval = self.interval.map(|it| {
+            let mut ends = [it.low, it.high].map(&convert);
+            ends.sort_by(f64::total_cmp);
+            let [low, high] = ends;
+            Interval { low, high }
+        });
+        Estimate {
+            value: convert(self.value),
+            interval,
+            ..self
+        }
+    }
+}
+
 /// Returns the geometric mean of `trials`, with Student's confidence interval for the mean of their
 /// logarithms. The interval is exact if trials are log-normal, and has no width if they are all
 /// equal.

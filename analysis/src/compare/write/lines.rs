@@ -9,6 +9,7 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Step, TrendRow};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
+use crate::lists::text_if;
 use crate::number::{Number, all_digits, signed_percent};
 use crate::report::document::Cell;
 use crate::stats::{CONFIDENCE, confidence};
@@ -159,11 +160,8 @@ impl Comparison {
             "The range of a change has {} % confidence",
             percent(confidence(tests))
         );
-        let apart = if tested().any(MetricRow::is_control) {
-            " The main rows of null are corrected apart."
-        } else {
-            ""
-        };
+        let has_null = tested().any(MetricRow::is_control);
+        let apart = text_if(has_null, " The main rows of null are corrected apart.");
         Some(if tests > 1.0 {
             format!(
                 "{each}, so that the {tests} ranges together have {} %.{apart}",

@@ -25,7 +25,7 @@ use super::comparison::{Compared, Comparison, Invalid};
 use super::rows::MetricRow;
 use crate::input::data::file_kind;
 use crate::input::op::is_apart;
-use crate::lists::grouped_by;
+use crate::lists::{grouped_by, text_if};
 
 impl Comparison {
     /// Whether the terminal lists a row. It leaves out single operations that only repeat their total.
@@ -70,13 +70,7 @@ impl Comparison {
             lines.push(format!("{why}: {}", names.join("; ")));
         }
         let inside = self.what.has_one_source();
-        let of = |side: &str| {
-            if inside {
-                String::new()
-            } else {
-                format!(" ({side})")
-            }
-        };
+        let of = |side: &str| text_if(!inside, format!(" ({side})"));
         let mut add = |mut alike: Vec<String>| {
             if let more @ 1.. = alike.len().saturating_sub(most_names) {
                 alike.truncate(most_names);

@@ -67,17 +67,13 @@ impl Comparison {
         lead.warnings(texts(warnings.map(|it| format!("{MARK} {it}")).collect()));
         lead.blocks
             .extend((!self.is_empty()).then(|| Block::Table(self.table())));
-        let mut document = Document {
-            title: match self.what {
-                Compared::Sides => "Comparison of two sides".to_owned(),
-                Compared::Trend => "Trend over several measurements".to_owned(),
-                Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
-                Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
-            },
-            headline: None,
-            lead: lead.blocks,
-            sections: Vec::new(),
+        let title = match self.what {
+            Compared::Sides => "Comparison of two sides".to_owned(),
+            Compared::Trend => "Trend over several measurements".to_owned(),
+            Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
+            Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
         };
+        let mut document = Document::new(title, lead.blocks);
         let mut add = |title: &str, lines| {
             let mut section = Section::new("", title);
             section.list(texts(lines));

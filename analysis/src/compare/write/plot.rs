@@ -51,17 +51,10 @@ fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
 
 /// Returns the change of each sample against the first one, in percent.
 fn changes(samples: &[Sample]) -> Vec<Option<DrawnEstimate>> {
-    let Some(first) = samples.first() else {
-        return Vec::new();
-    };
-    let percent = |ratio: f64| (ratio - 1.0) * 100.0;
     let change = |(at, sample): (usize, &Sample)| {
-        let ratio = sample.divided_by(first)?;
-        let interval = ratio.interval.filter(|_| at > 0);
-        Some(DrawnEstimate {
-            value: percent(ratio.value),
-            interval: interval.map(|ends| (percent(ends.low), percent(ends.high))),
-        })
+        let mut ratio = sample.divided_by(&samples[0])?;
+        ratio.interval = ratio.interval.filter(|_| at > 0);
+        Some(ratio.converted(|it| (it - 1.0) * 100.0).into())
     };
     samples.iter().enumerate().map(change).collect()
 }

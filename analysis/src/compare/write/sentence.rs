@@ -12,7 +12,7 @@ use crate::compare::stalls::Stalls;
 use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::number::{TIMES, change_in_words, percent_off, than_or_as, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
@@ -206,17 +206,17 @@ impl Comparison {
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
         let changes = alarms.iter().filter_map(|row| row.ratio());
         let largest = changes.fold(0.0, |most, it| (it.value - 1.0).abs().max(most));
-        let rows = if tested == 1 { "row" } else { "rows" };
+        let rows = counted(tested, "row");
         if alarms.is_empty() {
             format!(
-                "Odd and even trials of the same configuration do not differ in any of {tested} \
+                "Odd and even trials of the same configuration do not differ in any of \
                  {rows}, as it should be{}.{}",
                 range(self.groups().iter()),
                 uncertain_text(&self.groups())
             )
         } else {
             format!(
-                "Odd and even trials of the same configuration differ in {} of {tested} {rows}, so \
+                "Odd and even trials of the same configuration differ in {} of {rows}, so \
                  changes of up to {} % may be noise here.",
                 alarms.len(),
                 percent_off(1.0 + largest)
@@ -377,11 +377,10 @@ impl Comparison {
             }
             let is_open = state == State::NoDifferenceSeen && is_unsettled(groups.clone());
             let how = if is_open { "more trials needed" } else { how };
-            let mut part = format!("{how} in {count}");
-            if parts.is_empty() {
-                let s = if count == 1 { "" } else { "s" };
-                part += &format!(" other {noun}{s}");
-            }
+            let mut part = match parts[..] {
+                [] => format!("{how} in {}", counted(count, &format!("other {noun}"))),
+                _ => format!("{how} in {count}"),
+            };
             if state == State::Unknown {
                 part += &format!(" ({})", self.advice());
             }
@@ -390,11 +389,7 @@ impl Comparison {
             }
             parts.push(part);
         }
-        if parts.is_empty() {
-            String::new()
-        } else {
-            format!("; {}", listed(&parts, "and"))
-        }
+        text_if(!parts.is_empty(), format!("; {}", listed(&parts, "and")))
     }
 
     /// Describes the only configuration that the sentence has not named.

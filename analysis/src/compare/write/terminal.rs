@@ -6,6 +6,7 @@ use crate::compare::comparison::Comparison;
 use crate::compare::pairs::name;
 use crate::compare::rows::{MetricRow, Sample};
 use crate::compare::trend_rows::step_towards;
+use crate::lists::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 
@@ -159,11 +160,7 @@ fn heading(lines: &[Line<'_>]) -> String {
         .any(|it| it.is_paired && sides.iter().all(|side| side.count() == it.ratio.trials));
     let mut texts: Vec<String> = sides.iter().map(|side| trials(side, is_paired)).collect();
     texts.dedup();
-    let each = if texts.len() == 1 && !is_paired {
-        " each"
-    } else {
-        ""
-    };
+    let each = text_if(texts.len() == 1 && !is_paired, " each");
     let name = name(lines[0].workload, lines[0].system);
     format!("{name} ({}{each})", texts.join(", then "))
 }

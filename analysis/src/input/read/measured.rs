@@ -32,18 +32,17 @@ const MAX_DECODERS: usize = 8;
 /// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their single seconds.
 pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let Some(dir) = &directory.dir else { return };
-    let (runs, by_id) = (&directory.runs, &directory.by_id);
-    let packed = read_packed(dir, by_id, &mut directory.problems);
+    let packed = read_packed(dir, &directory.by_id, &mut directory.problems);
     let next = AtomicUsize::new(0);
     let decoders = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {
         let intervals = scope.spawn(|| {
-            let mut found = Seconds::new(runs, by_id, drawn, IntervalRow::FILE);
+            let mut found = Seconds::new(directory, drawn, IntervalRow::FILE);
             let read = stream::<IntervalRow>(dir, |line, row| found.interval(line, &row));
             found.finish(read)
         });
         let cluster = scope.spawn(|| {
-            let mut found = Seconds::new(runs, by_id, drawn, ClusterRow::FILE);
+            let mut found = Seconds::new(directory, drawn, ClusterRow::FILE);
             if !exists(dir.path(), ClusterRow::FILE) {
                 return found.finish(Vec::new());
             }
@@ -54,7 +53,7 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
             let mut decoded = Vec::new();
             loop {
                 let at = next.fetch_add(1, Ordering::Relaxed);
-                let Some(run) = runs.get(at) else {
+                let Some(run) = directory.runs.get(at) else {
                     return decoded;
                 };
                 decoded.push((at, Decoded::read(dir, run, packed.get(&at))));
@@ -108,8 +107,7 @@ fn stream<T: Row>(dir: &ResultDir, each: impl FnMut(u64, T)) -> Vec<Problem> {
 
 /// Reads the rows of `intervals.csv` or `cluster.csv`, in which all rows of a run are together.
 struct Seconds<'a> {
-    runs: &'a [Run],
-    by_id: &'a HashMap<String, usize>,
+    directory: &'a Directory,
     drawn: &'a BTreeSet<usize>,
     skipped: SkippedRows,
     /// The name of the current run.
@@ -140,15 +138,9 @@ struct Found {
 }
 
 impl<'a> Seconds<'a> {
-    fn new(
-        runs: &'a [Run],
-        by_id: &'a HashMap<String, usize>,
-        drawn: &'a BTreeSet<usize>,
-        file: &'static str,
-    ) -> Self {
+    fn new(directory: &'a Directory, drawn: &'a BTreeSet<usize>, file: &'static str) -> Self {
         Seconds {
-            runs,
-            by_id,
+            directory,
             drawn,
             skipped: SkippedRows::new(file),
             id: String::new(),
@@ -167,7 +159,7 @@ impl<'a> Seconds<'a> {
             self.end();
             self.id.clear();
             self.id.push_str(id);
-            self.run = self.by_id.get(id).copied();
+            self.run = self.directory.by_id.get(id).copied();
             match self.run {
                 None if self.found.unrecorded.len() < MAX_UNRECORDED => {
                     let place = || format!("{}:{line}", self.skipped.file);
@@ -193,7 +185,7 @@ impl<'a> Seconds<'a> {
         let Some(at) = self.run(line, &row.run_id) else {
             return;
         };
-        let rows = &self.runs[at].rows;
+        let rows = &self.directory.runs[at].rows;
         let Some(op) = rows.iter().position(|known| known.op == row.op) else {
             if self.others.len() < MAX_UNRECORDED && self.others.insert(row.op.clone()) {
                 self.skipped.add(line, || {

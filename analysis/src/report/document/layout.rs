@@ -5,7 +5,7 @@
 use std::mem::take;
 
 use super::{Block, Cell, Document, MARK, Section, Table, Text};
-use crate::lists::{distinct, grouped_by};
+use crate::lists::{distinct, grouped_by, text_if};
 
 /// The most rows of a table that stands open in a section. Those of questions are always folded.
 pub(super) const LONGEST_TABLE: usize = 15;
@@ -112,16 +112,14 @@ fn folded_table(table: Table) -> Option<Block> {
     let is_marked =
         rows.iter().flatten().any(Cell::is_marked) || table.notes.iter().any(Text::is_marked);
     let mark = if is_marked { &format!(" {MARK}") } else { "" };
-    let plural = if rows.len() == 1 { "" } else { "s" };
-    let title = format!(
-        "Table: {} ({} row{plural}){mark}",
-        table.title(),
-        rows.len()
-    );
+    let plural = text_if(rows.len() != 1, "s");
+    let (name, count) = (table.title(), rows.len());
+    let title = format!("Table: {name} ({count} row{plural}){mark}");
     folded(&title, with_notes(vec![Block::Table(table)]))
 }
 
-fn folded(title: &str, blocks: Vec<Block>) -> Option<Block> {
+/// Folds blocks, if there are any.
+pub(super) fn folded(title: &str, blocks: Vec<Block>) -> Option<Block> {
     let title = title.to_owned();
     (!blocks.is_empty()).then_some(Block::Folded { title, blocks })
 }

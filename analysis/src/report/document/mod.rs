@@ -73,7 +73,7 @@ pub(crate) enum Block {
 #[derive(Clone, Debug)]
 pub(crate) struct Link {
     /// The anchor and the title of the section that it comes from.
-    pub(crate) section: Option<(&'static str, String)>,
+    pub(crate) section: (&'static str, String),
     pub(crate) text: Text,
 }
 
@@ -206,12 +206,7 @@ impl Section {
 
     /// Adds content that is folded, if there is any.
     pub(crate) fn folded(&mut self, title: &str, blocks: Vec<Block>) {
-        if !blocks.is_empty() {
-            self.blocks.push(Block::Folded {
-                title: title.to_owned(),
-                blocks,
-            });
-        }
+        self.blocks.extend(layout::folded(title, blocks));
     }
 
     pub(crate) fn figures(&mut self, figures: impl IntoIterator<Item = Figure>) {
@@ -233,6 +228,15 @@ impl Section {
 }
 
 impl Document {
+    /// Returns a document without a headline and without sections.
+    pub(crate) fn new(title: String, lead: Vec<Block>) -> Self {
+        Document {
+            title,
+            headline: None,
+            lead,
+            sections: Vec::new(),
+        }
+    }
     pub(crate) fn section(&mut self, section: Section) {
         if !section.is_empty() {
             self.sections.push(section);

@@ -201,6 +201,11 @@ impl Cell {
         Cell::Marked(Box::new(self))
     }
 
+    /// Returns the cell if `is_wanted`, and else an unknown one. Most tables drop a column of such cells.
+    pub(crate) fn only_if(self, is_wanted: bool) -> Self {
+        if is_wanted { self } else { Cell::Unknown }
+    }
+
     pub(crate) fn marked_if(self, is_marked: bool) -> Self {
         if is_marked { self.marked() } else { self }
     }

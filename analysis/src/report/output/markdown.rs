@@ -86,9 +86,7 @@ fn item(text: &Text) -> String {
 }
 
 fn link(link: &Link) -> String {
-    let Some((_, title)) = &link.section else {
-        return item(&link.text);
-    };
+    let (_, title) = &link.section;
     // Viewers of Markdown make the anchor of a heading from its words.
     let mut anchor = title.to_lowercase().replace(' ', "-");
     anchor.retain(|c| c.is_alphanumeric() || c == '-');

@@ -159,10 +159,8 @@ impl TextColumn {
     }
 
     fn figures(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
-        let (column, cells) = (
-            Column::number(head, head, ""),
-            rows.iter().map(cell).collect(),
-        );
+        let column = Column::number(head, head, "");
+        let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
     }
 }
@@ -206,22 +204,15 @@ fn names(rows: &[Row]) -> Vec<TextColumn> {
         replicas if replicas == 0 || same_size => cut_name(&row.system),
         replicas => format!("{} ×{replicas}", cut_name(&row.system)),
     }));
-    for (at, first) in rows
-        .iter()
-        .take(1)
-        .flat_map(|row| &row.settings)
-        .enumerate()
-    {
+    let settings = rows.iter().take(1).flat_map(|row| &row.settings);
+    for (at, first) in settings.enumerate() {
         let mut all = rows.iter().map(|row| &row.settings[at]);
         if all.any(|it| it.is_named || it.value != first.value) {
-            columns.push(TextColumn::names(
-                first.setting.names().short,
-                rows,
-                |row| {
-                    let value = row.settings[at].value.as_ref();
-                    value.map_or(UNKNOWN.to_owned(), |value| cut_name(&value.to_string()))
-                },
-            ));
+            let cell = |row: &Row| {
+                let value = row.settings[at].value.as_ref();
+                value.map_or(UNKNOWN.to_owned(), |value| cut_name(&value.to_string()))
+            };
+            columns.push(TextColumn::names(first.setting.names().short, rows, cell));
         }
     }
     if columns.len() > MOST_NAMES {
@@ -254,12 +245,8 @@ fn results(rows: &[Row]) -> Vec<TextColumn> {
             })
         }));
     }
-    for (nth, (at, _)) in rows
-        .iter()
-        .take(1)
-        .flat_map(|it| &it.percentiles)
-        .enumerate()
-    {
+    let percentiles = rows.iter().take(1).flat_map(|it| &it.percentiles);
+    for (nth, (at, _)) in percentiles.enumerate() {
         let cell = |row: &Row| {
             latency(row.percentiles.get(nth).map_or(LatencyUs::None, |it| it.1)).shown()
         };

@@ -1,10 +1,9 @@
 //! The abstract.
 
 use super::conclusions::{self, on_bets, on_consensus, on_replicas};
-use super::questions::present;
 use super::{latency, speed};
 use crate::input::system::Subject;
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, present};
 use crate::report::document::Text;
 use crate::report::sections::results::failover;
 use crate::report::sections::results::versions::Versions;

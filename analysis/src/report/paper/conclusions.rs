@@ -4,7 +4,6 @@ use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
 use super::latency::{loads, sentence};
-use super::questions::present;
 use super::replicas::unseen_steps;
 use super::speed::{clients, usual};
 use super::workloads::mostly;
@@ -13,7 +12,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::system::Subject;
-use crate::lists::listed;
+use crate::lists::{listed, present, text_if};
 use crate::number::{Number, percent_off, sig3};
 use crate::report::document::{Cell, Document, Table};
 use crate::report::sections::results::speed::share_of_ceiling;
@@ -68,7 +67,7 @@ pub(super) fn conclusions(
     document: &Document,
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<Conclusion> {
-    let all = [
+    present([
         on_bets(context),
         on_consistency(context, summary),
         on_consensus(context),
@@ -76,8 +75,7 @@ pub(super) fn conclusions(
         on_outage(context),
         on_replicas(context),
         versions.and_then(on_versions),
-    ];
-    all.into_iter().flatten().collect()
+    ])
 }
 
 fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
@@ -228,7 +226,8 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let alone = alone
         .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
     let parts = alone.map(|it| {
-        let shared = if sharing::competed(group) { ", and from followers that take the same processors" } else { "" };
+        let shared = ", and from followers that take the same processors";
+let shared = text_if(sharing::competed(group), shared);
         format!(
             "A single replica, which stores its log but agrees with no one, handles {}, and so loses {} % already. The rest \
              comes from replication{shared}.",
@@ -248,7 +247,7 @@ fn other_losses<'c, 'a>(
     usual: &Group<'a>,
 ) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
-    others.retain(|it| !std::ptr::eq(*it, usual));
+    others.retain(|it| *it != usual);
     let loss = |it: &&Group<'_>| {
         let found = share_of_ceiling(it, main_op(it), context)?;
         let (mix, transport) = (phrases::mix(context, it), phrases::over_transport(it));

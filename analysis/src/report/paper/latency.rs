@@ -45,7 +45,7 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 /// Has a row for each operation of each load. The delayed runs of a user's program follow, because no table of floors has them.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
-    groups.retain(|group| !delayed.iter().any(|it| std::ptr::eq(*it, *group)));
+    groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);
     let shown = context.data.percentiles_or(&[500, 900, 990]);
     let mut columns = COLUMNS.to_vec();

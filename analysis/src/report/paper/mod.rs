@@ -17,7 +17,7 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::data::{Data, Source};
 use crate::input::system::Subject;
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, present};
 use crate::report::document::{Block, Document, Figure, Table, Text};
 use crate::report::output::table::latex::escape;
 use crate::report::output::{own_files, values};
@@ -31,7 +31,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::reader::Reader;
 use crate::{AnalysisError, io_failure};
 use conclusions::Conclusion;
-use questions::{Part, present};
+use questions::Part;
 
 const MAIN: &str = include_str!("main.tex");
 
@@ -245,13 +245,7 @@ fn origin(data: &Data) -> String {
         Some(it) => format!("{} (host {}, {})", source.name, it.host, it.started_at),
         None => source.name.clone(),
     };
-    match data
-        .sources
-        .iter()
-        .map(named)
-        .collect::<Vec<_>>()
-        .as_slice()
-    {
+    match &Vec::from_iter(data.sources.iter().map(named))[..] {
         [first, others @ ..] if !others.is_empty() => format!(
             "The numbers come from the directory {first} and, where that has no answer, from {}.",
             listed(others, "and")

@@ -6,7 +6,7 @@ use super::{conclusions, latency, replicas, speed};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
-use crate::lists::listed;
+use crate::lists::{listed, present, text_if};
 use crate::report::document::{Block, Cell, Document, Figure, Table, Text};
 use crate::report::sections::answers::Question;
 use crate::report::sections::results::versions::Versions;
@@ -106,17 +106,9 @@ pub(super) fn parts(
     let outage = outage.map(|it| Text::plain(format!("Writes stopped for up to {it}.")));
     let order =
         (summary.consistent == Some(true) && outage.is_some()).then(|| Text::plain(ONE_ORDER));
-    let kinds = Vec::from_iter(
-        stress::effective_faults(&context.data.stress)
-            .iter()
-            .map(ToString::to_string),
-    );
-    let kinds = (!kinds.is_empty()).then(|| {
-        Text::plain(format!(
-            "The kinds of faults were {}.",
-            listed(&kinds, "and")
-        ))
-    });
+    let kinds = listed(stress::effective_faults(&context.data.stress), "and");
+    let kinds =
+        (!kinds.is_empty()).then(|| Text::plain(format!("The kinds of faults were {kinds}.")));
     let plain = |texts: Vec<String>| texts.into_iter().map(Text::plain);
     let of_section = |name, switch| Part {
         name,
@@ -338,20 +330,13 @@ fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String>
         let is_wanted = versions.map_or(summary.consistent == Some(false), |it| {
             it.names().contains(&name)
         });
-        let lack = if conclusions::has_faults(&context) {
-            ""
-        } else {
-            " No stress run has tested it."
-        };
+        let is_tested = conclusions::has_faults(&context);
+        let lack = text_if(!is_tested, " No stress run has tested it.");
         let verdict = summary.verdict;
         is_wanted.then(|| format!("The program {name} has its own verdict. {verdict}{lack}"))
     };
     let others = all.data.of_others().filter(|it| it.subject.is_program());
     others.filter_map(check).collect()
-}
-
-pub(super) fn present<T, const N: usize>(items: [Option<T>; N]) -> Vec<T> {
-    items.into_iter().flatten().collect()
 }
 
 /// Returns sentences as one paragraph, or none without sentences.

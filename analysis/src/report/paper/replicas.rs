@@ -49,7 +49,7 @@ pub(super) fn unseen_steps(context: &Context<'_>) -> Option<String> {
         let change = phrases::unseen_change(found)?;
         Some(format!("from {from} to {to} replicas {change}"))
     });
-    let steps = listed(&Vec::from_iter(steps), "and");
+    let steps = listed(steps, "and");
     (!steps.is_empty()).then(|| format!("{subject} throughput shows {steps}."))
 }
 
@@ -77,12 +77,12 @@ pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
 pub(super) fn table(context: &Context<'_>) -> Table {
     let mut sizes = curves(context).concat();
     let loads = loads(context).concat();
-    sizes.retain(|group| !group.is_open() && !loads.iter().any(|it| std::ptr::eq(*it, *group)));
+    sizes.retain(|group| !group.is_open() && !loads.contains(group));
     sizes.extend(loads);
     // The answer quotes these loads too.
     let quoted = curves(context).into_iter();
     for ([small, _], _) in quoted.flat_map(|it| further_evidence(context, &it)) {
-        if !sizes.iter().any(|it| std::ptr::eq(*it, small)) {
+        if !sizes.contains(&small) {
             sizes.extend(sizes_of(context, small).unwrap_or_default());
         }
     }
@@ -100,11 +100,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let [ratio, interval] = cells::ratio(step, Number::sig3);
         table.row(vec![
             Cell::text(&row.workload),
-            if has_shares {
-                Cell::text(Setting::Cpus.amount(row))
-            } else {
-                Cell::Unknown
-            },
+            Cell::text(Setting::Cpus.amount(row)).only_if(has_shares),
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),
             rate,

@@ -93,7 +93,7 @@ pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
 /// so the abstract leaves it out.
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
     let usual = usual(context)?;
-    let fastest = Some(fastest(context, usual)).filter(|it| !std::ptr::eq(*it, usual))?;
+    let fastest = Some(fastest(context, usual)).filter(|it| *it != usual)?;
     handles(context, fastest, "up to ")
 }
 
@@ -153,13 +153,12 @@ pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table>
     let usual = usual(context)?;
     let mut groups = sweep_figures::client_curves(context).concat();
     for (group, at) in [(fastest(context, usual), groups.len()), (usual, 0)] {
-        if !groups.iter().any(|it| std::ptr::eq(*it, group)) {
+        if !groups.contains(&group) {
             groups.insert(at, group);
         }
     }
-    let is_repeated = |own: &&Group<'_>| next.iter().any(|it| std::ptr::eq(*it, *own));
     let mut table = context.table("throughput", CAPTION, &groups, &COLUMNS);
-    if groups.iter().all(is_repeated) {
+    if groups.iter().all(|it| next.contains(it)) {
         return Some(table);
     }
     for group in groups {

@@ -52,27 +52,19 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         let count = |it: Option<usize>| it.map_or(Cell::Unknown, |it| Cell::count(it as u64));
         let transports = distinct(same.iter().map(|it| transport(it)));
         let loops = grouped_by(same.iter().copied(), |it| it.is_open());
+        let has_several_mixes = Setting::Reads.varies(same.iter().map(|it| it.any()));
         let about = match workload.map(|it| &it.message_bytes) {
             Some(Sizes::Fixed(_)) | None if !same[0].is_stress() => "",
             _ => "about ",
         };
         table.row(vec![
             Cell::text(&same[0].any().workload),
-            Cell::text(listed(
-                &Vec::from_iter(loops.iter().map(|it| load(it))),
-                "or",
-            )),
+            Cell::text(listed(loops.iter().map(|it| load(it)), "or")),
             Cell::text(transports.join(", ")),
-            same.iter()
-                .find_map(|it| mix(context, it))
-                .map(|mix| {
-                    if Setting::Reads.varies(same.iter().map(|it| it.any())) {
-                        "several shares of reads".to_owned()
-                    } else {
-                        mix
-                    }
-                })
-                .map_or(Cell::Unknown, Cell::Text),
+            match same.iter().find_map(|it| mix(context, it)) {
+                Some(_) if has_several_mixes => Cell::text("several shares of reads"),
+                mix => mix.map_or(Cell::Unknown, Cell::Text),
+            },
             count(workload.map(|it| it.population.users)),
             count(workload.map(|it| it.population.rooms)),
             Cell::text(format!(
@@ -110,10 +102,7 @@ fn load(groups: &[&Group<'_>]) -> String {
     amounts.sort_by(f64::total_cmp);
     let amounts = match amounts[..] {
         [least, _, .., most] => format!("{} to {}", all_digits(least), all_digits(most)),
-        _ => listed(
-            &amounts.into_iter().map(all_digits).collect::<Vec<_>>(),
-            "or",
-        ),
+        _ => listed(amounts.into_iter().map(all_digits), "or"),
     };
     match (groups[0].is_open(), amounts.as_str()) {
         (true, _) if Setting::Rate.of(groups[0].any()).is_none() => "a changing rate".to_owned(),

@@ -8,6 +8,7 @@ use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Column, PART_PREFIX, Table, Text, interned};
 use crate::report::output::table::latex::macro_name;
+use crate::report::wording::cells::numbered;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Interval};
 
@@ -71,16 +72,7 @@ impl Counted {
             | (Counted::Bits, Throughput::Bits(count)) => count,
             _ => return None,
         };
-        let (time, rate) = (time(benchmark), |ns: f64| count as f64 * 1e9 / ns);
-        let interval = time.interval.map(|it| Interval {
-            low: rate(it.high),
-            high: rate(it.low),
-        });
-        Some(Estimate {
-            value: rate(time.value),
-            interval,
-            ..time
-        })
+        Some(time(benchmark).converted(|ns| count as f64 * 1e9 / ns))
     }
 }
 
@@ -108,14 +100,8 @@ pub(super) fn time_units(benchmarks: &[&Benchmark]) -> Units {
 /// Returns a benchmark's name within its group.
 pub(super) fn name(benchmark: &Benchmark) -> String {
     let id = &benchmark.id;
-    match Vec::from_iter(
-        id.function_id
-            .iter()
-            .chain(&id.value_str)
-            .map(String::as_str),
-    )
-    .join("/")
-    {
+    let parts = id.function_id.iter().chain(&id.value_str);
+    match Vec::from_iter(parts.map(String::as_str)).join("/") {
         none if none.is_empty() => id.group_id.clone(),
         name => name,
     }
@@ -199,13 +185,7 @@ fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
         .split(|it: char| !it.is_ascii_alphanumeric())
         .filter(|it| !it.is_empty());
     let stem = format!("{PART_PREFIX}{}", Vec::from_iter(words).join("-"));
-    let mut names = (1..).map(|nth| {
-        if nth == 1 {
-            stem.clone()
-        } else {
-            format!("{stem}-{nth}")
-        }
-    });
+    let mut names = (0..).map(|nth| numbered(&stem, nth));
     names
         .find(|it| taken.insert(macro_name(it).to_lowercase()))
         .expect("the numbers do not end")

@@ -36,15 +36,11 @@ pub(crate) fn compose(benchmarks: &[Benchmark], baseline: Option<&str>) -> (Docu
         period(benchmarks.iter().map(|it| it.measured_at))
     ))));
     let mut warnings = Vec::from_iter(other_times(benchmarks));
-    warnings.extend(
-        baseline
-            .map(|name| not_compared(benchmarks, name))
-            .unwrap_or_default(),
-    );
+    if let Some(name) = baseline {
+        warnings.extend(not_compared(benchmarks, name));
+    }
     lead.warnings(warnings.into_iter().map(warning).collect());
-    let changes = baseline
-        .map(|name| changes(benchmarks, name))
-        .unwrap_or_default();
+    let changes = baseline.map_or(Vec::new(), |name| changes(benchmarks, name));
     lead.list(changes.into_iter().map(Text::plain).collect());
     let mut printed = lead.blocks.clone();
     lead.table(overview(&groups));
@@ -57,16 +53,9 @@ pub(crate) fn compose(benchmarks: &[Benchmark], baseline: Option<&str>) -> (Docu
         section.table(table);
         sections.push(section);
     }
-    let title = "Benchmarks of single parts".to_owned();
-    (
-        Document {
-            title,
-            headline: None,
-            lead: lead.blocks,
-            sections,
-        },
-        printed,
-    )
+    let mut document = Document::new("Benchmarks of single parts".to_owned(), lead.blocks);
+    document.sections = sections;
+    (document, printed)
 }
 
 /// The group's name heads the first column, and no caption repeats.

@@ -4,7 +4,7 @@ use super::group::{Group, name, time};
 use crate::input::criterion::Benchmark;
 use crate::lists::{evenly, grouped_by};
 use crate::number::all_digits;
-use crate::plots::bars::{self, Bars, MOST_BARS};
+use crate::plots::bars::{self, MOST_BARS};
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
 use crate::plots::{Colour, Heading, MOST_LINES};
 use crate::report::document::Figure;
@@ -32,12 +32,8 @@ pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
     }
     for (some, heading) in evenly(&others.concat(), MOST_BARS).zip(headings) {
         let bar = |it: &&Benchmark| (name(it), drawn(group, group.time.estimate(time(it))));
-        let bars = some.iter().map(bar).collect();
-        let plot = bars::draw(&Bars {
-            heading,
-            axis: time_axis(group),
-            bars,
-        });
+        let bars = Vec::from_iter(some.iter().map(bar));
+        let plot = bars::draw(&heading, &time_axis(group), &bars);
         plots.push(Figure::from_plot(plot, "The time of one iteration."));
     }
     plots
@@ -48,13 +44,9 @@ fn time_axis(group: &Group<'_>) -> String {
 }
 
 /// Plots call their whiskers 95 % intervals, so other intervals are only in the table.
-fn drawn(group: &Group<'_>, estimate: Estimate) -> DrawnEstimate {
-    let interval = estimate.interval.filter(|_| group.level == "95");
-    Estimate {
-        interval,
-        ..estimate
-    }
-    .into()
+fn drawn(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
+    estimate.interval = estimate.interval.filter(|_| group.level == "95");
+    estimate.into()
 }
 
 fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Figure {
@@ -97,10 +89,9 @@ fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Fig
         heading,
         axis: "parameter".to_owned(),
         places: numbers.iter().copied().map(all_digits).collect(),
-        numbers: Vec::new(),
-        bars: false,
         series: series.zip((0..).map(Colour::Hue)).collect(),
         quantities,
+        ..Sweep::default()
     });
     Figure::from_plot(
         plot,

@@ -23,10 +23,7 @@ fn title(data: &Data) -> String {
     let started_at = environment.map(|it| &it.started_at).or(of_first_run);
     let mut title = "Telegraft".to_owned();
     // A suite may end with a stress run.
-    let is_named = |run: &&Run| {
-        let mut beside = data.runs.iter().filter(|it| it.source == run.source);
-        !run.is_stress() || beside.all(Run::is_stress)
-    };
+    let is_named = |run: &&Run| !run.is_stress() || data.runs_in(run.source).all(Run::is_stress);
     let named = data.runs.iter().filter(is_named);
     let suites = distinct(named.map(|run| run.any().suite.as_str()));
     match suites.as_slice() {
@@ -124,12 +121,8 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     if !data.runs.is_empty() {
         lead.push(Block::Paragraph(Text::parse(FILES)));
     }
-    let mut document = Document {
-        title: title(data),
-        headline: lead::headline(context),
-        lead,
-        sections: Vec::new(),
-    };
+    let mut document = Document::new(title(data), lead);
+    document.headline = lead::headline(context);
     for section in questions {
         document.section(section);
     }

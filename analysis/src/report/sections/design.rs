@@ -9,7 +9,7 @@ use crate::input::data::Data;
 use crate::input::machine_and_build::OfEnvironment;
 use crate::input::run::Run;
 use crate::input::system::with_replicas;
-use crate::lists::{distinct, listed, span};
+use crate::lists::{distinct, listed, span, text_if};
 use crate::number::{rounded_seconds, sig3};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::conditions::each_once;
@@ -58,13 +58,9 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         table.row(cells);
     }
     let common = take_common(&mut table);
-    let common = if common.is_empty() {
-        String::new()
-    } else {
-        format!("Common to all: {}.", common.join(", "))
-    };
+    let sentence = format!("Common to all: {}.", common.join(", "));
     let turns = turns(context).map_or(String::new(), |turns| format!(" {turns}"));
-    table.caption = Text::plain(common)
+    table.caption = Text::plain(text_if(!common.is_empty(), sentence))
         .then(Text::plain(turns))
         .then(Text::parse(
             " `-` means that the system has no such setting, `unknown` that the cluster was already \
@@ -161,11 +157,10 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     let workloads = distinct(runs.iter().map(|run| run.any().workload.as_str()));
     let counts = runs.iter().map(|run| run.any().replicas);
     let counts: BTreeSet<usize> = counts.filter(|replicas| *replicas > 0).collect();
-    let counts: Vec<String> = counts.iter().map(usize::to_string).collect();
     let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
-    let replicas = match counts.as_slice() {
+    let replicas = match &Vec::from_iter(counts)[..] {
         [] => String::new(),
-        [one] if one == "1" => ", of 1 replica".to_owned(),
+        [1] => ", of 1 replica".to_owned(),
         counts => format!(", of {} replicas", listed(counts, "and")),
     };
     (!runs.is_empty()).then(|| {

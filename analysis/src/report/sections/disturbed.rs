@@ -61,10 +61,7 @@ pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
     all.retain(|it| it.distorted.is_empty());
     let runs = all.iter().flat_map(|it| &it.runs);
     let runs = distinct(runs.map(|run| std::ptr::from_ref(*run))).len();
-    let kinds = listed(
-        &distinct(all.iter().map(|it| it.kind.name().to_owned())),
-        "or",
-    );
+    let kinds = listed(distinct(all.iter().map(|it| it.kind.name())), "or");
     let total = context.data.runs.len();
     (runs > 0).then(|| {
         format!("{runs} of {total} runs met {kinds}; the figures agree with the other runs")

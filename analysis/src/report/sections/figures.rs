@@ -132,23 +132,14 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
                 counted together.";
     let is_split = series.len() > MOST_OFFERED;
     // The plots of searches have the first names.
-    let searches = context
-        .data
-        .sources
-        .iter()
-        .filter(|it| it.is_search())
-        .count();
+    let sources = context.data.sources.iter();
+    let searches = sources.filter(|it| it.is_search()).count();
     let figure = |(nth, series): (usize, &[plots::offered::Series])| {
         let mut series = series.to_vec();
         colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
-        let input = plots::offered::OfferedLoad {
-            heading: heading(
-                numbered("offered-load", searches + nth),
-                "Response time against offered load",
-            ),
-            series,
-        };
-        Figure::from_plot(plots::offered::draw(&input), what)
+        let name = numbered("offered-load", searches + nth);
+        let heading = heading(name, "Response time against offered load");
+        Figure::from_plot(plots::offered::draw(&heading, &series), what)
     };
     evenly(&series, MOST_OFFERED)
         .enumerate()
@@ -169,12 +160,10 @@ fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
 
 /// Plots the stages of a write in the leader.
 fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
-    let input = plots::stages::Stages {
-        heading: heading(name, "Where a write's time goes in the leader"),
-        configurations: groups.iter().map(|it| stages::means(it)).collect(),
-    };
+    let heading = heading(name, "Where a write's time goes in the leader");
+    let means = Vec::from_iter(groups.iter().map(|it| stages::means(it)));
     let what = "Mean times over all writes of the trials.";
     let note = " The own log write is a mean over appends, each of which may carry many writes.";
-    (!groups.is_empty())
-        .then(|| Figure::from_plot(plots::stages::draw(&input), what).noting(Text::plain(note)))
+    let figure = || Figure::from_plot(plots::stages::draw(&heading, &means), what);
+    (!groups.is_empty()).then(|| figure().noting(Text::plain(note)))
 }

@@ -2,6 +2,7 @@
 
 use telegraft_formats::results::{GeneratorRow, LatencyUs};
 
+use crate::input::run::ascending;
 use crate::lists::grouped_by;
 use crate::report::document::{Cell, Column, Table};
 use crate::report::wording::cells::{self, latency, ms};
@@ -47,11 +48,6 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 
 /// Of an even number of trials, takes the slower of the middle two.
 fn median(trials: &[&GeneratorRow], percentile: fn(&GeneratorRow) -> LatencyUs) -> Cell {
-    let mut all = Vec::from_iter(trials.iter().map(|it| percentile(it)));
-    all.retain(|it| *it != LatencyUs::None);
-    all.sort_by_key(|it| match it {
-        LatencyUs::Known(us) => *us,
-        _ => u64::MAX,
-    });
+    let all = ascending(trials.iter().map(|it| percentile(it)));
     latency(all.get(all.len() / 2).copied().unwrap_or_default())
 }

@@ -35,7 +35,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     let mut text = match sizes[..] {
         [only] => counted(only, "replica"),
         [least, _, _, .., _, most] => format!("{least} to {most} replicas"),
-        _ => listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and") + " replicas",
+        _ => listed(&sizes, "and") + " replicas",
     };
     if !is_default(first) || groups.iter().any(|it| it.any().system != first.system) {
         text += &format!(" of {}", named(|it| it.any().system.to_string(), "system"));
@@ -96,8 +96,9 @@ pub(super) fn blocks(
     }
     let link = |headline: Headline| {
         let source = sections.iter().find(|it| it.anchor == headline.anchor);
+        let source = source.expect("each answer is that of a topic");
         Link {
-            section: source.map(|it| (it.anchor, it.title.clone())),
+            section: (source.anchor, source.title.clone()),
             text: Text::plain(headline.answer.text),
         }
     };
@@ -120,11 +121,8 @@ pub(super) fn facts(context: &Context<'_>, summary: &Summary, machine: &str) -> 
 /// Returns the beginnings of the names of plots that suit the top of the page, the best first. They show what the suite varied, or
 /// else a run over time and its response times.
 fn plot_names(context: &Context<'_>) -> Vec<String> {
-    let data = context.data;
-    let is_violated = data
-        .stress
-        .iter()
-        .any(|it| it.answer() == StressAnswer::Violated);
+    let mut stress = context.data.stress.iter();
+    let is_violated = stress.any(|it| it.answer() == StressAnswer::Violated);
     let is_stress = context.groups.iter().all(Group::is_stress);
     let subjects = [
         (is_stress || is_violated, "stress-"),
@@ -155,15 +153,10 @@ fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
         let Block::Figure(figure) = section.blocks.extract_if(.., is_it).next()? else {
             return None;
         };
-        let has_plot = section
-            .blocks
-            .iter()
-            .any(|it| matches!(it, Block::Figure(_)));
-        if !has_plot && section.sentences().next().is_some() {
-            section.facts(vec![(
-                "Plots".to_owned(),
-                Text::plain("at the top of the page"),
-            )]);
+        let is_plot = |it: &Block| matches!(it, Block::Figure(_));
+        if !section.blocks.iter().any(is_plot) && section.sentences().next().is_some() {
+            let place = Text::plain("at the top of the page");
+            section.facts(vec![("Plots".to_owned(), place)]);
         }
         Some(figure)
     })

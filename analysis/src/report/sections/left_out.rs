@@ -25,7 +25,7 @@ impl Hidden {
         // The verdict, the ceiling and the answers use the others.
         hidden.retain(|it| !it.is_stress() && !it.is_baseline());
         hidden.retain(|it| it.directory() > 0 || !context.has_own_section(it));
-        hidden.retain(|it| !shown.iter().any(|row| std::ptr::eq(*row, *it)));
+        hidden.retain(|it| !shown.contains(it));
         let name = |it: &&Group<'_>| format!("{} on {}", it.any().workload, it.system());
         (!hidden.is_empty()).then(|| Hidden {
             names: hidden.iter().map(name).collect(),

@@ -30,11 +30,7 @@ pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
         let Some(needed_s) = source.options.needed_warmup.map(|it| it.as_secs_f64()) else {
             continue;
         };
-        let runs = context
-            .data
-            .runs
-            .iter()
-            .filter(|it| it.source == at && !it.is_stress());
+        let runs = context.data.runs_in(at).filter(|it| !it.is_stress());
         let own = runs.map(Run::any).filter(|it| has_system_file(it));
         let warmup = span(
             own.map(|it| it.warmup_s).filter(|it| *it < needed_s),
@@ -101,12 +97,8 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     );
     let disk = context.source(group).environment.as_ref();
     let disk = disk.filter(|_| site::is_local(group.runs[0]));
-    let sync = disk.map(|it| {
-        format!(
-            ", and one sync of the disk {} ms",
-            sig3(it.fdatasync.p50_us / 1e3)
-        )
-    });
+    let sync_ms = disk.map(|it| sig3(it.fdatasync.p50_us / 1e3));
+    let sync = sync_ms.map(|ms| format!(", and one sync of the disk {ms} ms"));
     Some(format!(
         "With one client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {} ms{}.",
         phrases::replicas(context, group),
@@ -118,16 +110,10 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
 
 /// Returns the median of the trials beside which no other program was busy, because the disk counts the flushes of all.
 fn flushes_per_op(group: &Group<'_>) -> Option<f64> {
-    let is_calm = |run: &Run| {
-        !run.causes()
-            .iter()
-            .any(|it| matches!(it, Cause::OtherPrograms(_)))
-    };
+    let is_other = |it: &Cause| matches!(it, Cause::OtherPrograms(_));
     let each = group.per_trial(|run| {
-        run.any()
-            .measures
-            .value(Measurement::FlushesPerOp)
-            .filter(|_| is_calm(run))
+        let flushes = run.any().measures.value(Measurement::FlushesPerOp);
+        flushes.filter(|_| !run.causes().iter().any(is_other))
     });
     Some(spread(each)?.median)
 }

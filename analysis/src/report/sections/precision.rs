@@ -38,7 +38,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     for group in own_groups().filter(|it| is_needed(it)) {
         let metric = group.main_metric();
         let has_group = |(of, to): &&(&Group<'_>, &Group<'_>)| {
-            is_own(of) && is_own(to) && [of, to].iter().any(|it| std::ptr::eq(**it, group))
+            is_own(of) && is_own(to) && [*of, *to].contains(&group)
         };
         let op = main_op(group);
         let own = pairs.iter().filter(has_group);
@@ -66,9 +66,8 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
     let shortfall = |at: usize| {
         let goal = precision_of(data.sources[at].suite.as_ref()?)?;
         let width = widest(&Context::new(data), at).filter(|width| *width > goal)?;
-        let runs = data.runs.iter();
-        let runs =
-            runs.filter(|run| run.source == at && run.any().verdict != RunVerdict::Interrupted);
+        let runs = data.runs_in(at);
+        let runs = runs.filter(|run| run.any().verdict != RunVerdict::Interrupted);
         let rounds = runs.map(|run| run.any().trial).max()?;
         let is_unfinished = rounds < MOST_ROUNDS.max(data.sources[at].planned_trials.unwrap_or(0));
         let (name, goal) = (&data.sources[at].name, all_digits(goal * 100.0));

@@ -3,7 +3,7 @@
 use crate::input::data::Source;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::distinct;
+use crate::lists::{distinct, text_if};
 use crate::number::rounded_seconds;
 use crate::report::document::text::one_line;
 use crate::report::document::{Block, Section, Text};
@@ -32,11 +32,8 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         }
         let alike = data.sources.iter().filter(has_suite);
         let names: Vec<&str> = alike.map(|it| &*it.name).collect();
-        let runs: Vec<&Run> = data.runs.iter().filter(|run| run.source == at).collect();
-        let of = match data.sources.len() {
-            1 => String::new(),
-            _ => format!("{}: ", names.join(", ")),
-        };
+        let runs: Vec<&Run> = data.runs_in(at).collect();
+        let of = text_if(data.sources.len() > 1, format!("{}: ", names.join(", ")));
         if let Some(commands) = stress_commands(context, at, &runs) {
             // The commands of all stress runs share one block.
             let of = of.trim_end_matches([':', ' ']);

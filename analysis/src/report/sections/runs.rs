@@ -109,11 +109,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             None => Cell::Unknown,
         });
         let is_short = !run.is_long() && steady.starts_with("not judged");
-        cells.push(if steady.is_empty() || is_short {
-            Cell::Unknown
-        } else {
-            Cell::text(steady)
-        });
+        cells.push(Cell::text(&steady).only_if(!steady.is_empty() && !is_short));
         table.row(cells);
     }
     if !measured {

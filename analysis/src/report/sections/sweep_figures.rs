@@ -7,7 +7,7 @@ use super::results::{latency, sharing};
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::{self, Metric};
-use crate::lists::distinct;
+use crate::lists::{distinct, present};
 use crate::plots::sweep::{self, Ceiling, Point, Quantity};
 use crate::plots::{Colour, saturation};
 use crate::report::document::{Figure, Text};
@@ -44,7 +44,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     // A side question on the clients has its own plot, which shows the replicas too.
     let by_clients = client_curves(context).concat();
     let is_side_question = !context.swept().any(|it| it.setting == Setting::Clients);
-    let is_apart = |curve: &Curve<'_, '_>| !by_clients.iter().any(|it| std::ptr::eq(*it, curve[0]));
+    let is_apart = |curve: &Curve<'_, '_>| !by_clients.contains(&curve[0]);
     if is_side_question && curves.iter().any(is_apart) {
         curves.retain(is_apart);
     }
@@ -60,15 +60,13 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut closed = curves.clone();
     closed.retain(|curve| !curve[0].is_open());
     let layout = |curves| SweepLayout::new(context, varied.setting, curves);
-    let figures = [
+    let saturation = (varied.setting == with_saturation).then(|| saturation(context));
+    present([
         cost,
         layout(closed).map(SweepLayout::throughput),
         layout(curves).map(SweepLayout::latency),
-        (varied.setting == with_saturation)
-            .then(|| saturation(context))
-            .flatten(),
-    ];
-    figures.into_iter().flatten().collect()
+        saturation.flatten(),
+    ])
 }
 
 /// Plots the response time along one curve of a setting.
@@ -261,7 +259,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         for curve in self.curves_in(&quantity.title) {
             let baselines = curve.iter().filter_map(|it| ceiling(it, &context.groups));
             let mut baselines: Curve<'c, 'a> = baselines.collect();
-            baselines.dedup_by(|one, other| std::ptr::eq(*one, *other));
+            baselines.dedup();
             let label = baselines
                 .first()
                 .map(|baseline| self.facets.ceiling(baseline));

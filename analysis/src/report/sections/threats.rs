@@ -65,14 +65,12 @@ fn machines(context: &Context<'_>) -> Threat {
     found.extend(stalling_disk(context));
     found.extend(hosts::limits(data));
     found.extend(directories(runs).map(str::to_owned));
-    (
-        if has_local {
-            "One machine"
-        } else {
-            "The machines"
-        },
-        found,
-    )
+    let title = if has_local {
+        "One machine"
+    } else {
+        "The machines"
+    };
+    (title, found)
 }
 
 /// Reports the largest share of processor time that the generator used.
@@ -146,14 +144,12 @@ fn short_trials(context: &Context<'_>) -> Threat {
             "{few} of {all} configurations {verb} fewer than {MIN_TRIALS} valid trials and therefore no interval."
         ));
     }
-    (
-        if are_young {
-            "Short trials"
-        } else {
-            "Few trials"
-        },
-        found,
-    )
+    let title = if are_young {
+        "Short trials"
+    } else {
+        "Few trials"
+    };
+    (title, found)
 }
 
 /// Reports the widest spread between the rates of one closed loop.
@@ -207,7 +203,7 @@ fn checks(context: &Context<'_>) -> Threat {
     let digests = [Promise::Digest, Promise::Metrics];
     let rows = clusters.iter();
     let without = rows.filter(|row| !digests.iter().any(|it| row.promises().has(*it)));
-    let without = listed(&distinct(without.map(|row| row.system.to_string())), "and");
+    let without = listed(distinct(without.map(|row| row.system.to_string())), "and");
     if !without.is_empty() {
         found.push(format!(
             "The audit compares no digests of replicas for {without}."

@@ -149,12 +149,6 @@ pub(super) fn phrase(settings: &[&Column], rows: &[usize]) -> String {
     }
 }
 
-/// Returns the mean of a column that counts errors or successes.
-pub(super) fn outcome(column: &Column, rows: &[usize]) -> Option<f64> {
-    let trials = column.numbers_in(rows);
-    (!trials.is_empty()).then(|| trials.iter().sum::<f64>() / trials.len() as f64)
-}
-
 pub(super) fn has_percentages(column: &Column) -> bool {
     column.texts.iter().any(|it| it.ends_with('%'))
 }

@@ -14,8 +14,10 @@ use crate::report::document::{
     Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, Text, interned,
 };
 use crate::report::wording::phrases::counted;
-use figures::{Measure, columns, has_percentages, head, measures, outcome, outcome_cell};
+use figures::{Measure, columns, has_percentages, head, measures, outcome_cell};
 use sentences::Sentences;
+
+use crate::number::mean;
 
 const SINGLE: &str = "Each configuration has one row. Intervals and tests need three.";
 
@@ -93,12 +95,8 @@ pub(super) fn compose(table: &RunTable, name: &str) -> (Document, Vec<Block>) {
         "How the columns were understood",
         vec![Block::Table(understood(rows))],
     );
-    let document = Document {
-        title: format!("Results in {name}"),
-        headline: None,
-        lead: lead.blocks,
-        sections: Vec::from_iter(Some(effects).filter(|it| !it.is_empty())),
-    };
+    let mut document = Document::new(format!("Results in {name}"), lead.blocks);
+    document.section(effects);
     (document, printed)
 }
 
@@ -129,11 +127,8 @@ fn results(table: &RunTable, figures: &[Measure<'_>]) -> Table {
         // Errors stand beside the main figure.
         heads.extend(outcomes.iter().filter(|_| nth == 0).map(|it| {
             let name = one_line(&it.name);
-            let unit = if has_percentages(it) && !name.contains('%') {
-                "%"
-            } else {
-                ""
-            };
+            let needs_unit = has_percentages(it) && !name.contains('%');
+            let unit = if needs_unit { "%" } else { "" };
             Column::number(interned(format!("outcome_{name}")), interned(name), unit)
         }));
     }
@@ -151,7 +146,7 @@ fn results(table: &RunTable, figures: &[Measure<'_>]) -> Table {
         for (nth, it) in figures.iter().enumerate() {
             row.extend(it.units.cells(it.estimate(rows)));
             let beside = outcomes.iter().filter(|_| nth == 0);
-            row.extend(beside.map(|it| outcome_cell(outcome(it, rows))));
+            row.extend(beside.map(|it| outcome_cell(mean(&it.numbers_in(rows)))));
         }
         results.row(row);
     }

@@ -6,7 +6,7 @@ use telegraft_formats::run_table::{
 
 use super::axes::Axis;
 use super::figures::{columns, has_failures, has_percentages, phrase, varied};
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::number::times;
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
@@ -222,11 +222,8 @@ fn left_out(table: &RunTable) -> Vec<String> {
     needed.retain(|it| !gaps(it).is_empty());
     for same in grouped_by(needed, gaps) {
         let verb = if same.len() == 1 { "has" } else { "have" };
-        let cure = if same[0].meaning.is_setting() {
-            " These lines count as one setting, so fill in merged cells."
-        } else {
-            ""
-        };
+        let cure = " These lines count as one setting, so fill in merged cells.";
+        let cure = text_if(same[0].meaning.is_setting(), cure);
         found.push(format!(
             "{} {verb} no value in {}.{cure}",
             names(&same),

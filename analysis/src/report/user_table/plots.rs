@@ -4,8 +4,8 @@ use telegraft_formats::run_table::{Meaning, RunTable};
 
 use super::axes::{Axis, Curve, is_numeric};
 use super::figures::{Measure, head, phrase, varied};
-use crate::lists::{distinct, evenly};
-use crate::plots::bars::{self, Bars, MOST_BARS};
+use crate::lists::{distinct, evenly, join_filled};
+use crate::plots::bars::{self, MOST_BARS};
 use crate::plots::sweep::{self, DrawnEstimate, Point, Quantity, Sweep};
 use crate::plots::{Colour, MOST_LINES};
 use crate::report::document::{Figure, Text};
@@ -100,7 +100,7 @@ fn named_bars(table: &RunTable, axis: &Axis<'_>, figures: &[Measure<'_>]) -> Vec
     others.retain(|it| it.name != axis.setting.name);
     let name = |rows: &[usize]| {
         let parts = [axis.setting.texts[rows[0]].clone(), phrase(&others, rows)];
-        Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty())).join(", ")
+        join_filled(parts, ", ")
     };
     let mut plots = Vec::new();
     for (figure, ending) in [(&figures[0], "")]
@@ -111,14 +111,8 @@ fn named_bars(table: &RunTable, axis: &Axis<'_>, figures: &[Measure<'_>]) -> Vec
         let all = Vec::from_iter(table.configurations.iter().filter_map(bar));
         for (part, some) in evenly(&all, MOST_BARS).enumerate() {
             let file = numbered(&format!("{}{ending}", axis.file), part);
-            let plot = bars::draw(&Bars {
-                heading: heading(
-                    file,
-                    format!("The {} by {}", figure.name, head(axis.setting)),
-                ),
-                axis: figure.axis(),
-                bars: some.to_vec(),
-            });
+            let title = format!("The {} by {}", figure.name, head(axis.setting));
+            let plot = bars::draw(&heading(file, title), &figure.axis(), some);
             plots.push(Figure::from_plot(plot, "Each row is one configuration."));
         }
     }

@@ -95,7 +95,7 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         }
     }
     let (group, entries, seconds) = far.iter().max_by(|one, other| one.2.total_cmp(&other.2))?;
-    let hit = far.iter().filter(|it| std::ptr::eq(it.0, *group)).count();
+    let hit = far.iter().filter(|it| it.0 == *group).count();
     let others = match far.len() - hit {
         0 => String::new(),
         others => format!(

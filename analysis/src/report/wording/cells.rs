@@ -6,7 +6,7 @@ use crate::groups::group::{Group, Pooled};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::Difference;
 use crate::input::op::Op;
-use crate::input::run::Run;
+use crate::input::run::{Run, known_us};
 use crate::number::{Number, spread};
 use crate::plots::sweep::{DrawnEstimate, PointValue};
 use crate::plots::{Heading, Latency};
@@ -118,10 +118,7 @@ pub(crate) fn response(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) ->
 
 /// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond the timeout.
 pub(crate) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Option<f64> {
-    match response(group, op, at) {
-        LatencyUs::Known(us) => Some(ms(us)),
-        LatencyUs::BeyondTimeout | LatencyUs::None => None,
-    }
+    known_us(response(group, op, at)).map(ms)
 }
 
 /// Explains the marks on percentiles.

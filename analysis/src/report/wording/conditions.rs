@@ -8,7 +8,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
 use crate::number::sig3;
 use crate::report::document::text::one_line;
 
@@ -57,26 +57,18 @@ impl Conditions {
 
     /// Returns the settings and the machine in one line.
     pub(crate) fn line(&self) -> String {
-        let mut parts = vec![self.settings(), self.machine.clone()];
-        parts.retain(|part| !part.is_empty());
-        parts.join(DOT)
+        join_filled([self.settings(), self.machine.clone()], DOT)
     }
 }
 
 fn machine(data: &Data, runs: &[&Run]) -> String {
     // If the cluster was started elsewhere, the generator's disk does not matter.
-    let fresh = |at: usize| {
-        runs.iter()
-            .any(|run| run.source == at && !run.is_external())
-    };
+    let fresh = |at: usize| runs.iter().any(|it| it.source == at && !it.is_external());
     let sources = data.sources.iter().enumerate();
     let sources = sources.filter(|(at, _)| runs.iter().any(|run| run.source == *at));
     each_once(sources.filter_map(|(at, source)| {
         let e = source.environment.as_ref()?;
-        let build = match e.profile.as_str() {
-            "release" => String::new(),
-            other => format!("{DOT}{other} build"),
-        };
+        let build = text_if(e.profile != "release", format!("{DOT}{} build", e.profile));
         let machine = if let Some(testbed) = &source.testbed {
             hosts::one_line_description(testbed)
         } else if fresh(at) {

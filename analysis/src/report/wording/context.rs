@@ -15,6 +15,7 @@ use crate::input::run::Run;
 use crate::input::system::is_default;
 use crate::lists::distinct;
 use crate::report::document::{Column, MARK, Table, Text};
+use crate::report::wording::phrases::counted;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -134,8 +135,7 @@ impl<'a> Context<'a> {
 
     /// Returns a group's workload as `suite.toml` describes it, if it does.
     pub(crate) fn workload(&self, group: &Group<'_>) -> Option<&'a Workload> {
-        let mut workloads = self.source(group).workloads.iter();
-        workloads.find(|workload| workload.name == group.any().workload)
+        self.data.workload_of(group.runs[0])
     }
 
     /// Whether a group's workload is meant to be too much for the replicas.
@@ -256,11 +256,11 @@ pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
         invalid.iter().map(named).collect()
     } else {
         let reasons = || invalid.iter().map(|(_, why)| why);
-        let counted = |why: &String| match reasons().filter(|it| *it == why).count() {
-            1 => format!("1 run ({why})"),
-            runs => format!("{runs} runs ({why})"),
+        let with_count = |why: &String| {
+            let runs = reasons().filter(|it| *it == why).count();
+            format!("{} ({why})", counted(runs, "run"))
         };
-        distinct(reasons()).into_iter().map(counted).collect()
+        distinct(reasons()).into_iter().map(with_count).collect()
     };
     let note = || Text::plain(format!("{MARK} Not counted: {}.", parts.join(", ")));
     (!parts.is_empty()).then(note).into_iter().collect()

@@ -63,10 +63,10 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         (Setting::RoundTrips, _) => format!("the network “{amount}”"),
         (Setting::LeaderSite, _) => format!("the leader in {}", place(&amount)),
         (Setting::ClientSite, _) => format!("clients in {}", place(&amount)),
-        (Setting::Placement, _) => {
-            let places: Vec<String> = amount.split('-').map(place).collect();
-            format!("replicas in {}", listed(&places, "and"))
-        }
+        (Setting::Placement, _) => format!(
+            "replicas in {}",
+            listed(amount.split('-').map(place), "and")
+        ),
         _ => setting.phrase(row),
     }
 }
@@ -109,7 +109,7 @@ pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> Stri
         return with(only, row) + &instead(only);
     }
     let each = changed.iter().map(|it| setting(*it, row) + &instead(*it));
-    format!("with {}", listed(&Vec::from_iter(each), "and"))
+    format!("with {}", listed(each, "and"))
 }
 
 /// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.

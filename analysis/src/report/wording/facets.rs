@@ -6,7 +6,7 @@ use super::colours;
 use super::context::Context;
 use crate::groups::group::Group;
 use crate::input::system::is_default;
-use crate::lists::distinct;
+use crate::lists::{distinct, join_filled};
 use crate::plots::{Colour, MOST_LINES};
 
 /// The most lines in a panel if they differ in several settings. Such a legend takes longer to read.
@@ -100,9 +100,7 @@ impl<'c, 'a> Facets<'c, 'a> {
 
     /// Names the panel and the line of a group together, followed by `detail`.
     pub(crate) fn title(&self, group: &Group<'_>, detail: String) -> String {
-        let mut parts = vec![self.panel(group), self.line(group), detail];
-        parts.retain(|part| !part.is_empty());
-        parts.join(", ")
+        join_filled([self.panel(group), self.line(group), detail], ", ")
     }
 
     /// Returns the label of the baseline's line.
@@ -149,7 +147,5 @@ impl<'c, 'a> Facets<'c, 'a> {
 }
 
 fn joined<'f>(facets: impl Iterator<Item = &'f Facet>, group: &Group<'_>) -> String {
-    let texts = facets.map(|facet| facet.text(group));
-    let texts: Vec<String> = texts.filter(|text| !text.is_empty()).collect();
-    texts.join(", ")
+    join_filled(facets.map(|facet| facet.text(group)), ", ")
 }

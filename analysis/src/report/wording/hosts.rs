@@ -9,7 +9,7 @@ use crate::input::data::Data;
 use crate::input::hosts::{leader, names};
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed, span};
+use crate::lists::{distinct, listed, span, text_if};
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, Text};
 
@@ -118,16 +118,9 @@ fn own_programs(data: &Data) -> Vec<String> {
     if runs.is_empty() {
         return Vec::new();
     }
-    let programs = listed(
-        &distinct(runs.iter().map(|it| it.any().system.to_string())),
-        "and",
-    );
+    let programs = listed(distinct(runs.iter().map(|it| &it.any().system)), "and");
     let generators = distinct(runs.iter().flat_map(|run| generators(data, run)));
-    let situations = if data.situations.is_empty() {
-        ""
-    } else {
-        " and the situations"
-    };
+    let situations = text_if(!data.situations.is_empty(), " and the situations");
     let mut found = vec![format!(
         "The load for {programs} came from {}. The check of answers{situations} ran on the machine of the command, over \
          loopback. Syncs were not checked on the hosts.",
@@ -144,7 +137,7 @@ fn own_programs(data: &Data) -> Vec<String> {
         Some(host) => format!("on {host} in {}", counted(*runs, "run")),
         None => format!("a changing or unknown one in {}", counted(*runs, "run")),
     });
-    let counts = listed(&Vec::from_iter(counts), "and");
+    let counts = listed(counts, "and");
     found.extend(
         (!leaders.is_empty()).then(|| format!("The replicas chose their own leader: {counts}.")),
     );

@@ -11,7 +11,7 @@ use crate::groups::group::Group;
 use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, join_filled, listed, text_if};
 use crate::number::{change_in_words, count, signed_percent, than_or_as};
 use crate::stats::{MIN_TRIALS, Verdict};
 
@@ -108,12 +108,10 @@ pub(crate) fn with_clause(settings: &[String]) -> String {
 
 /// Ends a comparison of so many `trials`. What both sides have in `common` follows in parentheses.
 pub(crate) fn ended_comparison(text: &str, common: &[String], trials: usize) -> String {
-    let mut notes = vec![common.join(", ")];
-    notes.extend(few_trials(trials).map(|few| few + ", too few for a test"));
-    notes.retain(|note| !note.is_empty());
-    match notes.as_slice() {
-        [] => capitalised(&format!("{text}.")),
-        notes => capitalised(&format!("{text} ({}).", notes.join("; "))),
+    let few = few_trials(trials).map(|few| few + ", too few for a test");
+    match join_filled([common.join(", "), few.unwrap_or_default()], "; ").as_str() {
+        "" => capitalised(&format!("{text}.")),
+        notes => capitalised(&format!("{text} ({notes}).")),
     }
 }
 
@@ -222,11 +220,8 @@ pub(crate) fn unseen(difference: Difference) -> Option<String> {
 /// Returns a clause with the two figures behind a ratio: `, at 7.78 against 11.9 ms in a typical trial`. It is empty if the
 /// tables already show these figures.
 pub(crate) fn basis(difference: Difference) -> String {
-    if difference.has_own_figures {
-        format!(", at {}", figures(difference, "", ""))
-    } else {
-        String::new()
-    }
+    let clause = format!(", at {}", figures(difference, "", ""));
+    text_if(difference.has_own_figures, clause)
 }
 
 /// Names the two figures of a ratio, with `unit` after the first and `other` after the second. It names their trials unless these are those of the tables.

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::phrases::counted;
 use crate::input::data::Data;
 use crate::input::run::Run;
+use crate::lists::text_if;
 
 /// Whether the generator and the replicas shared the machine of the command.
 pub(crate) fn is_local(run: &Run) -> bool {
@@ -26,27 +27,16 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
             .to_owned();
     }
     if !is_local(run) {
-        let hosts = source
-            .testbed
-            .as_ref()
-            .map(|it| counted(it.hosts.len(), "host"));
-        return format!(
-            "The replicas ran on {}.",
-            hosts.as_deref().unwrap_or("other hosts")
-        );
+        return match &source.testbed {
+            Some(it) => format!("The replicas ran on {}.", counted(it.hosts.len(), "host")),
+            None => "The replicas ran on other hosts.".to_owned(),
+        };
     }
     // Only a virtual machine can lose processor time to its host (steal time).
-    let has_steal_time = |it: &Run| it.source == run.source && it.any().machine_stolen > Some(0.0);
-    let kind = if data.runs.iter().any(has_steal_time) {
-        "virtual "
-    } else {
-        ""
-    };
-    let cpus = source
-        .environment
-        .as_ref()
-        .map(|it| counted(it.cpus, "CPU"));
-    let cpus = cpus.map_or(String::new(), |cpus| format!(" with {cpus}"));
+    let has_steal_time = |it: &Run| it.any().machine_stolen > Some(0.0);
+    let kind = text_if(data.runs_in(run.source).any(has_steal_time), "virtual ");
+    let cpus = source.environment.as_ref().map(|it| it.cpus);
+    let cpus = cpus.map_or(String::new(), |it| format!(" with {}", counted(it, "CPU")));
     format!(
         "The replicas and the load generator shared one {kind}machine{cpus}, and talked over loopback."
     )

@@ -71,7 +71,7 @@ pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     let each = each
         .iter()
         .map(|(extent, names)| format!("{} ({names})", extent.text()));
-    Some(listed(&Vec::from_iter(each), "and"))
+    Some(listed(each, "and"))
 }
 
 /// The same after a label: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.

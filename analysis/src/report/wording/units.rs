@@ -2,7 +2,7 @@
 
 use crate::report::document::{Cell, Column, interned};
 use crate::report::wording::cells;
-use crate::stats::{Estimate, Interval};
+use crate::stats::Estimate;
 
 /// A unit: its symbol, the end of the keys of its columns, and its size in the smallest unit of its kind.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -58,16 +58,7 @@ impl Units {
 
     /// Converts a stored estimate.
     pub(crate) fn estimate(self, estimate: Estimate) -> Estimate {
-        let interval = estimate.interval.map(|it| Interval {
-            low: self.value(it.low),
-            high: self.value(it.high),
-        });
-        let value = self.value(estimate.value);
-        Estimate {
-            value,
-            interval,
-            ..estimate
-        }
+        estimate.converted(|it| self.value(it))
     }
 
     /// Returns the columns of a value and its interval, whose confidence is `level` percent. The keys begin with `stem`.

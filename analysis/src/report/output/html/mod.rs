@@ -201,16 +201,11 @@ fn list(items: &[Text], sign: &str) -> String {
 /// Lists answers beside the questions, which lead to their sections.
 fn links(links: &[Link]) -> String {
     let question = |same: &[Link]| {
-        let name = same[0].section.as_ref().map(|(anchor, title)| {
-            format!(
-                "<a href=\"#{}\">{}</a>",
-                attribute(anchor),
-                escaped_line(title)
-            )
-        });
+        let (anchor, title) = &same[0].section;
+        let (anchor, title) = (attribute(anchor), escaped_line(title));
         let answer = |link: &Link| format!("<dd>{}</dd>\n", marked_up(&link.text));
         let answers: String = same.iter().map(answer).collect();
-        format!("<dt>{}</dt>\n{answers}", name.as_deref().unwrap_or("Also"))
+        format!("<dt><a href=\"#{anchor}\">{title}</a></dt>\n{answers}")
     };
     let questions = links.chunk_by(|one, next| one.section == next.section);
     format!(
@@ -252,20 +247,7 @@ fn foreign(picture: &Picture) -> String {
 /// Embeds a plot. Plots have a role, a title and a description; for other pictures, the figure's
 /// text is added.
 fn picture(figure: &Figure) -> String {
-    // HTML does not allow the XML declaration before the root element.
-    let svg = figure.svg.find("<svg").map_or("", |at| &figure.svg[at..]);
-    let svg = svg.trim_end();
-    let named = svg
-        .split_once('>')
-        .is_some_and(|(root, _)| root.contains("role=\"img\"") && root.contains("aria-label"));
-    let svg = if named {
-        svg.to_owned()
-    } else {
-        format!(
-            "<div role=\"img\" aria-label=\"{}\">{svg}</div>",
-            attribute(&figure.alt)
-        )
-    };
+    let svg = figure.svg.trim_end();
     let title = escaped_line(&figure.title);
     let caption = if figure.caption.is_empty() {
         format!("<strong>{title}</strong>")

@@ -2,6 +2,7 @@
 
 use super::escape::{attribute, escaped_line, marked_up};
 use super::file_links;
+use crate::lists::{present, text_if};
 use crate::report::document::{Cell, Column, ColumnKind, MARK, Table};
 use crate::report::output::files::TABLES;
 
@@ -56,11 +57,7 @@ pub(super) fn table(table: &Table) -> String {
          <p class=\"hint\" aria-hidden=\"true\">Scroll sideways to see all of it.</p>\n\
          {notes}</div>\n",
         classes(table),
-        if sortable(table) {
-            " class=\"sortable\""
-        } else {
-            ""
-        },
+        text_if(sortable(table), " class=\"sortable\""),
         files(table),
     )
 }
@@ -91,23 +88,19 @@ fn classes(table: &Table) -> String {
 
 /// The width of a column's longest cell or longest word of the head, in characters.
 fn longest(table: &Table, at: usize) -> usize {
-    let words = table.columns.get(at).map(|column| column.title());
-    let words = words.iter().flat_map(|title| title.split(' '));
-    let cells = table.rows.iter().filter_map(|row| row.get(at));
-    let cells = cells.map(|cell| cell.shown().chars().count());
-    let head = words.map(|word| word.chars().count());
+    let title = table.columns[at].title();
+    let cells = table.rows.iter().map(|row| row[at].shown().chars().count());
+    let head = title.split(' ').map(|word| word.chars().count());
     cells.chain(head).max().unwrap_or(0)
 }
 
 fn head(column: &Column) -> String {
-    let unit = match column.unit {
-        "" => String::new(),
-        unit => format!(" <span class=\"unit\">({})</span>", escaped_line(unit)),
-    };
-    let class = match column.kind {
-        ColumnKind::Text => "",
-        ColumnKind::Number | ColumnKind::Interval => " class=\"number\"",
-    };
+    let unit = escaped_line(column.unit);
+    let unit = text_if(
+        !unit.is_empty(),
+        format!(" <span class=\"unit\">({unit})</span>"),
+    );
+    let class = text_if(column.kind != ColumnKind::Text, " class=\"number\"");
     format!(
         "<th scope=\"col\"{class}>{}{unit}</th>\n",
         escaped_line(column.head)
@@ -115,22 +108,14 @@ fn head(column: &Column) -> String {
 }
 
 fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
-    let mut row = if cells.iter().any(Cell::is_marked) {
-        "<tr class=\"marked\">".to_owned()
-    } else {
-        "<tr>".to_owned()
-    };
+    let class = text_if(cells.iter().any(Cell::is_marked), " class=\"marked\"");
+    let mut row = format!("<tr{class}>");
     for (at, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
-        let mut classes = Vec::new();
-        if column.kind != ColumnKind::Text {
-            classes.push("number");
-        }
-        if long.get(at) == Some(&true) {
-            classes.push("long");
-        }
-        if *cell == Cell::Unknown {
-            classes.push("unknown");
-        }
+        let classes = present([
+            (column.kind != ColumnKind::Text).then_some("number"),
+            long[at].then_some("long"),
+            (*cell == Cell::Unknown).then_some("unknown"),
+        ]);
         // The first cell names the row.
         let (tag, mut attributes) = if at == 0 && column.kind == ColumnKind::Text {
             ("th", " scope=\"row\"".to_owned())

@@ -47,25 +47,20 @@ impl Table {
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
         head.extend(more.iter().map(|(key, _)| key.clone()));
         put(head);
-        for row in &self.rows {
+        for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
                 .flat_map(|(column, cell)| fields(column, cell))
                 .collect();
-            record.extend(more.iter().map(|(_, more)| match more {
-                More::Number(at) => {
-                    second_number(&row[*at]).map_or(String::new(), |n| n.to_string())
-                }
-                More::Marked => self.marked(row),
-            }));
+            record.extend(more.iter().map(|(_, fields)| fields[at].clone()));
             put(record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
     }
 
-    /// Returns the additional columns that have values, with their keys.
-    fn more_columns(&self) -> Vec<(String, More)> {
+    /// Returns the additional columns that have values: the key of each, and its field in each row.
+    fn more_columns(&self) -> Vec<(String, Vec<String>)> {
         let mut more = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
             let mut cells = self.rows.iter().map(|row| unmarked(&row[at]));
@@ -78,11 +73,14 @@ impl Table {
                 (_, key) => format!("{key}_of"),
             };
             if !self.columns.iter().any(|column| column.key == key) {
-                more.push((key, More::Number(at)));
+                let numbers = self.rows.iter().map(|row| second_number(&row[at]));
+                let fields = numbers.map(|it| it.map_or(String::new(), |it| it.to_string()));
+                more.push((key, fields.collect()));
             }
         }
         if self.rows.iter().flatten().any(Cell::is_marked) {
-            more.push(("marked".to_owned(), More::Marked));
+            let fields = self.rows.iter().map(|row| self.marked(row));
+            more.push(("marked".to_owned(), fields.collect()));
         }
         more
     }
@@ -94,14 +92,6 @@ impl Table {
         let keys: Vec<&str> = marked.map(|(column, _)| column.key).collect();
         keys.join(" ")
     }
-}
-
-/// An additional column at the end.
-enum More {
-    /// The second number of the cells in the column with this index.
-    Number(usize),
-    /// The keys of the marked cells.
-    Marked,
 }
 
 /// Returns the number that a cell has in addition to its own field.

@@ -16,6 +16,7 @@ mod markdown;
 mod samples;
 mod terminal;
 
+use crate::lists::{join_filled, text_if};
 use crate::report::document::text::escape;
 use crate::report::document::{Table, Text};
 
@@ -41,16 +42,13 @@ impl Table {
 
     /// Returns title, caption, table and notes, separated by empty lines.
     pub(crate) fn markdown_with_caption(&self) -> String {
-        let title = match self.title() {
-            "" => String::new(),
-            title => format!("**{}.** ", escape(title)),
-        };
+        let title = escape(self.title());
+        let title = text_if(!title.is_empty(), format!("**{title}.** "));
         let caption = title + &self.caption.markdown();
         let mut parts = vec![caption.trim_end().to_owned()];
         parts.push(self.markdown().trim_end().to_owned());
         parts.extend(self.notes.iter().map(|note| note.markdown()));
-        parts.retain(|part| !part.is_empty());
-        parts.join("\n\n") + "\n"
+        join_filled(parts, "\n\n") + "\n"
     }
 
     /// Returns the same, followed by the conditions of the measurements.

@@ -5,7 +5,7 @@ use crate::input::cluster::{OverSeconds, ReplicaTotals};
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, text_if};
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 use crate::report::wording::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::wording::cells;
@@ -41,15 +41,12 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let of =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
-        let why = if rows.any(|run| has_system_file(run.any())) {
-            " Without local reads, the audit can read only the leader."
-        } else {
-            ""
-        };
+        let why = " Without local reads, the audit can read only the leader.";
+        let why = text_if(rows.any(|run| has_system_file(run.any())), why);
         found.push(Text::plain(format!(
             "{MARK} In {}{of}, the audit read only {} replicas, and these have every acknowledged message.{why}",
             counted(in_part.len(), "run"),
-listed(&distinct(shares), "or")
+listed(distinct(shares), "or")
         )));
     }
     let of_clusters = runs().filter(|run| run.has_replicas_to_audit());
@@ -120,11 +117,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Audit::Skipped => Audit::Skipped.cell(),
                 _ => Cell::Of(audited as u64, group.runs.len() as u64),
             },
-            if clusters.is_empty() {
-                Cell::Unknown
-            } else {
-                Cell::count(changes.fold(0, u64::saturating_add))
-            },
+            Cell::count(changes.fold(0, u64::saturating_add)).only_if(!clusters.is_empty()),
             cell(lag(|over| over.median)),
             cell(lag(|over| over.max)),
             cell(stale(|over| over.median)),

@@ -7,7 +7,7 @@ use super::failover::{self, election_timeout};
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, Text};
@@ -219,11 +219,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         .map(|it| phrases::setting(it, last.any()))
         .collect();
     let with = phrases::with_clause(&conditions);
-    let of = if is_shared(Setting::Replicas) {
-        format!(" of {}", replicas(context, last))
-    } else {
-        String::new()
-    };
+    let of = format!(" of {}", replicas(context, last));
+    let of = text_if(is_shared(Setting::Replicas), of);
     Some(format!(
         "After a kill of the leader{of}{with}, the median election takes {}.{unended}",
         clauses.join("; ")
@@ -284,11 +281,7 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
             sig3(it)
         )
     });
-    let bound = if failover::unended(loaded) > 0 {
-        "over "
-    } else {
-        ""
-    };
+    let bound = text_if(failover::unended(loaded) > 0, "over ");
     Some(format!(
         "The outage of {bound}{outage} ms comes from another experiment. There a fresh cluster of {}{own_timeout} is under load and \
          has one fault, and the time ends when a write succeeds. Here an idle cluster of {} loses its leader again and again, and \

@@ -88,7 +88,7 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 /// Describes the faults as far as the files name them, for example `a kill of the leader`.
 pub(crate) fn faults(group: &Group<'_>) -> String {
     let each = fault_names(group).into_iter().map(|it| format!("a {it}"));
-    listed(&Vec::from_iter(each), "or")
+    listed(each, "or")
 }
 
 /// Returns the kinds of faults without articles, for example `kill of the leader`.
@@ -241,7 +241,7 @@ fn sentence(context: &Context<'_>, set: &[&Group<'_>]) -> Option<String> {
     let text = format!(
         "After {}, {stops} for {}",
         faults(first),
-        listed(&set.iter().filter_map(outage).collect::<Vec<_>>(), "and")
+        listed(set.iter().filter_map(outage), "and")
     );
     let mut said = context.constant(first, &[Setting::Clients, Setting::Rate]);
     said.push(Setting::ElectionTimeout);
@@ -304,11 +304,11 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         heading: heading("failover-system", "Time without writes by system"),
         what: "Time without writes after a fault by system".to_owned(),
         axis: "system".to_owned(),
-        numbers: Vec::new(),
         bars: true,
         series: vec![(String::new(), facets.colour(firsts.first()?, 0))],
         quantities: sets.iter().map(panel).collect(),
         places,
+        ..sweep::Sweep::default()
     };
     let what = "The longest time without a successful write, as the mean of the trials.";
     Some(Figure::from_plot(sweep::draw(&input), what).noting(Text::plain(timeouts.concat())))

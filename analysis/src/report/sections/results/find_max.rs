@@ -13,7 +13,7 @@ use crate::input::audit_row::is_violation;
 use crate::input::data::Source;
 use crate::input::op::{ALL, Op};
 use crate::input::run::Run;
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::number::{Number, all_digits};
 use crate::plots::search;
 use crate::report::document::{Cell, Column, Figure, MARK, Table};
@@ -50,7 +50,7 @@ fn directories<'a>(context: &Context<'a>) -> Vec<Directory<'a>> {
     let searched = sources.filter(|(_, source)| source.is_search());
     let directory = |(at, source): (usize, &'a Source)| Directory {
         source,
-        runs: data.runs.iter().filter(|run| run.source == at).collect(),
+        runs: data.runs_in(at).collect(),
         name: (data.sources.len() > 1).then_some(&source.name),
     };
     searched.map(directory).collect()
@@ -111,11 +111,7 @@ impl<'a> Directory<'a> {
         if let [lowest, .., highest] = &all[..] {
             let rates = Vec::from_iter(all.iter().map(|it| all_digits(it.rate_per_s)));
             let is_unstable = highest.rate_per_s > UNSTABLE_SPREAD * lowest.rate_per_s;
-            let doubt = if is_unstable {
-                ", so it is unstable"
-            } else {
-                ""
-            };
+            let doubt = text_if(is_unstable, ", so it is unstable");
             text += &format!(
                 " This is the median of {} searches, which found {}{doubt}.",
                 all.len(),
@@ -231,10 +227,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                     .map(|at| cells::latency(directory.latency(probe, ALL, *at))),
             );
             row.extend([
-                match searches.len() {
-                    1 => Cell::Unknown,
-                    _ => Cell::text(format!("{search}")),
-                },
+                Cell::text(format!("{search}")).only_if(searches.len() > 1),
                 Cell::text(match (probe.valid, probe.meets) {
                     (false, _) => format!("{MARK} not valid"),
                     (true, true) => "yes".to_owned(),

@@ -129,14 +129,11 @@ fn table_of(
     }
     let mut table = context.table("floor", &caption, &groups, &columns);
     for (group, floor_ms) in measured {
-        let p50_ms = p50_ms(group);
+        let (clients, p50_ms) = (group.any().clients, p50_ms(group));
         table.row(vec![
             Cell::text(&group.any().workload),
             system(group),
-            match group.any().clients {
-                AS_NEEDED => Cell::Unknown,
-                clients => Cell::text(clients.to_string()),
-            },
+            Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),
             Cell::number(Some(floor_ms)),
             Cell::number(p50_ms),
             Cell::number(p50_ms.map(|p50_ms| p50_ms / floor_ms)),
@@ -224,11 +221,9 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let series: Vec<_> = series.collect();
     let what = "Sends of all trials. The dashed line is what a round trip and a sync take alone.";
     let figure = |(nth, series): (usize, &[plots::floor::Series])| {
-        let input = plots::floor::Floor {
-            heading: heading(numbered("floor", nth), "Sends on slower networks and disks"),
-            series: series.to_vec(),
-        };
-        Figure::from_plot(plots::floor::draw(&input), what).noting(trials::in_caption(&bases))
+        let heading = heading(numbered("floor", nth), "Sends on slower networks and disks");
+        let plot = plots::floor::draw(&heading, series);
+        Figure::from_plot(plot, what).noting(trials::in_caption(&bases))
     };
     evenly(&series, MOST_LINES)
         .enumerate()

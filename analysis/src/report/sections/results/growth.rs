@@ -1,11 +1,11 @@
 //! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
 
 use strum::IntoEnumIterator as _;
-use telegraft_formats::results::{EventKind, EventRow, LatencyUs};
+use telegraft_formats::results::{EventKind, EventRow};
 
 use crate::groups::group::Group;
 use crate::input::op::SEND;
-use crate::input::run::Run;
+use crate::input::run::{Run, known_us};
 use crate::lists::listed;
 use crate::number::{count, sig3, spread};
 use crate::report::document::{Cell, Column, Table, Text};
@@ -125,9 +125,7 @@ fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let (mut p50, mut p99) = (Vec::new(), Vec::new());
     for second in seconds {
         p50.extend(second.p50_us.map(ms));
-        if let LatencyUs::Known(us) = second.p99() {
-            p99.push(ms(us));
-        }
+        p99.extend(known_us(second.p99()).map(ms));
     }
     let phase = phases.iter().find(|phase| Some(phase.task) == task);
     let entries = timeline.replicas.values().flatten().filter(|second| {

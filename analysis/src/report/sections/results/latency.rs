@@ -15,7 +15,7 @@ use crate::report::document::{Cell, Column, MARK, Table, Text, interned};
 use crate::report::wording::cells::{self, estimate, ms};
 use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
-use crate::stats::{self, Estimate, Interval};
+use crate::stats::{self, Estimate};
 
 const RESPONSE_CAPTION: &str = "\
 The time from when an operation was due until it was answered: percentiles over all trials \
@@ -125,16 +125,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
 
 /// Returns a percentile in milliseconds, if it is known.
 pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
-    let us = percentile.known()?;
-    let interval = us.interval.map(|it| Interval {
-        low: it.low / 1e3,
-        high: it.high / 1e3,
-    });
-    Some(Estimate {
-        value: us.value / 1e3,
-        interval,
-        ..us
-    })
+    Some(percentile.known()?.converted(|us| us / 1e3))
 }
 
 /// Offered and achieved rates of open loops, with response and service times.

@@ -147,8 +147,7 @@ fn compared<'r, 'c, 'a>(
 /// Lists the medians of rows, each with a text after it: `12.0 ms in ohio and 153 ms in tokyo`.
 fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> String {
     let median = |row: &&Row<'_, '_>| format!("{} ms {}", sig3(row.p50_ms), text(row));
-    let all: Vec<String> = rows.iter().map(median).collect();
-    listed(&all, "and")
+    listed(rows.iter().map(median), "and")
 }
 
 /// What does a far or slow minority cost? The compared rows have the same floor, so only their minorities differ.

@@ -38,7 +38,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let metric = base.main_metric();
         let cell = |size: &usize| {
             let group = groups.iter().find(|it| it.any().replicas == *size)?;
-            if std::ptr::eq(*group, base) {
+            if *group == base {
                 return figure(base);
             }
             let found = difference(group, base, main_op(base), metric)?;

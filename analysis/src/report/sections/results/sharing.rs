@@ -43,7 +43,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
         place: sizes.partition_point(|it| *it < group.any().replicas),
         value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
-            _ if std::ptr::eq(group, smallest) => PointValue::Known(DrawnEstimate {
+            _ if group == smallest => PointValue::Known(DrawnEstimate {
                 value: 1.0,
                 interval: Some((1.0, 1.0)),
             }),
@@ -63,14 +63,13 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         what: "Relative throughput by number of replicas".to_owned(),
         axis: "replicas".to_owned(),
         places: sizes.iter().map(usize::to_string).collect(),
-        numbers: Vec::new(),
-        bars: false,
         series: series.collect(),
         quantities: vec![Quantity {
             axis: "throughput ratio".to_owned(),
             points: points.collect(),
             ..Quantity::default()
         }],
+        ..sweep::Sweep::default()
     });
     let what = "Each curve is divided by the throughput of its smallest cluster.";
     let note = Text::plain(format!(

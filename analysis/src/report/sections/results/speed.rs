@@ -5,7 +5,7 @@ use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference};
 use crate::input::op::{ALL, Op};
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
@@ -76,11 +76,8 @@ pub(crate) fn share_of_ceiling(
 /// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 against 20,000 in 5 shared
 /// trials)`.
 pub(crate) fn own_figures(share: Difference) -> String {
-    if share.has_own_figures {
-        format!(" ({})", cells::figures(share))
-    } else {
-        String::new()
-    }
+    let figures = format!(" ({})", cells::figures(share));
+    text_if(share.has_own_figures, figures)
 }
 
 /// Returns the usual closed loops that differ from the first one only in their workloads.
@@ -114,7 +111,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let text = format!(
         "{} {}",
         phrases::with_verb(context, first, "handle"),
-        listed(&parts.collect::<Vec<_>>(), "and")
+        listed(parts, "and")
     );
     Some(match transports::on_socket(context, first).and_then(rate) {
         None => ended_with_load(context, &text, first, &[]),

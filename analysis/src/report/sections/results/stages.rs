@@ -1,10 +1,10 @@
 //! The stages of a write in the leader, and how long they take.
 
-use telegraft_formats::results::{LatencyUs, StageRow};
+use telegraft_formats::results::StageRow;
 
 use crate::groups::group::Group;
 use crate::input::op::ALL;
-use crate::input::run::Run;
+use crate::input::run::{Run, known_us};
 use crate::plots::stages::StageMeans;
 use crate::report::document::{Cell, Column, Table};
 use crate::report::wording::cells::{self, ms};
@@ -72,11 +72,8 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
     let mut rows = run.stages.iter();
     let commit = rows.find(|row| row.replica == leader && row.stage == "commit")?;
     // The estimate may lie anywhere in its bucket, and no commit takes longer than its send.
-    let slowest_us = match run.row(ALL).map(|it| it.response_max_us) {
-        Some(LatencyUs::Known(us)) => us,
-        _ => u64::MAX,
-    };
-    commit.p99_us.map(|us| ms(us.min(slowest_us)))
+    let slowest_us = run.row(ALL).and_then(|it| known_us(it.response_max_us));
+    Some(ms(commit.p99_us?.min(slowest_us.unwrap_or(u64::MAX))))
 }
 
 /// The groups whose stages are known.

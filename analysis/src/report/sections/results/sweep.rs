@@ -16,7 +16,7 @@ use crate::report::wording::varied::Varied;
 /// Compares the middle and the last value of a setting with the first, on the curve of the usual cluster.
 pub(crate) fn answer(context: &Context<'_>, varied: &Varied) -> Option<String> {
     let usual = context.usual_groups();
-    let is_usual = |group: &&Group<'_>| usual.iter().any(|it| std::ptr::eq(*it, *group));
+    let is_usual = |group: &&Group<'_>| usual.contains(group);
     let mut curves = context.curves(varied);
     curves.sort_by_key(|curve| (!curve.iter().any(is_usual), curve[0].is_open()));
     let mut sentences = curves.iter();

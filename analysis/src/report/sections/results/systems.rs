@@ -144,7 +144,7 @@ fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
         "On {} ({}), {}, in {}.",
         Setting::Replicas.phrase(groups[0].any()),
         load.join(", "),
-        listed(&Vec::from_iter(rates.iter().enumerate().map(clause)), "and"),
+        listed(rates.iter().enumerate().map(clause), "and"),
         trials::extent(groups)?
     ))
 }

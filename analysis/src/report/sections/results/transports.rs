@@ -3,10 +3,10 @@
 use telegraft_formats::settings::Setting;
 
 use super::speed::{own_figures, share_of_ceiling};
-use crate::groups::differences::differing;
+use crate::groups::differences::same_unless;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::settings::Aspect;
-use crate::lists::listed;
+use crate::lists::{listed, text_if};
 use crate::report::document::{Cell, Column, Table};
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
 use crate::report::wording::context::Context;
@@ -37,7 +37,7 @@ pub(crate) fn on_socket<'c, 'a>(
     let is_transport =
         |aspect| matches!(aspect, Aspect::Of(Setting::Transport) | Aspect::Connections);
     context.groups.iter().find(|group| {
-        differing(group, usual).is_some_and(|changed| changed.iter().all(|it| is_transport(it.0)))
+        same_unless(group, usual, is_transport)
             && is_socket(group)
             && !is_socket(usual)
             && ceiling(group, &context.groups).is_some()
@@ -97,11 +97,7 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
         for group in same {
             let op = main_op(group);
             let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);
-            let unit = if rates.is_empty() {
-                " operations a second"
-            } else {
-                ""
-            };
+            let unit = text_if(rates.is_empty(), phrases::PER_SECOND);
             let clients = Setting::Clients.phrase(group.any());
             rates.push(format!(
                 "{rate}{unit} ({}, {clients})",

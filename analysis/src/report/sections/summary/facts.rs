@@ -9,7 +9,7 @@ use super::rows::{Row, groups};
 use crate::groups::group::Group;
 use crate::input::op::ALL;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, grouped_by, listed};
+use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::with_late_generator;
 use crate::report::sections::results::speed::share_of_ceiling;
@@ -148,7 +148,7 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
         let usual = groups
             .iter()
             .filter(|it| !context.named(it).contains(&setting));
-        listed(&distinct(usual.filter_map(|it| text(setting, it))), "or")
+        listed(distinct(usual.filter_map(|it| text(setting, it))), "or")
     });
     parts.filter(|part| !part.is_empty()).collect()
 }
@@ -184,11 +184,7 @@ fn syncs(groups: &[&Group<'_>]) -> Option<String> {
     let systems = grouped_by(stores, |group| &group.any().system);
     let each = Vec::from_iter(systems.iter().map(|own| {
         let found = distinct(own.iter().map(|group| synced(group)));
-        let rows = if found.len() > 1 {
-            " (by configuration)"
-        } else {
-            ""
-        };
+        let rows = text_if(found.len() > 1, " (by configuration)");
         format!("{} {}{rows}", own[0].any().system, found.join(" or "))
     }));
     let has_file = groups.iter().any(|group| has_system_file(group.any()));
@@ -228,11 +224,8 @@ fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let share = |it: &&Group<'_>| share_of_ceiling(it, phrases::main_op(it), context);
     let shares = Vec::from_iter(groups.iter().filter_map(share));
-    let paired = if shares.iter().any(|it| it.has_own_figures) {
-        "; shares of it come from paired trials only"
-    } else {
-        ""
-    };
+    let has_own = shares.iter().any(|it| it.has_own_figures);
+    let paired = text_if(has_own, "; shares of it come from paired trials only");
     (!shares.is_empty()).then(|| format!("{CEILING}{paired}"))
 }
 

@@ -9,6 +9,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, pooled};
 use crate::input::op::seen;
 use crate::input::system::with_replicas;
+use crate::lists::distinct;
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, Text};
 use crate::report::sections::results::speed::share_of_ceiling;
 use crate::report::sections::results::systems;
@@ -174,13 +175,7 @@ fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
     let curves = swept.flat_map(|varied| context.curves(varied));
-    let mut found: Vec<&Group<'_>> = Vec::new();
-    for group in curves.chain(usual_curves(context)).flatten() {
-        if !found.iter().any(|known| std::ptr::eq(*known, group)) {
-            found.push(group);
-        }
-    }
-    found
+    distinct(curves.chain(usual_curves(context)).flatten())
 }
 
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
@@ -226,7 +221,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             audit: Audit::of(group),
             settings: columns.iter().map(setting).collect(),
             directory: has_twins.then(|| context.source(group).name.clone()),
-            is_usual: usual.iter().any(|it| std::ptr::eq(*it, group)),
+            is_usual: usual.contains(&group),
             interrupted: Interrupted::of(group, &shown),
         }
     };
@@ -264,15 +259,8 @@ pub(super) fn table(rows: &[Row]) -> Table {
         let [rate, interval] = estimate(row.ops_per_s);
         let mut cells = vec![
             Cell::text(&row.workload),
-            if others {
-                Cell::text(&row.system)
-            } else {
-                Cell::Unknown
-            },
-            match row.replicas {
-                0 => Cell::Unknown,
-                n => Cell::text(n.to_string()),
-            },
+            Cell::text(&row.system).only_if(others),
+            Cell::text(row.replicas.to_string()).only_if(row.replicas > 0),
             row.directory.as_ref().map_or(Cell::Unknown, Cell::text),
         ];
         let values = row.settings.iter().map(|it| it.value.as_ref());

@@ -7,8 +7,7 @@ use crate::report::document::{Block, Cell, Column, Document, Figure, Section, Ta
 pub(super) const HOSTILE: &str = "<script>alert(1)</script>\"'&`</title></style><!-- \u{202e}\u{0}";
 
 /// A picture like the plots: it has its own description, and its text uses the page's colours.
-const SVG: &str = r##"<?xml version="1.0"?>
-<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 300" width="720" height="300" role="img" aria-labelledby="plot-NAME-title plot-NAME-desc" class="telegraft-plot">
+const SVG: &str = r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 720 300" width="720" height="300" role="img" aria-labelledby="plot-NAME-title plot-NAME-desc" class="telegraft-plot">
 <title id="plot-NAME-title">Sends per second</title>
 <desc id="plot-NAME-desc">Falls from 610 with one replica to 400 with five.</desc>
 <defs><clipPath id="plot-NAME-clip"><rect x="60" y="10" width="650" height="250"/></clipPath></defs>
@@ -304,8 +303,7 @@ pub(super) fn small() -> Document {
         title: "Latency by percentile".to_owned(),
         alt: "One line that rises from 0.4 to 1,234 ms.".to_owned(),
         caption: Text::parse("All trials."),
-        svg: "<?xml version=\"1.0\"?>\n<svg viewBox=\"0 0 8 4\"><path d=\"M0 4L8 0\"/></svg>\n"
-            .to_owned(),
+        svg: "<svg viewBox=\"0 0 8 4\"><path d=\"M0 4L8 0\"/></svg>\n".to_owned(),
         notes: Text::default(),
         pdf: Vec::new(),
     }));

@@ -142,7 +142,7 @@ fn text_from_files_is_escaped() {
     section.table(table);
     section.facts(vec![(HOSTILE.to_owned(), Text::plain(HOSTILE))]);
     section.blocks.push(Block::Links(vec![Link {
-        section: Some(("speed", HOSTILE.to_owned())),
+        section: ("speed", HOSTILE.to_owned()),
         text: Text::plain(HOSTILE),
     }]));
     section.blocks.push(Block::Code {
@@ -178,7 +178,7 @@ fn text_from_files_is_escaped() {
     let odd = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
     assert!(!page.contains(odd));
     let shown = "&lt;script&gt;alert(1)&lt;/script&gt;&quot;&#39;&amp;`";
-    assert_eq!(page.matches(shown).count(), 25);
+    assert_eq!(page.matches(shown).count(), 24);
 }
 
 /// `UPDATE_GOLDENFILES=1` rewrites the golden file.

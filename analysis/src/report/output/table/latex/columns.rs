@@ -56,7 +56,7 @@ impl Set {
             .then(|| table_format(&cells))
             .flatten();
         let align = match (&format, column.kind) {
-            (Some(format), _) => Align::Point(format.clone()),
+            (Some((format, _)), _) => Align::Point(format.clone()),
             // This keeps an interval closer to its own number than to the number in the next column.
             (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
             (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
@@ -64,7 +64,7 @@ impl Set {
             (None, ColumnKind::Text) => Align::Left,
         };
         // A column that is aligned at the point needs room for the widest part on either side.
-        let least = format.map_or(0.0, |format| format_width(&format));
+        let least = format.map_or(0.0, |(_, width)| width);
         let shown = cells.iter().map(|cell| shown(cell)).collect();
         let cells = cells.iter().map(|cell| latex(cell, &align)).collect();
         Set::with(column, align, cells, shown, least)
@@ -195,43 +195,29 @@ fn is_count(cell: &Cell) -> bool {
                 .all(|c| c.is_ascii_digit() || ",./".contains(c))
 }
 
-/// Returns siunitx's `table-format` for all numbers of a column; `None` if there are none.
-fn table_format(cells: &[&Cell]) -> Option<String> {
-    let mut format: Option<(usize, usize, bool)> = None;
-    for cell in cells {
-        let Cell::Number(number) = cell else { continue };
-        let Some(digits) = digits(*number) else {
-            continue;
-        };
-        let bare = digits.trim_start_matches('-');
-        let (whole, decimals) = bare.split_once('.').unwrap_or((bare, ""));
-        let (w, d, sign) = format.unwrap_or((1, 0, false));
-        format = Some((
-            w.max(whole.len()),
-            d.max(decimals.len()),
-            sign || digits.starts_with('-'),
-        ));
-    }
-    let (whole, decimals, sign) = format?;
-    let sign = if sign { "-" } else { "" };
-    Some(match decimals {
-        0 => format!("{sign}{whole}"),
-        _ => format!("{sign}{whole}.{decimals}"),
-    })
-}
-
-/// The width of a number with this `table-format`, in points at 10 pt.
-fn format_width(format: &str) -> f64 {
-    let parts: Vec<u8> = format
-        .trim_start_matches('-')
-        .split('.')
-        .map(|part| part.parse().unwrap_or(0))
-        .collect();
+/// Returns siunitx's `table-format` for all numbers of a column, and its width in points at 10 pt. `None` without numbers.
+fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
+    let numbers = Vec::from_iter(cells.iter().filter_map(|cell| match cell {
+        Cell::Number(number) => digits(*number),
+        _ => None,
+    }));
+    let bare = numbers.iter().map(|it| it.trim_start_matches('-'));
+    let parts = bare.map(|it| it.split_once('.').unwrap_or((it, "")));
+    let whole = parts.clone().map(|it| it.0.len()).max()?;
+    let decimals = parts.map(|it| it.1.len()).max()?;
     // siunitx puts a thin space before every third digit.
-    let digits = |n: &u8| 5.0 * f64::from(*n) + 1.7 * f64::from(n.saturating_sub(1) / 3);
-    let point = if parts.len() > 1 { 2.8 } else { 0.0 };
-    let sign = if format.starts_with('-') { 7.8 } else { 0.0 };
-    parts.iter().map(digits).sum::<f64>() + point + sign
+    let width_of = |digits: usize| 5.0 * digits as f64 + 1.7 * ((digits - 1) / 3) as f64;
+    let (format, width) = match decimals {
+        0 => (whole.to_string(), width_of(whole)),
+        _ => (
+            format!("{whole}.{decimals}"),
+            width_of(whole) + width_of(decimals) + 2.8,
+        ),
+    };
+    if numbers.iter().any(|it| it.starts_with('-')) {
+        return Some((format!("-{format}"), width + 7.8));
+    }
+    Some((format, width))
 }
 
 /// Returns the digits of a number if a column can be aligned by them.

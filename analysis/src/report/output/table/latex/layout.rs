@@ -262,26 +262,22 @@ fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<
             continue;
         }
         // Divide the room by the amount of text, but no part of a text may stick out.
+        let share = |column: &Set| (left * natural(column) / wanted).max(0.5 * fair);
+        let wrapping = columns.iter().zip(&wrapped).filter(|it| *it.1);
+        let over = wrapping.map(|it| share(it.0)).sum::<f64>() / left;
         let mut widths = Vec::new();
-        for (column, wrapped) in columns.iter().zip(&wrapped) {
-            let share = (left * natural(column) / wanted).max(0.5 * fair);
-            let least = column.widest_piece * size.scale * SLACK;
-            widths.push(wrapped.then_some((share, least, natural(column))));
+        for (column, wraps) in columns.iter().zip(wrapped) {
+            let (width, least) = (
+                share(column) / over,
+                column.widest_piece * size.scale * SLACK,
+            );
+            let has_room = least <= width && natural(column) / width <= most;
+            if wraps && !has_room {
+                return None;
+            }
+            widths.push(wraps.then_some(width));
         }
-        let over: f64 = widths
-            .iter()
-            .flatten()
-            .map(|(share, ..)| share)
-            .sum::<f64>()
-            / left;
-        let widths: Vec<Option<(f64, f64, f64)>> = widths
-            .into_iter()
-            .map(|w| w.map(|(share, least, natural)| (share / over, least, natural)))
-            .collect();
-        let good =
-            |(width, least, natural): &(f64, f64, f64)| least <= width && natural / width <= most;
-        let fits = widths.iter().flatten().all(good);
-        return fits.then(|| widths.iter().map(|w| w.map(|(width, ..)| width)).collect());
+        return Some(widths);
     }
 }
 

@@ -16,7 +16,7 @@ mod width;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-use crate::report::document::{Cell, MARK, Table, Text};
+use crate::report::document::{Cell, Table, Text};
 use columns::{Align, Set};
 use layout::{Layout, Size, Space};
 
@@ -110,10 +110,9 @@ impl Table {
 
     /// Returns the notes, and an explanation of the mark if it is used without one.
     fn all_notes(&self) -> Vec<Text> {
-        let has_mark = |text: &Text| text.terminal().contains(MARK);
         let mut notes = self.notes.clone();
         let used = self.rows.iter().flatten().any(Cell::is_marked);
-        if used && !notes.iter().any(has_mark) && !has_mark(&self.caption) {
+        if used && !notes.iter().any(Text::is_marked) && !self.caption.is_marked() {
             notes.push(Text::plain(MARK_NOTE));
         }
         notes
@@ -263,12 +262,7 @@ impl Written<'_> {
             text += "\\resizebox{\\linewidth}{!}{%\n";
         }
         let _ = writeln!(text, "\\begin{{tabular}}{{{}}}\n\\toprule", self.preamble());
-        if self
-            .table
-            .columns
-            .iter()
-            .any(|column| !column.head.is_empty())
-        {
+        if self.table.columns.iter().any(|it| !it.head.is_empty()) {
             let _ = writeln!(text, "{}\\midrule", self.heads());
         }
         text += &self.rows(rows);
@@ -323,12 +317,8 @@ impl Written<'_> {
 
     /// Returns the heads, aligned at their last lines, with the units below them.
     fn heads(&self) -> String {
-        let height = self
-            .columns
-            .iter()
-            .map(|set| set.head.len())
-            .max()
-            .unwrap_or(0);
+        let heights = self.columns.iter().map(|set| set.head.len());
+        let height = heights.max().unwrap_or(0);
         let mut text = String::new();
         for line in 0..height {
             let of = |set: &Set| {

@@ -355,7 +355,7 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
     let what = format!(
         "The bars of one colour in a column differ in one setting. From left to right, the columns have {} clients.",
-        listed(&loads.collect::<Vec<_>>(), "and")
+        listed(loads, "and")
     );
     Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))
 }

@@ -7,7 +7,7 @@ pub(crate) use controls::{figure, verdicts};
 use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
 
-use crate::groups::differences::differing;
+use crate::groups::differences::same_unless;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::settings::Aspect;
@@ -125,12 +125,11 @@ fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Whether two configurations are equal except for these settings.
 fn differ_only_in(one: &Group<'_>, other: &Group<'_>, settings: &[Setting]) -> bool {
-    let is_free = |(name, ..): &(Aspect, _, _)| match name {
-        Aspect::Of(setting) => settings.contains(setting),
+    same_unless(one, other, |aspect| match aspect {
+        Aspect::Of(setting) => settings.contains(&setting),
         Aspect::Connections => settings.contains(&Setting::Clients),
         Aspect::WarmUp => false,
-    };
-    differing(one, other).is_some_and(|changed| changed.iter().all(is_free))
+    })
 }
 
 /// Names the settings of the experiment that do not have their defaults, except the clients and one that is `compared`.
@@ -170,13 +169,7 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
     let mut table = context.table("actors", caption, &groups, &COLUMNS);
     for group in groups {
         let row = group.any();
-        let named = |text: String| {
-            if is_one_set {
-                Cell::Unknown
-            } else {
-                Cell::Text(text)
-            }
-        };
+        let named = |text: String| Cell::Text(text).only_if(!is_one_set);
         let mut cells = vec![
             named(format!("{}{}", row.workload, group.label)),
             named(row.replicas.to_string()),

@@ -8,7 +8,7 @@ use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 use super::violations::cut;
 use crate::input::run::{Run, sum};
 use crate::input::stress::{Stress, StressAnswer};
-use crate::lists::{distinct, listed};
+use crate::lists::{distinct, listed, text_if};
 use crate::number::{all_digits, count, sig3};
 use crate::report::document::{Cell, MARK, Text};
 use crate::report::sections::results::situations;
@@ -67,7 +67,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     let course = || verdicts(&data.stress).flat_map(|it| &it.course);
     let is_missed = |own: &Situation| course().all(|it| it.0 != own || !it.1);
     let missed = course().map(|it| it.0).filter(|it| is_missed(it));
-    let missed = listed(&distinct(missed.map(|it| format!("“{}”", it.text()))), "or");
+    let missed = listed(distinct(missed.map(|it| format!("“{}”", it.text()))), "or");
     let mut found = Vec::new();
     if !missed.is_empty() {
         found.push(format!("no stress run reached the situation {missed}"));
@@ -146,7 +146,7 @@ fn runs(n: usize) -> String {
 /// Describes how much was checked.
 fn extent(stress: &[Stress]) -> String {
     let sizes: BTreeSet<usize> = verdicts(stress).map(|it| it.replicas).collect();
-    let replicas = listed(&Vec::from_iter(sizes.iter().map(usize::to_string)), "and");
+    let replicas = listed(sizes, "and");
     let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
     let acknowledged = total(stress, |it| it.check.acknowledged);
     let plural = if replicas == "1" { "" } else { "s" };
@@ -334,10 +334,7 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
         });
     }
     let ms = staleness(stress, |it| it.milliseconds)?;
-    let several = match stress.len() {
-        1 => "",
-        _ => " Each figure is that of the worst run.",
-    };
+    let several = text_if(stress.len() > 1, " Each figure is that of the worst run.");
     let messages = staleness(stress, |it| it.messages)?;
     let shares = [
         ("99 %", messages.p99),

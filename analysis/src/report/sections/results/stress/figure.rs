@@ -10,6 +10,7 @@ use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::stress::Stress;
+use crate::lists::text_if;
 use crate::plots::faults;
 use crate::plots::replica_lanes::{Replica, Second};
 use crate::report::document::{Figure, Text};
@@ -55,11 +56,7 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
         }
         let what =
             "Each replica has three rows: its role and term, its faults, and how far it is behind.";
-        let lanes = if input.lanes.is_empty() {
-            ""
-        } else {
-            OTHER_FAULTS
-        };
+        let lanes = text_if(!input.lanes.is_empty(), OTHER_FAULTS);
         Figure::from_plot(plot, what).noting(Text::plain(format!("{ROWS}{lanes}")))
     });
     drawn.collect()

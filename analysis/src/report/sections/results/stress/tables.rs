@@ -89,11 +89,11 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(marked(stress)),
             Cell::text(stress.answer().to_string()),
-            verdict.map_or(Cell::Unknown, |_| Cell::count(stress.violations())),
+            Cell::count(stress.violations()).only_if(verdict.is_some()),
             words(|verdict| verdict.replicas.to_string()),
             words(|verdict| verdict.seed.to_string()),
             Cell::number(verdict.map(|verdict| verdict.duration_s)),
-            verdict.map_or(Cell::Unknown, |_| Cell::count(stress.operations())),
+            Cell::count(stress.operations()).only_if(verdict.is_some()),
             number(|verdict| verdict.check.acknowledged),
             number(|verdict| verdict.check.unknown_sends),
             number(|verdict| verdict.check.unknown_appeared),
