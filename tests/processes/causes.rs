@@ -153,7 +153,7 @@ async fn a_pause_during_the_load_is_named() {
     until("the load begins", async || latencies.exists().then_some(())).await;
     suspend(&bench).await;
     let ended = bench.ended().await.exits_with(0);
-    let warning = "In 1 of 1 runs, this command stood still for up to";
+    let warning = "In the only run, this command stood still for up to";
     assert!(unwrapped(&ended).contains(warning), "{ended:?}");
     assert!(last_line(&out).measures.get(MeasuredColumn::PausedMs) > Some(1_500.0));
 }

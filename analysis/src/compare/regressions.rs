@@ -162,9 +162,8 @@ impl Comparison {
                 } else {
                     "they must share"
                 };
-                format!(
-                    "{place}: {of_a} valid trials in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}"
-                )
+                let of_a = counted(of_a, "valid trial");
+                format!("{place}: {of_a} in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}")
             }
             Some(Untestable::Missing(_)) => {
                 let in_b =

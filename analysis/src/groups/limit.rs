@@ -106,7 +106,10 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
     let row = run.any();
     row.hosts.as_ref()?;
     match resource {
-        Resource::Processor => Some(row.busiest_host.as_deref().unwrap_or("the generator")),
+        Resource::Processor => {
+            let generator = hosts::first_generator(!run.generators.is_empty());
+            Some(row.busiest_host.as_deref().unwrap_or(generator))
+        }
         Resource::Disk => {
             let nth = usize::try_from(disk(run)?.0.checked_sub(1)?).ok()?;
             hosts::names(row).get(nth).copied()
@@ -144,7 +147,7 @@ fn network(run: &Run) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use telegraft_formats::results::{ArrivalModel, RunRow};
+    use telegraft_formats::results::{ArrivalModel, GeneratorRow, LatencyUs, RunRow};
     use telegraft_formats::systems::Promises;
 
     use super::*;
@@ -183,6 +186,32 @@ mod tests {
         let mut idle = run(0.1, 0.4);
         idle.rows[0].promises = Some(Promises::of(&[Promise::Stores]));
         assert_eq!(limit(&idle), None);
+    }
+
+    #[test]
+    fn one_of_several_generators_is_not_called_the_generator() {
+        let mut busy = run(0.6, 0.99);
+        busy.rows[0].hosts = Some("a b c".to_owned());
+        assert_eq!(
+            limiting_host(&busy, Resource::Processor),
+            Some("the generator")
+        );
+        busy.generators.push(GeneratorRow {
+            schema_version: 1,
+            run_id: String::new(),
+            generator: "gen2".to_owned(),
+            ok: 1,
+            missed: 0,
+            duration_s: 10.0,
+            ok_per_s: 0.1,
+            response_p50_us: LatencyUs::None,
+            response_p99_us: LatencyUs::None,
+            start_uncertainty_us: 0,
+        });
+        assert_eq!(
+            limiting_host(&busy, Resource::Processor),
+            Some("the first generator")
+        );
     }
 
     #[test]

@@ -56,3 +56,12 @@ pub(crate) fn write_path(testbed: &Testbed, row: &RunRow) -> Option<WritePath> {
     }
     of_leaders.into_iter().min_by(by_time)
 }
+
+/// Names the machine of the first generator. The result files know it only as "the generator".
+pub(crate) fn first_generator(has_others: bool) -> &'static str {
+    if has_others {
+        "the first generator"
+    } else {
+        "the generator"
+    }
+}

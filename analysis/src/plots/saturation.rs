@@ -75,7 +75,8 @@ fn alt(shown: &[Series]) -> String {
     let describe = |series: &Series| {
         let points = series.drawable().map(|it| {
             let [p50, rate] = [it.p50_ms, it.ok_per_s].map(three_digits);
-            format!("{p50} ms at {rate}/s with {} clients", it.clients)
+            let noun = if it.clients == 1 { "client" } else { "clients" };
+            format!("{p50} ms at {rate}/s with {} {noun}", it.clients)
         });
         let points: Vec<String> = points.collect();
         format!("{}: {}", series.label, points.join(", "))

@@ -289,6 +289,6 @@ fn an_slo_is_judged_on_the_valid_trials_together() {
         reported(3, &[trials]).1.summary().warnings.join(" ")
     };
     assert!(!warnings(1, "valid").contains("SLO"));
-    assert!(warnings(2, "valid").starts_with("⚠ 1 of 1 configurations missed an SLO."));
+    assert!(warnings(2, "valid").starts_with("⚠ The only configuration missed an SLO."));
     assert!(!warnings(2, "invalid:generator-saturated").contains("SLO"));
 }

@@ -14,7 +14,7 @@ use crate::number::{Number, sig3};
 use crate::report::wording::caveats::workload_and_load;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{counted, main_op};
+use crate::report::wording::phrases::{capitalised, counted, main_op, some_of};
 use crate::report::wording::reader::Reader;
 use crate::stats::MIN_TRIALS;
 
@@ -129,16 +129,17 @@ impl Kind<'_> {
 impl Disturbance<'_, '_> {
     /// Says what happened in how many runs, which figures it may distort, and what a user can do about it.
     fn text(&self, context: &Context<'_>, reader: Reader) -> String {
-        let (count, total) = (self.runs.len(), context.data.runs.len());
+        let total = context.data.runs.len();
+        let runs = some_of(self.runs.len(), total, "run");
         let distorts = self.distorted_rows(context);
         let distorts = distorts.map_or(String::new(), |it| format!(" This may distort {it}."));
         match &self.kind {
-            Kind::Cause { worst, advice } => format!(
-                "In {count} of {total} runs, {worst:#}.{distorts}{}",
-                reader.advice(advice)
-            ),
+            Kind::Cause { worst, advice } => {
+                format!("In {runs}, {worst:#}.{distorts}{}", reader.advice(advice))
+            }
             Kind::Stall { worst, wait_ms } => format!(
-                "{count} of {total} runs stalled, for up to {} ms{}.{distorts}",
+                "{} stalled, for up to {} ms{}.{distorts}",
+                capitalised(&runs),
                 sig3(*wait_ms),
                 reader.reference(&worst.name)
             ),
@@ -147,8 +148,12 @@ impl Disturbance<'_, '_> {
                     Reader::User => "--warmup and --duration",
                     Reader::Examiner => "the warm-up and on the length of the run",
                 };
+                let (runs, their, which) = match total {
+                    1 => (capitalised(&runs), "its", "it"),
+                    _ => (format!("At least {runs}"), "their", "one"),
+                };
                 format!(
-                    "At least {count} of {total} runs did not reach a steady state, so their figures depend on {times}. In one, {}{}.{distorts}",
+                    "{runs} did not reach a steady state, so {their} figures depend on {times}. In {which}, {}{}.{distorts}",
                     first.any().steady,
                     reader.reference(&first.name)
                 )

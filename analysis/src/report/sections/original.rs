@@ -10,6 +10,7 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 use crate::report::wording::cells::{self, why_not_in_words};
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
 use crate::report::wording::trials;
 use crate::stats;
 
@@ -116,7 +117,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 shown_replicas = Some(replicas);
                 if line.is_none() {
                     table.notes.push(Text::plain(format!(
-                        "The original published nothing for {name} with {replicas} replicas."
+                        "The original published nothing for {name} with {}.",
+                        counted(replicas, "replica")
                     )));
                 }
             }

@@ -11,7 +11,7 @@ use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{all_digits, percent_off};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::main_op;
+use crate::report::wording::phrases::{counted, main_op};
 
 /// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a fraction. It is infinite if a row has no
 /// interval, and `None` if no trial counts.
@@ -77,7 +77,8 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
             "have a row without an interval".to_owned()
         };
         let end = if is_unfinished {
-            format!("after {rounds} rounds; finish it with `telegraft bench --resume DIR`")
+            let rounds = counted(rounds as usize, "round");
+            format!("after {rounds}; finish it with `telegraft bench --resume DIR`")
         } else {
             format!("because the bound of {rounds} rounds came first")
         };

@@ -13,7 +13,7 @@ use crate::lists::{distinct, listed};
 use crate::number::{sig3, spread};
 use crate::report::document::Text;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::{capitalised, counted, some_of};
 use crate::report::wording::site::{self, is_local};
 use crate::report::wording::{hosts, trials};
 use crate::stats::MIN_TRIALS;
@@ -139,9 +139,10 @@ fn short_trials(context: &Context<'_>) -> Threat {
     found.extend(disturbed::harmless(context));
     let has_few = |group: &&&Group<'_>| group.counted.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
-        let (all, verb) = (groups.len(), if few == 1 { "has" } else { "have" });
+        let verb = if few == 1 { "has" } else { "have" };
+        let few = capitalised(&some_of(few, groups.len(), "configuration"));
         found.push(format!(
-            "{few} of {all} configurations {verb} fewer than {MIN_TRIALS} valid trials and therefore no interval."
+            "{few} {verb} fewer than {MIN_TRIALS} valid trials and therefore no interval."
         ));
     }
     let title = if are_young {

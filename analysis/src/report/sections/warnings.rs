@@ -12,7 +12,7 @@ use crate::lists::{distinct, listed};
 use crate::report::document::Text;
 use crate::report::wording::cells::{has_many_invalid, warning};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases;
+use crate::report::wording::phrases::{self, some_of};
 use crate::report::wording::reader::Reader;
 
 /// With fewer clients, a slow leader would often wait for its followers.
@@ -48,7 +48,11 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     overloads.retain(|it| matches!(it.worst, Cause::Overload(_)));
     found.extend(overloads.iter().map(|it| {
         let advice = reader.advice(it.advice);
-        format!("In {} of {total} runs, {:#}.{advice}", it.runs, it.worst)
+        format!(
+            "In {}, {:#}.{advice}",
+            some_of(it.runs, total, "run"),
+            it.worst
+        )
     }));
     found.extend(elections(runs, reader));
     found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalised(&text) + "."));
@@ -58,7 +62,8 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     if invalid > 0 && lost_many(context) {
         let verb = if invalid == 1 { "does" } else { "do" };
         let see = reader.reference("see “Which runs count”");
-        found.push(format!("{invalid} of {total} runs {verb} not count{see}."));
+        let runs = phrases::capitalised(&some_of(invalid, total, "run"));
+        found.push(format!("{runs} {verb} not count{see}."));
     }
     found.extend(runs.iter().filter_map(staggered_shards));
     found.extend(runs.iter().filter_map(uneven_shards));
@@ -78,8 +83,9 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     }
     let is_in_memory = |run: &&Run| run.any().durability == LogStorage::Tmpfs;
     if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
-        found.push(format!(
-            "{memory} of {total} runs kept their logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
+        let runs = phrases::capitalised(&some_of(memory, total, "run"));
+        let their = if memory == 1 { "its" } else { "their" };
+        found.push(format!("{runs} kept {their} logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
         ));
     }
     found
@@ -100,8 +106,8 @@ pub(super) fn under_table(context: &Context<'_>, reader: Reader) -> Vec<String> 
     let mut found = Vec::from_iter(imprecise.map(|it| phrases::capitalised(&it.text) + "."));
     let judged = slos::judged(context);
     if let missed @ 1.. = judged.iter().filter(|it| !it.misses.is_empty()).count() {
-        let all = context.groups.len();
-        found.push(format!("{missed} of {all} configurations missed an SLO."));
+        let missed = some_of(missed, context.groups.len(), "configuration");
+        found.push(phrases::capitalised(&missed) + " missed an SLO.");
     }
     found.extend(disturbed::warnings(context, reader));
     found
@@ -133,9 +139,8 @@ fn elections(runs: &[Run], reader: Reader) -> Option<String> {
         }
     });
     Some(format!(
-        "In {} of {} runs, the replicas held an election that nobody planned, so the figures are not those of a steady cluster{}.{advice}",
-        hit.len(),
-        runs.len(),
+        "In {}, the replicas held an election that nobody planned, so the figures are not those of a steady cluster{}.{advice}",
+        some_of(hit.len(), runs.len(), "run"),
         reader.reference(&worst.name)
     ))
 }

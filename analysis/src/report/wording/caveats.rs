@@ -12,6 +12,7 @@ use crate::groups::group::Group;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::number::{count, sig3, spread};
+use crate::report::wording::phrases::some_of;
 
 /// A replica is far behind if it lacks the writes of so many seconds.
 const FAR_BEHIND_S: f64 = 0.5;
@@ -24,11 +25,8 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
         let found = summarise(group.counted.iter().copied()).into_iter();
         found.filter(move |it| it.runs * 2 > trials).map(move |it| {
             let (hit, cause, load) = (it.runs, it.worst, workload_and_load(context, group));
-            let text = match trials {
-                1 => format!("In the only trial of {load}, {cause:#}."),
-                _ => format!("In {hit} of {trials} trials of {load}, {cause:#}."),
-            };
-            (cause, text)
+            let trials = some_of(hit, trials, "trial");
+            (cause, format!("In {trials} of {load}, {cause:#}."))
         })
     });
     let mut causes = Vec::from_iter(causes);
@@ -104,9 +102,9 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         ),
     };
     Some(format!(
-        "In {hit} of {} trials of {}, a replica fell far behind: it lacked up to {} entries, or those of {} s.{others} \
+        "In {} of {}, a replica fell far behind: it lacked up to {} entries, or those of {} s.{others} \
          A commit needs only a majority, so such a trial does not show a rate that all replicas can keep.",
-        group.counted.len(),
+        some_of(hit, group.counted.len(), "trial"),
         workload_and_load(context, group),
         count(*entries),
         sig3(*seconds)

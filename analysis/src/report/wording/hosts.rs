@@ -6,7 +6,7 @@ use telegraft_formats::results::{Environment, Testbed, TestbedHost};
 
 use super::phrases::counted;
 use crate::input::data::Data;
-use crate::input::hosts::{leader, names};
+use crate::input::hosts::{first_generator, leader, names};
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
 use crate::lists::{distinct, listed, span, text_if};
@@ -99,11 +99,17 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
         ));
     }
     for source in &data.sources {
-        let testbed = source.testbed.iter();
-        for together in testbed.flat_map(|it| it.sharing_kernels(source.environment.as_ref())) {
+        let Some(testbed) = &source.testbed else {
+            continue;
+        };
+        let generator = first_generator(!testbed.further_generators.is_empty());
+        for together in testbed.sharing_kernels(source.environment.as_ref()) {
+            let together = together
+                .iter()
+                .map(|it| it.replace(first_generator(false), generator));
             found.push(format!(
                 "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
-                listed(&together, "and")
+                listed(together, "and")
             ));
         }
     }

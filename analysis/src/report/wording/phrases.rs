@@ -37,6 +37,14 @@ pub(crate) fn counted(number: usize, noun: &str) -> String {
     format!("{} {noun}{plural}", count(number as u64))
 }
 
+/// For example `3 of 20 runs`, or `the only run`.
+pub(crate) fn some_of(some: usize, all: usize, noun: &str) -> String {
+    match (some, all) {
+        (1, 1) => format!("the only {noun}"),
+        _ => format!("{some} of {all} {noun}s"),
+    }
+}
+
 /// Returns the plural of an operation's name.
 pub(crate) fn plural(op: &Op) -> String {
     match op {

@@ -13,7 +13,7 @@ use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, of_first_directory};
-use crate::report::wording::phrases::{self, replicas};
+use crate::report::wording::phrases::{self, counted, replicas};
 
 const CAPTION: &str = "\
 The time from the kill of the idle leader until another replica answers that it leads, over all trials whose audit has not failed. An \
@@ -208,9 +208,10 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let unended = match all.iter().map(Elections::unended).sum() {
         0 => String::new(),
         unended => format!(
-            " {} of {} elections had no winner within their limit.",
+            " {} of {} had no winner within {} limit.",
             count(unended),
-            count(all.iter().map(|it| it.rows.len() as u64).sum())
+            counted(all.iter().map(|it| it.rows.len()).sum(), "election"),
+            if unended == 1 { "its" } else { "their" }
         ),
     };
     let conditions = Setting::further()

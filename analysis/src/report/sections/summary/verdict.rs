@@ -7,7 +7,7 @@ use crate::report::document::MARK;
 use crate::report::sections::results::{situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::{counted, some_of};
 
 /// Returns the verdict of a report. That on a user's program sees only its results, and then names each other system that failed.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
@@ -71,11 +71,8 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
         } else {
             (Some(false), "Inconsistent")
         };
-        let (failed, all) = (wrong.len(), wrong.len() + audited);
-        let text = format!(
-            "{MARK} {word}: {failed} of {all} audits failed. {}: {found}",
-            run.name
-        );
+        let failed = some_of(wrong.len(), wrong.len() + audited, "audit");
+        let text = format!("{MARK} {word}: {failed} failed. {}: {found}", run.name);
         return (answer, text);
     }
     if audited == 0 {

@@ -151,13 +151,13 @@ fn extent(stress: &[Stress]) -> String {
     let acknowledged = total(stress, |it| it.check.acknowledged);
     let plural = if replicas == "1" { "" } else { "s" };
     format!(
-        "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} faults of {} \
+        "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} of {} \
          that had an effect.",
         runs(stress.len()),
         all_digits(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
-        count(effective_count(stress)),
+        counted(effective_count(stress) as usize, "fault"),
         counted(effective_faults(stress).len(), "kind"),
     )
 }
@@ -352,9 +352,9 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
     };
     Some(Text::plain(format!(
         "A local read returns what one replica has, which may be old. Of {} such reads, {behind}. A read \
-         missed up to {} messages of its room.{several}",
+         missed up to {} of its room.{several}",
         count(reads),
-        count(messages.max),
+        counted(messages.max as usize, "message"),
     )))
 }
 
