@@ -20,6 +20,7 @@ mod stress;
 mod summary;
 mod sweeps;
 mod systems;
+mod user_tables;
 
 use std::fs;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};

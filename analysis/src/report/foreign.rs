@@ -9,7 +9,7 @@ use telegraft_formats::run_table::{Choices, RunTable};
 
 use super::document::{Block, Document, Text};
 use super::output::summary::styled_blocks;
-use super::output::{files, markdown};
+use super::output::{files, markdown, own_files};
 use super::{parts, user_table};
 use crate::input::criterion;
 use crate::input::locate::{has_results, is_user_table, unreadable};
@@ -30,6 +30,10 @@ impl ForeignReport {
     /// # Errors
     /// The file cannot be read, or is no unambiguous table of runs.
     pub fn of_table(path: &Path, choices: &Choices) -> Result<ForeignReport, AnalysisError> {
+        if is_description(path) {
+            let reason = "it has statistics of runs, as pandas' describe() gives them. Save the runs themselves, with one row for each";
+            return Err(unreadable(path, reason.to_owned()).into());
+        }
         let file = File::open(path).map_err(io_failure("read", path))?;
         let table = RunTable::read(file, choices);
         let table = table.map_err(|it| unreadable(path, it.to_string()))?;
@@ -94,4 +98,15 @@ impl ForeignReport {
         let all = serde_json::json!({"schema_version": SCHEMA_VERSION, "findings": {"findings": findings}, "tables": tables});
         format!("{all}\n")
     }
+}
+
+/// Whether the rows of a table are named like those of pandas' `describe()`.
+fn is_description(path: &Path) -> bool {
+    let head = own_files::head(path).unwrap_or_default();
+    let first_cells = head
+        .lines()
+        .filter_map(|it| it.split([',', ';', '\t']).next());
+    let names = Vec::from_iter(first_cells.map(|it| it.trim_matches('"')));
+    let statistics = ["count", "mean", "std", "min", "50%", "max"];
+    statistics.iter().all(|it| names.contains(it))
 }

@@ -283,18 +283,40 @@ fn unknown(table: &RunTable, meaning: Meaning) -> Option<Text> {
         _ => it.meaning.is_latency(),
     };
     let open = Vec::from_iter(table.columns.iter().filter(|it| it.may_be(meaning)));
-    let first = open
-        .first()
-        .filter(|_| !table.columns.iter().any(is_known))?;
-    let (which, option) = match open.len() {
-        1 => ("", option(meaning, &first.name)),
-        _ => ("among ", format!("--columns {meaning}=NAME")),
-    };
-    Some(advice(
+    if open.is_empty() || table.columns.iter().any(is_known) {
+        return None;
+    }
+    let (usable, scaled): (Vec<&Column>, Vec<_>) = open
+        .into_iter()
+        .partition(|it| meaning != Meaning::Rate || is_taken_as_rate(it));
+    let condition = |some: &[&Column]| {
         format!(
-            "No column is known as the {meaning}. If it is {which}{}",
-            names(&open)
-        ),
-        option,
-    ))
+            " If it is {}{}",
+            text_if(some.len() > 1, "among "),
+            names(some)
+        )
+    };
+    let mut text = Text::plain(format!("No column is known as the {meaning}."));
+    match usable[..] {
+        [] => {}
+        [only] => text = text.then(advice(condition(&usable), option(meaning, &only.name))),
+        _ => {
+            text = text.then(advice(
+                condition(&usable),
+                format!("--columns {meaning}=NAME"),
+            ))
+        }
+    }
+    if !scaled.is_empty() {
+        let cure = ", convert it to operations a second, and name it ops_per_s.";
+        text = text.then(Text::plain(condition(&scaled) + cure));
+    }
+    Some(text)
+}
+
+/// Asks the reader whether `--columns rate=` may name this column. It refuses a name with another unit, such as `mbps`.
+fn is_taken_as_rate(column: &Column) -> bool {
+    let sample = format!("\"{}\",trial\n1,1\n", column.name.replace('"', "\"\""));
+    let choices = format!("rate={}", column.name).parse();
+    choices.is_ok_and(|it| RunTable::read(sample.as_bytes(), &it).is_ok())
 }
