@@ -234,7 +234,6 @@ async fn the_check_and_the_paper_name_a_delayed_ack_and_a_draft() {
         "disable_nagle_algorithm",
         "⚠ This is a draft",
     ]);
-    assert!(paper(&waits, "threats").await.contains("Nagle"));
     assert!(
         paper(&waits, "latency-answer")
             .await

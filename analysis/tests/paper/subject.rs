@@ -226,3 +226,29 @@ fn the_suite_of_another_system_does_not_choose_the_percentiles() {
     assert!(summary(&paths[..1]).terminal("").contains("p75"));
     assert!(!summary(&paths).terminal("").contains("p75"));
 }
+
+#[test]
+fn the_paper_explains_a_delayed_ack_once() {
+    let root = tempfile::tempdir().unwrap();
+    let results = program(root.path(), "mine", "mine", &[(1, 930), (3, 465)]);
+    let runs = results.join("runs.csv");
+    let text = fs::read_to_string(&runs).unwrap();
+    let (head, rows) = text.split_once('\n').unwrap();
+    let at = head.split(',').position(|it| it == "delayed_ack").unwrap();
+    let waiting = rows.lines().map(|row| {
+        let mut cells = Vec::from_iter(row.split(','));
+        cells[at] = "1";
+        cells.join(",") + "\n"
+    });
+    fs::write(&runs, format!("{head}\n{}", String::from_iter(waiting))).unwrap();
+    let paper = paper(&[results]);
+    let files_with = |words: &str| {
+        let found = paper.iter().filter(|(_, text)| text.contains(words));
+        Vec::from_iter(found.map(|(name, _)| name.as_str()))
+    };
+    assert_eq!(files_with("delayed ACK"), ["latency-answer.tex"]);
+    assert_eq!(
+        files_with("may limit these figures"),
+        ["replicas-answer.tex", "speed-answer.tex"]
+    );
+}

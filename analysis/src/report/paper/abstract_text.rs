@@ -44,6 +44,7 @@ pub(super) fn paragraphs(
     let lessons = [on_consensus, on_replicas, on_bets].map(|it| it(context));
     let has_caveats = lessons.iter().flatten().any(|it| !it.caveats.is_empty())
         || !caveats::sentences(context, usual.as_slice()).is_empty()
+        || caveats::delayed_ack(&context.all()).is_some()
         || versions.is_some_and(|it| !it.caveats().is_empty());
     let [.., bets] = lessons;
     let speed = speed::rate_for_abstract(context).or_else(|| latency::sentence(context, usual?));

@@ -16,7 +16,8 @@ use crate::report::sections::results::{
 use crate::report::sections::summary::{self, Summary};
 use crate::report::sections::{own_program, sweep_figures, workload_figure};
 use crate::report::wording::context::Context;
-use crate::report::wording::{english, phrases, site};
+use crate::report::wording::reader::Reader;
+use crate::report::wording::{caveats, english, phrases, site};
 
 const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
     before it.";
@@ -152,6 +153,7 @@ pub(super) fn parts(
     let percentiles = format!("percentiles-{workload}");
     let mut times = Vec::from_iter(loads.iter().filter_map(|it| latency::sentence(context, it)));
     times.extend(present([
+        own_program::delayed_ack(context, Reader::Examiner),
         results::latency::waits(context),
         results::latency::deliveries(context),
         results::growth::answer(context),
@@ -203,6 +205,13 @@ pub(super) fn parts(
         tables: vec![for_paper(it.table())],
         ..Part::default()
     });
+    // These tables compare rates, which the wait may limit.
+    let with_wait = |mut tables: Vec<Table>| {
+        if let Some(first) = tables.first_mut() {
+            first.caveats.extend(caveats::delayed_ack(&context.all()));
+        }
+        tables
+    };
     let parts = [
         actors,
         Part {
@@ -254,7 +263,7 @@ pub(super) fn parts(
                 workload_figure::figure(context),
                 sweep_figures::saturation(context),
             ]),
-            tables: present([throughput, overview]),
+            tables: with_wait(present([throughput, overview])),
             ..Part::default()
         },
         Part {
@@ -296,7 +305,9 @@ pub(super) fn parts(
             figures: ["cost-replicas", "throughput-replicas", "latency-replicas"]
                 .map(|name| figure(&[name]))
                 .concat(),
-            tables: present([own(replicas::table(context)).or_else(|| table(&["replicas"]))]),
+            tables: with_wait(present([
+                own(replicas::table(context)).or_else(|| table(&["replicas"]))
+            ])),
             ..Part::default()
         },
         Part {

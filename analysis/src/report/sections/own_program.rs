@@ -8,9 +8,9 @@ use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
-use crate::lists::{distinct, listed, span};
+use crate::lists::{listed, span, text_if};
 use crate::number::{all_digits, sig3, spread};
-use crate::report::wording::caveats::{median, waits_for_ack};
+use crate::report::wording::caveats::{median, waiting_systems};
 use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::reader::Reader;
@@ -45,17 +45,22 @@ pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
             )
         }));
     }
-    let waiting = context.groups.iter().filter(|it| waits_for_ack(it));
-    let systems = distinct(waiting.map(|it| it.any().system.to_string()));
-    if !systems.is_empty() {
-        let each = if systems.len() > 1 { "each of " } else { "" };
-        found.push(format!(
+    // A paper says this with its response times.
+    found.extend(delayed_ack(context, reader).filter(|_| matches!(reader, Reader::User)));
+    found
+}
+
+/// Explains why answers wait for a delayed ACK, if they do.
+pub(crate) fn delayed_ack(context: &Context<'_>, reader: Reader) -> Option<String> {
+    let systems = waiting_systems(&context.all());
+    let each = text_if(systems.len() > 1, "each of ");
+    (!systems.is_empty()).then(|| {
+        format!(
             "The HTTP server of {each}{} {DELAYED_ACK}. That time is no cost of Raft.{}",
             listed(&systems, "and"),
             reader.advice(DELAYED_ACK_ADVICE)
-        ));
-    }
-    found
+        )
+    })
 }
 
 /// Returns the seconds of the preheat, if clusters served several runs.

@@ -42,19 +42,23 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
         [(_, text)] => text.clone(),
         _ => format!("{} That hit other configurations too.", same[0].1),
     });
-    let waiting = groups.iter().filter(|it| waits_for_ack(it));
-    let waiting = distinct(waiting.map(|it| it.any().system.to_string()));
-    let waits = (!waiting.is_empty()).then(|| {
-        format!(
-            "Answers of {} can wait about 40 ms in the HTTP server, for a delayed ACK.",
-            listed(&waiting, "and")
-        )
-    });
     far_behind(context, groups)
         .into_iter()
-        .chain(waits)
         .chain(causes)
         .collect()
+}
+
+/// Names the systems whose answers wait for a delayed ACK.
+pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
+    let waiting = groups.iter().filter(|it| waits_for_ack(it));
+    distinct(waiting.map(|it| it.any().system.to_string()))
+}
+
+/// Returns a short caveat for a table of rates. The paper explains the wait with the response times.
+pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
+    let systems = listed(waiting_systems(groups), "and");
+    (!systems.is_empty())
+        .then(|| format!("A wait in the HTTP server of {systems} may limit these figures."))
 }
 
 /// Returns the median of a measured column over the trials that count.

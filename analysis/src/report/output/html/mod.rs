@@ -244,8 +244,7 @@ fn foreign(picture: &Picture) -> String {
     )
 }
 
-/// Embeds a plot. Plots have a role, a title and a description; for other pictures, the figure's
-/// text is added.
+/// Embeds a plot, which has its own role, title and description.
 fn picture(figure: &Figure) -> String {
     let svg = figure.svg.trim_end();
     let title = escaped_line(&figure.title);

@@ -178,6 +178,7 @@ impl<'c, 'a> Versions<'c, 'a> {
 
     pub(crate) fn caveats(&self) -> Vec<String> {
         let mut found = caveats::sentences(self.context, &self.groups());
+        found.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
         let slow = build.iter().filter(|it| it.profile != "release");
         found.extend(slow.map(|it| format!("The load came from a slow {} build.", it.profile)));

@@ -1,0 +1,36 @@
+//! Refusals and advice for tables that Telegraft has not written.
+
+use std::fs;
+
+use telegraft_analysis::AnalysisError;
+use telegraft_analysis::report::ForeignReport;
+use telegraft_formats::run_table::Choices;
+
+fn report(table: &str) -> Result<String, AnalysisError> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("mine.csv");
+    fs::write(&path, table).unwrap();
+    ForeignReport::of_table(&path, &Choices::default()).map(|it| it.json())
+}
+
+#[test]
+fn the_statistics_of_pandas_are_no_runs() {
+    let table = ",nodes,tps\ncount,6.0,6.0\nmean,3.0,1000\nstd,1.79,20\nmin,1.0,970\n\
+    25%,1.5,990\n50%,3.0,1000\n75%,4.5,1010\nmax,5.0,1030\n";
+    let error = report(table).unwrap_err().to_string();
+    assert!(error.contains("pandas' describe()"), "{error}");
+    assert!(report("query,tps\ncount,90\nmin,70\nmax,80\n").is_ok());
+}
+
+#[test]
+fn a_rate_in_another_unit_gets_no_option_that_would_be_refused() {
+    let convert = r#"If it is \"throughput_mbps\", convert it to operations a second"#;
+    let alone = report("trial,throughput_mbps,p99_ms\n1,13.2,2\n2,13.7,3\n").unwrap();
+    assert!(
+        alone.contains(convert) && !alone.contains("rate=\\\""),
+        "{alone}"
+    );
+    let both = report("trial,throughput_mbps,speed,p99_ms\n1,13.2,417,2\n2,13.7,433,3\n").unwrap();
+    assert!(both.contains(convert), "{both}");
+    assert!(both.contains(r#"add --columns rate=\"speed\""#), "{both}");
+}
