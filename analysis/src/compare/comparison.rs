@@ -55,6 +55,8 @@ pub struct Comparison {
     pub(super) letters: [&'static str; 2],
     /// Whether a side is the output of another tool.
     pub(super) foreign: bool,
+    /// Whether two sides have no system in common.
+    pub(super) systems_differ: bool,
     /// The largest change that does not matter, as a fraction.
     pub(super) noise: f64,
     pub(super) pairs: Vec<Pair>,
@@ -117,6 +119,7 @@ impl Comparison {
             sides,
             letters: A_AND_B,
             foreign: false,
+            systems_differ: false,
             noise,
             pairs: Vec::new(),
             rows: Vec::new(),

@@ -60,6 +60,14 @@ impl BothSides<'_> {
         warnings
     }
 
+    /// Whether both sides have runs, and no system in common.
+    pub(super) fn systems_differ(&self) -> bool {
+        let [a, b] = self
+            .data
+            .map(|data| BTreeSet::from_iter(data.runs.iter().map(|run| &run.any().system)));
+        !a.is_empty() && !b.is_empty() && a.is_disjoint(&b)
+    }
+
     /// Returns the differences that are to be expected: host names and builds.
     pub(super) fn expected_differences(&self) -> Vec<String> {
         let mut differ = self.differences(&[HOST]);

@@ -84,6 +84,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
                 data: [one, other],
                 letters,
             };
+            comparison.systems_differ = both.systems_differ();
             comparison.warnings = both.warnings();
             comparison.differs = both.expected_differences();
             let (twins, unpaired) = pairs::twins(&of_a, &of_b);

@@ -610,3 +610,22 @@ fn a_build_that_is_compared_with_itself_gets_a_warning() {
     let text = words(&compare::by(&suite, Setting::Build, NOISE).unwrap());
     assert!(text.contains("the builds cannot differ"), "{text}");
 }
+
+#[test]
+fn sides_with_different_systems_are_pointed_to_the_option() {
+    let dir = tempfile::tempdir().unwrap();
+    let side = |system| directory(&dir, system, &BEFORE, &[Made { system, ..steady() }]);
+    let found = compare::sides(&side("old"), &side("new"), NOISE).unwrap();
+    assert!(found.sentence().ends_with("so add --by system."));
+}
+
+#[test]
+fn the_terminal_lists_the_rows_that_a_passed_check_quotes() {
+    let well = [PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/well")];
+    let mut found = compare::sides(&well, &well, NOISE).unwrap();
+    let sends = |it: &Comparison| it.terminal().matches("\n  send ").count();
+    let before = sends(&found);
+    let judgement = found.find_regressions(0.05).judgement();
+    assert_eq!(judgement, Judgement::Passed, "{}", found.terminal());
+    assert!(sends(&found) > before, "{}", found.terminal());
+}

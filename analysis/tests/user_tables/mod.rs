@@ -34,3 +34,9 @@ fn a_rate_in_another_unit_gets_no_option_that_would_be_refused() {
     assert!(both.contains(convert), "{both}");
     assert!(both.contains(r#"add --columns rate=\"speed\""#), "{both}");
 }
+
+#[test]
+fn a_guessed_setting_that_counts_up_may_number_the_trials() {
+    let text = report("nodes,lap,tps\n1,1,97\n1,2,93\n1,3,95\n3,1,71\n3,2,73\n3,3,69\n").unwrap();
+    assert!(text.contains(r#"add --columns trial=\"lap\""#), "{text}");
+}

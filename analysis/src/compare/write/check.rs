@@ -7,6 +7,7 @@ use crate::compare::control::MachineChange;
 use crate::compare::judgement::{Judgement, Regressions};
 use crate::compare::pairs::Subject;
 use crate::compare::rows::MetricRow;
+use crate::compare::trial::Statistic;
 use crate::lists::listed;
 use crate::number::{all_digits, percent_off};
 use crate::stats::Better;
@@ -50,17 +51,39 @@ impl Comparison {
         }
     }
 
+    /// Whether the sentence of the check, or one of its reasons, quotes the row with this index.
+    pub(super) fn is_quoted(&self, at: usize, found: &Regressions) -> bool {
+        let row = &self.rows[at];
+        let name = format!("{}, {}", row.configuration(), row.op);
+        let is_worst = |(measure, worst): (Statistic, f64)| {
+            let interval = row.ratio().and_then(|it| it.interval);
+            measure == row.measure && interval.is_some_and(|it| [it.low, it.high].contains(&worst))
+        };
+        found.rows.contains(&at)
+            || found.not_judged.iter().any(|reason| reason.contains(&name))
+            || found.judgement() == Judgement::Passed && self.possible_losses().any(is_worst)
+    }
+
+    /// Returns the worst ratio that the intervals allow, for each measure in which that is a loss.
+    fn possible_losses(&self) -> impl Iterator<Item = (Statistic, f64)> {
+        let products = self
+            .rows
+            .iter()
+            .filter(|row| row.subject == Subject::Product);
+        ranges(products)
+            .into_iter()
+            .filter_map(|(measure, range)| match measure.better() {
+                Better::Higher => (range.low < 1.0).then_some((measure, range.low)),
+                Better::Lower => (range.high > 1.0).then_some((measure, range.high)),
+            })
+    }
+
     /// Says how large a loss the intervals allow.
     fn possible_losses_text(&self) -> String {
-        let rows = self.rows.iter();
-        let products = rows.filter(|row| row.subject == Subject::Product);
-        let losses = ranges(products).into_iter().filter_map(|(measure, range)| {
-            let (worst, how) = match measure.better() {
-                Better::Higher => (Some(range.low).filter(|it| *it < 1.0)?, "lower"),
-                Better::Lower => (Some(range.high).filter(|it| *it > 1.0)?, "longer"),
-            };
+        let losses = self.possible_losses().map(|(measure, worst)| {
+            let how = if worst < 1.0 { "lower" } else { "longer" };
             let (noun, percent) = (measure.noun(), percent_off(worst));
-            Some(format!("a {noun} that is {percent} % {how}"))
+            format!("a {noun} that is {percent} % {how}")
         });
         let rises = self.stalls.iter().filter_map(|it| it.rise().interval);
         let highs = rises.map(|it| it.high).filter(|it| *it > 0.0);

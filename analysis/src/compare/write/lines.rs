@@ -98,7 +98,7 @@ impl Comparison {
         let Some(trend) = &self.trend else {
             return match self.what {
                 Compared::Setting(_) => vec![format!(
-                    "A is the baseline, {}, left of the arrow. B is right of it.",
+                    "A is the baseline, {}. Each heading names both sides: A → B.",
                     self.baseline
                 )],
                 _ => vec![format!("A: {a} (baseline)"), format!("B: {b}")],
@@ -113,7 +113,7 @@ impl Comparison {
                 text += &format!(", {} UTC", crate::compare::differs::minute(started));
             }
             if let Some(revision) = &side.revision {
-                text += &format!(", revision {revision}");
+                text += &format!(", Telegraft {revision}");
             }
             text
         });

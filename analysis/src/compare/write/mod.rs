@@ -36,10 +36,10 @@ impl Comparison {
         };
         let total = || self.rows.iter().find(is_its_total);
         let regressions = self.regressions.as_ref();
-        let has_regressed = regressions.is_some_and(|found| found.rows.contains(&at));
+        let is_quoted = regressions.is_some_and(|found| self.is_quoted(at, found));
         row.is_total
             || is_apart(&row.op)
-            || has_regressed
+            || is_quoted
             || row.differs() && row.verdict() != total().and_then(MetricRow::verdict)
     }
 

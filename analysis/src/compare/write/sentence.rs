@@ -151,7 +151,9 @@ impl Comparison {
         let [a, b] = &self.short;
         match self.what {
             Compared::Sides | Compared::Trend => {
-                format!("{a} and {b} have no configuration in common")
+                let advice = ". Their systems differ, so add --by system";
+                let advice = text_if(self.systems_differ, advice);
+                format!("{a} and {b} have no configuration in common{advice}")
             }
             Compared::Setting(Setting::Part) => "no part repeats a configuration".to_owned(),
             Compared::Setting(it) => format!("no two configurations differ in {} alone", it.name()),

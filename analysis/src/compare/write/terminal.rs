@@ -40,9 +40,12 @@ impl Comparison {
         if !self.is_empty() {
             let (lines, mut explanations) = (self.lines(), self.explanations());
             if lines.iter().any(|line| !line.is_listed) {
-                let hidden = "Single operations are listed only if they regress, or differ while their total does not; --out \
-                              FILE.md has all rows.";
-                explanations.push(hidden.to_owned());
+                let why = match self.regressions {
+                    Some(_) => "the check quotes them, or if they",
+                    None => "they regress, or",
+                };
+                explanations.push(format!("Single operations are listed only if {why} differ while their total does not; --out \
+                     FILE.md has all rows."));
             }
             text.extend(self.legend().iter().flat_map(|it| wrap(it, "   ")));
             text.push(String::new());

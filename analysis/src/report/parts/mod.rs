@@ -10,7 +10,6 @@ use telegraft_formats::results::utc;
 use crate::input::criterion::Benchmark;
 use crate::lists::{distinct, listed};
 use crate::number::{sig3, signed_percent};
-use crate::report::document::text::shortened;
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
 use crate::report::wording::cells::warning;
 use crate::report::wording::phrases::counted;
@@ -22,8 +21,8 @@ const LONGEST_PAUSE: Duration = Duration::from_mins(10);
 /// Criterion calls a smaller change noise.
 const NOISE: f64 = 0.01;
 
-/// The most characters of a list of groups.
-const LONGEST_LIST: usize = 120;
+/// The most groups that a sentence names.
+const MOST_NAMES: usize = 6;
 
 /// Returns the report, and what a terminal shows of it. `baseline` is the name of the benchmarks' baseline.
 pub(crate) fn compose(benchmarks: &[Benchmark], baseline: Option<&str>) -> (Document, Vec<Block>) {
@@ -106,8 +105,12 @@ fn period(times: impl Iterator<Item = SystemTime> + Clone) -> String {
 }
 
 fn group_names(benchmarks: &[&Benchmark]) -> String {
-    let names = distinct(benchmarks.iter().map(|it| it.id.group_id.clone()));
-    shortened(&listed(&names, "and"), LONGEST_LIST)
+    let mut names = distinct(benchmarks.iter().map(|it| it.id.group_id.clone()));
+    if names.len() > MOST_NAMES {
+        let others = names.split_off(MOST_NAMES - 1);
+        names.push(counted(others.len(), "other group"));
+    }
+    listed(&names, "and")
 }
 
 /// Names the benchmarks that are left from an earlier `cargo bench`.

@@ -42,7 +42,8 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         let (what, instead) = match it.meaning {
             Meaning::Load => ("the axis of a curve. If its rows are trials", Meaning::Rate),
             Meaning::Rate => ("the rate. If it is not", Meaning::Ignore),
-            _ => ("a setting. If it is none", Meaning::Ignore),
+            _ if counts_up(it) => ("a setting. If it numbers the trials", Meaning::Trial),
+            _ => ("a setting. If it is not", Meaning::Ignore),
         };
         advice(
             format!("{:?} is taken as {what}", it.name),
@@ -57,6 +58,12 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         .chain(merged(table))
         .chain(unknown)
         .collect()
+}
+
+/// Whether the values of a column are the numbers from 1 to n.
+fn counts_up(column: &Column) -> bool {
+    let has = |nth: usize| column.numbers.contains(&Some(nth as f64));
+    (1..=column.frequencies().len()).all(has)
 }
 
 fn advice(condition: String, option: String) -> Text {
@@ -261,7 +268,11 @@ fn misspelt(table: &RunTable) -> Vec<String> {
 /// Names the columns that may be settings, although the trials of a configuration differ in them.
 fn merged(table: &RunTable) -> Option<Text> {
     // Unless the trials are numbered, `failures` may count the faults that the experiment has injected.
-    let is_numbered = table.columns.iter().any(|it| it.meaning == Meaning::Trial);
+    let numbers_trials = |it: &Column| {
+        it.meaning == Meaning::Trial
+            || it.meaning == Meaning::Ignore && it.basis == Basis::Chosen && counts_up(it)
+    };
+    let is_numbered = table.columns.iter().any(numbers_trials);
     let may_be_faults =
         |it: &Column| it.meaning.is_outcome() && it.basis != Basis::Chosen && !is_numbered;
     let is_open = |it: &&Column| it.is_unknown() || may_be_faults(it);

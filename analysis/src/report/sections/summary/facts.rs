@@ -236,6 +236,6 @@ fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
         (late, all) => format!("in {late} of {all} rows, "),
     };
     Some(format!(
-        "{rows}over a quarter may be the generator's own delay"
+        "{rows}over a quarter of it may be the generator's own delay"
     ))
 }

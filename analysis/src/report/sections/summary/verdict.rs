@@ -3,6 +3,7 @@
 use telegraft_formats::results::AuditResult;
 
 use crate::input::run::Run;
+use crate::input::system::has_system_file;
 use crate::report::document::MARK;
 use crate::report::sections::results::{situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
@@ -81,6 +82,9 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     }
     let replicas = match clusters().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
+        Some((1, _)) if clusters().all(|run| has_system_file(run.any())) => {
+            "the leader, which is the only replica that the audit can read,".to_owned()
+        }
         Some((read, all)) => match systems_audited_in_part(clusters()) {
             Some(names) => format!("each audited replica ({read} of {all} for {names})"),
             None => format!("each audited replica ({read} of {all})"),
