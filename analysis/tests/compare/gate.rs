@@ -209,7 +209,7 @@ fn the_system_that_ran_first_is_the_baseline() {
         at_speed(&null(), 0.1),
     );
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
-    assert!(words(&forwards).contains("A is the baseline, system old,"));
+    assert!(words(&forwards).contains("A is the baseline, system old."));
     let (_, sentence) = judged(forwards);
     let expected = "new ×3 handles 50 % fewer operations a second than old ×3";
     assert!(sentence.contains(expected), "{sentence}");
@@ -239,7 +239,7 @@ fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
     )
     .unwrap();
     let comparison = compare::by(&suite, Setting::System, NOISE).unwrap();
-    assert!(words(&comparison).contains("A is the baseline, system old,"));
+    assert!(words(&comparison).contains("A is the baseline, system old."));
     let (judgement, sentence) = judged(comparison);
     assert_eq!(judgement, Judgement::Incomplete, "{sentence}");
 }
