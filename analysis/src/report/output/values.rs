@@ -8,7 +8,6 @@ use std::fmt::Write as _;
 
 use telegraft_formats::systems::System;
 
-use crate::lists::text_if;
 use crate::report::document::text::one_line;
 use crate::report::document::{Cell, Document, MARK, Table};
 use crate::report::sections::results::stress;
@@ -241,7 +240,11 @@ fn number(digits: &str) -> String {
     match value.filter(|value| value.to_string() == digits) {
         Some(value) if value < 20 => ONES[value].to_owned(),
         Some(value) if value < 100 => {
-            let ones = text_if(value % 10 != 0, ONES[value % 10]);
+            let ones = if value % 10 == 0 {
+                ""
+            } else {
+                ONES[value % 10]
+            };
             format!("{}{ones}", TENS[value / 10 - 2])
         }
         _ => {

@@ -285,7 +285,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         })
     };
     let panel = |set: &Vec<&Group<'_>>| {
-        let fault = listed(&fault_names(set[0]), "or");
+        let fault = listed(fault_names(set[0]), "or");
         Quantity {
             title: facets.title(set[0], fault),
             axis: "time without a write (ms)".to_owned(),
