@@ -44,12 +44,18 @@ impl ClientPlan {
 
     /// Returns the think time before the next step. It stays the same until [`next`](Self::next) is called.
     pub fn think(&self) -> Duration {
-        let draws = || Draws::new(self.seed, stream::THINKING + self.client, self.nth);
-        match self.think {
-            Think::None => Duration::ZERO,
+        let mut draws = Draws::new(self.seed, stream::THINKING + self.client, self.nth);
+        let whole = match self.think {
+            Think::None => return Duration::ZERO,
+            // What is left of such a time has the same distribution as the whole.
+            Think::Exponential(mean) => return mean.mul_f64(draws.exponential()),
             Think::Fixed(time) => time,
-            Think::Uniform(min, max) => min + max.saturating_sub(min).mul_f64(draws().unit()),
-            Think::Exponential(mean) => mean.mul_f64(draws().exponential()),
+            Think::Uniform(min, max) => min + max.saturating_sub(min).mul_f64(draws.unit()),
+        };
+        // A client begins somewhere in its first pause. Otherwise all would send in waves, and a run would count whole waves.
+        match self.nth {
+            0 => whole.mul_f64(draws.unit()),
+            _ => whole,
         }
     }
 

@@ -298,6 +298,7 @@ fn think_times_follow_their_distribution() {
     let ms = Duration::from_millis;
     let thoughts = |think| {
         let mut plan = ClientPlan::new(SEED, 3, 5, think, mix(&workload()));
+        plan.next(0);
         let thoughts = (0..2_000).map(|nth| {
             let thought = plan.think();
             assert_eq!(thought, plan.think(), "asking twice changes nothing");
@@ -315,6 +316,18 @@ fn think_times_follow_their_distribution() {
     let exponential = thoughts(Think::Exponential(ms(4)));
     assert!((mean(&exponential) - 4.0).abs() < 0.5);
     assert!(exponential.iter().any(|it| *it > ms(12)));
+}
+
+#[test]
+fn clients_with_one_think_time_do_not_begin_together() {
+    let (think, mix) = (Think::Fixed(Duration::from_millis(100)), mix(&workload()));
+    let mut by_quarter = [0; 4];
+    for client in 0..400 {
+        let first = ClientPlan::new(SEED, client, 400, think, mix.clone()).think();
+        by_quarter[first.as_millis() as usize / 25] += 1;
+    }
+    let is_even = by_quarter.iter().all(|it| (70..=130).contains(it));
+    assert!(is_even, "{by_quarter:?}");
 }
 
 #[test]
