@@ -89,7 +89,7 @@ impl Source {
         };
         // Opening a pipe would wait for a writer.
         if !path.is_file() {
-            return Err(unreadable(&"it is no file"));
+            return Err(unreadable(&"it is not a file"));
         }
         let file = File::open(path).map_err(|error| unreadable(&error))?;
         let mut bytes = Vec::new();
