@@ -257,7 +257,7 @@ fn with_advice(error: JobError, files: &str) -> Failure {
         {
             let place = output::shell_word(path);
             Failure::failed(format!(
-                "{error}. Remove it, or give another --out. Only if that `bench` was interrupted, continue it with: telegraft bench --resume {place}{files}"
+                "{error}. Give another --out, or remove the directory. If an interrupted `bench` left it, continue with: telegraft bench --resume {place}{files}"
             ))
         }
         JobError::Resume { directory, .. }
@@ -289,8 +289,8 @@ fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
             let kept = counted(kept, "finished run");
             notes.push(format!("Nothing was missing: the results have {kept}."));
         }
-        (kept, made) => {
-            let kept = counted(kept, "finished run");
+        (kept, _) => {
+            let (kept, made) = (counted(kept, "finished run"), outcome.runs);
             notes.push(format!("The resume kept {kept}, and made {made} more."));
         }
     }
@@ -333,7 +333,8 @@ impl Args {
         for path in &self.programs.system_file {
             let (system, known) = (args::system_file(path)?, systems.get_or_insert_default());
             let mut files = known.iter().filter_map(|it| it.file());
-            if let Some(other) = files.find(|it| it.name == system.name()) {
+            // The suite refuses one file that is given twice.
+            if let Some(other) = files.find(|it| it.name == system.name() && it.path != *path) {
                 return Err(Failure::usage(format!(
                     "{} and {} both have the name {:?}: change the key `name` in one of them",
                     other.path.display(),

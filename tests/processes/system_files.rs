@@ -416,6 +416,7 @@ async fn wrong_files_and_settings_are_refused_by_name() {
         ended.exits_with(2).says(&[why]);
     }
     let project = Project::with(good);
+    file(project.path(), "copy.toml", good);
     for (arguments, why) in [
         (
             "bench --durability none",
@@ -428,8 +429,9 @@ async fn wrong_files_and_settings_are_refused_by_name() {
         ("bench --mailbox lanes", "--mailbox"),
         ("bench --sync-time 1ms", "--sync-time"),
         ("bench --consistency local", "does not list \"local-reads\""),
+        ("bench --system-file mine.toml", "named twice"),
         (
-            "bench --system-file mine.toml",
+            "bench --system-file copy.toml",
             "mine.toml both have the name \"mine\": change the key `name`",
         ),
         ("bench chat", "mine leaves out chat"),

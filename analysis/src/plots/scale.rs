@@ -87,6 +87,7 @@ impl Scale {
             ticks,
         }
     }
+
     /// Creates a linear scale from zero (or the smallest negative value) to a round number above
     /// the largest value, with about `most` labels.
     pub(super) fn linear(values: impl Iterator<Item = f64>, most: u32) -> Scale {

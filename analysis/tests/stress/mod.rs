@@ -114,7 +114,7 @@ fn runs_with_doubts_are_inconclusive() {
         let report = changed(change);
         let answer = answer(&report);
         assert!(
-            answer.starts_with("- ⚠ Inconclusive: 1 of 1 stress run shows"),
+            answer.starts_with("- ⚠ Inconclusive: the only stress run shows"),
             "{answer}"
         );
         assert!(answer.contains(reason), "{reason}: {answer}");
@@ -184,7 +184,7 @@ fn any_violation_in_the_file_counts() {
         let report = changed(change);
         let answer = answer(&report);
         assert!(
-            answer.starts_with("- ⚠ Violated: in 1 of 1 stress run"),
+            answer.starts_with("- ⚠ Violated: in the only stress run"),
             "{answer}"
         );
         assert!(
@@ -240,7 +240,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
 fn inconclusive(report: &Report, expected: &str) {
     let answer = answer(report);
     assert!(
-        answer.starts_with("- ⚠ Inconclusive: 1 of 1 stress run shows"),
+        answer.starts_with("- ⚠ Inconclusive: the only stress run shows"),
         "{answer}"
     );
     let named = format!("- ⚠ verdict/{RUN}.json");
@@ -261,7 +261,7 @@ fn verdicts_without_rows_count() {
     let head = text.lines().next().unwrap();
     fs::write(&runs, format!("{head}\n")).unwrap();
     let report = report::write(&path).unwrap();
-    assert!(answer(&report).starts_with("- ⚠ Violated: in 1 of 1 stress run"));
+    assert!(answer(&report).starts_with("- ⚠ Violated: in the only stress run"));
     let expected = "runs.csv: telegraft-3-stress-s8 has a verdict (verdict/telegraft-3-stress-s8.json) and no row";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
 }

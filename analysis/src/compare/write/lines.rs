@@ -98,7 +98,7 @@ impl Comparison {
         let Some(trend) = &self.trend else {
             return match self.what {
                 Compared::Setting(_) => vec![format!(
-                    "A is the baseline, {}. Each heading names both sides: A → B.",
+                    "A is the baseline, {}. An arrow leads from A to B.",
                     self.baseline
                 )],
                 _ => vec![format!("A: {a} (baseline)"), format!("B: {b}")],

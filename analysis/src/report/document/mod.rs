@@ -237,6 +237,7 @@ impl Document {
             sections: Vec::new(),
         }
     }
+
     pub(crate) fn section(&mut self, section: Section) {
         if !section.is_empty() {
             self.sections.push(section);

@@ -227,7 +227,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
         .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
     let parts = alone.map(|it| {
         let shared = ", and from followers that take the same processors";
-let shared = text_if(sharing::competed(group), shared);
+        let shared = text_if(sharing::competed(group), shared);
         format!(
             "A single replica, which stores its log but agrees with no one, handles {}, and so loses {} % already. The rest \
              comes from replication{shared}.",

@@ -153,7 +153,7 @@ pub(super) fn parts(
     let percentiles = format!("percentiles-{workload}");
     let mut times = Vec::from_iter(loads.iter().filter_map(|it| latency::sentence(context, it)));
     times.extend(present([
-        own_program::delayed_ack(context, Reader::Examiner),
+        own_program::delayed_ack(all, Reader::Examiner),
         results::latency::waits(context),
         results::latency::deliveries(context),
         results::growth::answer(context),

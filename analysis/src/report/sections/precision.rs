@@ -77,9 +77,8 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
             "have a row without an interval".to_owned()
         };
         let end = if is_unfinished {
-            let path = data.sources[at].path.display();
             let rounds = counted(rounds as usize, "round");
-            format!("after {rounds}; finish it with `telegraft bench --resume {path}`")
+            format!("after {rounds}; finish it with `telegraft bench --resume`")
         } else {
             format!("because the bound of {rounds} rounds came first")
         };

@@ -19,7 +19,7 @@ use crate::hosts::{HostIndex, Hosts};
 const POLL: Duration = Duration::from_millis(50);
 
 const MISSING: &str = "Interpreters and libraries must be installed on the hosts. Of your own files they get only those that \
-                       the system file names in `command` or `files`. docs/hosts.md has the rules.";
+                       --explain lists, in `bench` or `stress`. The key `files` of the system file adds more.";
 
 /// A starting replica, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::{
-    LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine, RunRow, RunVerdict,
+    AuditResult, LaterEnvironment, Probed, Recorded, ResultDir, ResultsError, RunLine, RunRow,
+    RunVerdict,
 };
 use telegraft_formats::suite::{self, HostList, Overrides};
 use telegraft_formats::systems::System;
@@ -141,11 +142,15 @@ fn make_room(
     Ok((results, finished))
 }
 
-/// Returns the ids of the runs whose audit has failed.
+/// Returns the ids of the runs whose audit found an error or was not possible. Their data is kept.
 fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
     let mut failed = BTreeSet::new();
     results.for_each(|_, row: RunRow| {
-        failed.extend((row.verdict == RunVerdict::AuditFailed).then_some(row.run_id));
+        // An interrupted run has another verdict.
+        let was_impossible = row.audit.as_str().starts_with(AuditResult::IMPOSSIBLE);
+        if was_impossible || row.verdict == RunVerdict::AuditFailed {
+            failed.insert(row.run_id);
+        }
     })?;
     Ok(failed)
 }

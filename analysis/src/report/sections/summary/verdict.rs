@@ -80,9 +80,12 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
         let text = "No run was audited, so it is unknown what the replicas hold.";
         return (None, format!("{MARK} {text}"));
     }
+    let has_only_leader = |run: &Run| {
+        has_system_file(run.any()) && run.any().audited_replicas.is_none_or(|it| it == 1)
+    };
     let replicas = match clusters().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
-        Some((1, _)) if clusters().all(|run| has_system_file(run.any())) => {
+        Some(_) if clusters().all(has_only_leader) => {
             "the leader, which is the only replica that the audit can read,".to_owned()
         }
         Some((read, all)) => match systems_audited_in_part(clusters()) {

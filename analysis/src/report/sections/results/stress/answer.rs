@@ -14,7 +14,7 @@ use crate::report::document::{Cell, MARK, Text};
 use crate::report::sections::results::situations;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, counted};
+use crate::report::wording::phrases::{capitalised, counted, some_of};
 
 /// The maximum number of runs that are described individually.
 const MAX_TOLD: usize = 20;
@@ -195,16 +195,16 @@ fn answer(stress: &[Stress]) -> Text {
             ),
         },
         (0, open) => format!(
-            "{MARK} Inconclusive: {open} of {} {} less than {} to show ({}). No recorded answer breaks a promise.{}",
-            runs(all),
+            "{MARK} Inconclusive: {} {} less than {} to show ({}). No recorded answer breaks a promise.{}",
+            some_of(open, all, "stress run"),
             if open == 1 { "shows" } else { "show" },
             if open == 1 { "it was" } else { "they were" },
             cut(&distinct(stress.iter().flat_map(Stress::doubts)).join("; ")),
             others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
-            "{MARK} Violated: in {violated} of {} the cluster broke a promise.{}",
-            runs(all),
+            "{MARK} Violated: in {} the cluster broke a promise.{}",
+            some_of(violated, all, "stress run"),
             others(&[
                 (consistent, StressAnswer::Consistent),
                 (open, StressAnswer::Inconclusive)
