@@ -265,3 +265,16 @@ fn an_interrupted_run_shows_its_figures_and_does_not_count() {
     let failed: Variant = Box::new(|row| row.verdict = "invalid:errors".into());
     assert!(!printed(&of_trials(1, &[failed])).contains("2,750"));
 }
+
+#[test]
+fn a_rate_comes_with_the_think_time_that_limits_it() {
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &[Box::new(|_| {})]);
+    let suite = dir.path().join("suite.toml");
+    let text = fs::read_to_string(&suite).unwrap();
+    let thinking = r#"clients = 64, think = { uniform = ["50ms", "150ms"] }"#;
+    fs::write(suite, text.replace("clients = 64", thinking)).unwrap();
+    let pause = "a mean think time of 100 ms";
+    let parts = ["Speed", pause, "Load", pause];
+    assert_order(&printed(&draft(dir.path())), &parts);
+}

@@ -2,7 +2,7 @@
 
 use telegraft_formats::results::{Operation, OrOther};
 use telegraft_formats::settings::Setting;
-use telegraft_formats::workload::{Kind, Workload, weight_of};
+use telegraft_formats::workload::{Arrival, Kind, Workload, weight_of};
 
 use super::cells;
 use super::context::Context;
@@ -12,7 +12,7 @@ use crate::groups::pairing::Difference;
 use crate::input::op::{ALL, Op, SEND};
 use crate::input::system::{is_baseline, is_default};
 use crate::lists::{distinct, join_filled, listed, text_if};
-use crate::number::{change_in_words, count, signed_percent, than_or_as};
+use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::{MIN_TRIALS, Verdict};
 
 /// The numbers that are written as words.
@@ -83,7 +83,17 @@ pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting
     let named = context.named(group).into_iter();
     // Elections are timed after the load, so their number does not affect the load's figures.
     let named = named.filter(|it| !said.contains(it) && *it != Setting::Elections);
-    named.map(|it| setting(it, group.any())).collect()
+    let named = named.map(|it| setting(it, group.any()));
+    named.chain(think_time(context, group)).collect()
+}
+
+/// Names the pauses of a closed loop's clients. Without them, a reader would take the rate for the most that the cluster can do.
+fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
+        return None;
+    };
+    let ms = think.mean().as_secs_f64() * 1e3;
+    (ms > 0.0 && !group.is_open()).then(|| format!("a mean think time of {} ms", all_digits(ms)))
 }
 
 /// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends on them.

@@ -72,8 +72,7 @@ const REPLICAS: &str =
 const CLIENTS: &str = "clients concurrency clientcount concurrentclients";
 const SETTINGS: &str = "threads thread connections connection conns vus users virtualusers concurrentusers workers \
     replicationfactor rf";
-const TRIALS: &str =
-    "trial run rep repeat repetition replicate attempt iteration round sample seed runid trialid";
+const TRIALS: &str = "trial run rep repeat repetition replicate attempt try iteration round sample seed runid trialid";
 const NUMBER_OF: &str = "n no nr num number of";
 const RATES: &str = "throughput thru tput tps qps rps rendimiento durchsatz débit vazão";
 const COUNTED: &str =

@@ -321,11 +321,7 @@ impl Explanation {
         let Arrival::Closed { clients, think } = &workload.arrival else {
             return;
         };
-        let pause = match think {
-            Think::None => Duration::ZERO,
-            Think::Fixed(time) | Think::Exponential(time) => *time,
-            Think::Uniform(from, to) => (*from + *to) / 2,
-        };
+        let pause = think.mean();
         if pause.is_zero() {
             return self.line("  The run measures the rate.");
         }

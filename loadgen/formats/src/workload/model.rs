@@ -428,6 +428,18 @@ pub enum Think {
     Exponential(Duration),
 }
 
+impl Think {
+    /// Returns the mean pause.
+    #[doc(hidden)]
+    pub fn mean(self) -> Duration {
+        match self {
+            Think::None => Duration::ZERO,
+            Think::Fixed(time) | Think::Exponential(time) => time,
+            Think::Uniform(from, to) => (from + to) / 2,
+        }
+    }
+}
+
 /// The times between arrivals.
 #[derive(
     Clone,
