@@ -38,7 +38,7 @@
     all("th:not([scope])").forEach((th) => wrong.push(`no scope: ${th.textContent}`));
     const first = all("a, button, [tabindex='0']")[0];
     if (!first?.matches("a[href^='#']") || !document.querySelector(first.hash)?.matches("main"))
-      wrong.push("the first stop is no link to the report");
+      wrong.push("the first stop is not a link to the report");
     if (!document.querySelector("nav a")) wrong.push("no contents");
     for (const element of all("*"))
       for (const attribute of element.attributes)

@@ -343,7 +343,7 @@ fn peer(text: &str) -> Result<(u64, String), String> {
         .parse()
         .ok()
         .filter(|id| *id > 0)
-        .ok_or_else(|| format!("{help}: {id:?} is no number from 1"))?;
+        .ok_or_else(|| format!("{help}: {id:?} is not a number from 1"))?;
     let (host, port) = address
         .rsplit_once(':')
         .ok_or_else(|| format!("{help}: the port is missing"))?;

@@ -51,7 +51,7 @@ use telegraft_formats::results::{Problem, ResultsError};
 
 /// Why there is no report.
 ///
-/// A missing or bad file is no reason, because the report lists what it lacks. The exception is a
+/// A missing or bad file is not a reason, because the report lists what it lacks. The exception is a
 /// `runs.csv` that is not empty but has no readable run.
 #[derive(Debug, thiserror::Error)]
 pub enum AnalysisError {

@@ -100,7 +100,7 @@ fn is_of(kind: &str, value: &str) -> bool {
             "true or false" => value.parse::<bool>().is_ok(),
             "time" => value.ends_with('Z'),
             "text" => true,
-            other => panic!("{other:?} is no type of the page"),
+            other => panic!("{other:?} is not a type of the page"),
         }
 }
 

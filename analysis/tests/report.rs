@@ -291,7 +291,7 @@ fn a_directory_without_results_is_an_error() {
     fs::create_dir(dir.path().join("chapters")).unwrap();
     let error = report::write(dir.path()).unwrap_err().to_string();
     let start = format!(
-        "{}: it is no result directory: there is none of runs.csv, suite.toml",
+        "{}: it is not a result directory: there is none of runs.csv, suite.toml",
         dir.path().display()
     );
     assert!(error.starts_with(&start), "{error}");

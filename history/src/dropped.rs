@@ -92,7 +92,7 @@ impl<'a> LogBounds<'a> {
         if skip.applied_index.is_none() && !(1..skip.through).contains(&skip.after) {
             return found.add(Rule::NotAPrefix, &skip.lines, || {
                 let (claim, after) = (describe_skip(store, skip), skip.after);
-                format!("{claim}. That is no reason to refuse a read after {after}.")
+                format!("{claim}. That is not a reason to refuse a read after {after}.")
             });
         }
         let applied = skip.applied_index.unwrap_or_else(|| {

@@ -122,7 +122,7 @@ fn sections_of(store: &Store, inbox: &Inbox, found: &mut Found, to: &mut Section
         if !user.rooms.contains(&value.room) {
             found.add(Rule::Phantom, &[inbox.complete], || {
                 format!(
-                    "The inbox of user {} shows room {room}, of which it is no member.",
+                    "The inbox of user {} shows room {room}, of which it is not a member.",
                     user.name
                 )
             });

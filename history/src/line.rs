@@ -165,7 +165,9 @@ impl<'de> Deserialize<'de> for Whole {
                 if number.fract() == 0.0 && (0.0..EXACT).contains(&number) {
                     Ok(Whole(number as u64))
                 } else {
-                    Err(E::custom(format!("{number} is no whole number below 2^53")))
+                    Err(E::custom(format!(
+                        "{number} is not a whole number below 2^53"
+                    )))
                 }
             }
         }
@@ -202,7 +204,7 @@ fn cursor<'de, D: Deserializer<'de>>(from: D) -> Result<Option<u64>, D::Error> {
         Some(Cursor::Text(text)) => match text.parse() {
             Ok(index) => Ok(Some(index)),
             Err(_) => Err(D::Error::custom(format!(
-                "the cursor {text:?} is no log index"
+                "the cursor {text:?} is not a log index"
             ))),
         },
     }

@@ -142,7 +142,7 @@ impl<W: Write> Writer<W> {
                 self.field("applied_index", applied_index);
                 self.field("cursor", cursor);
             }
-            (op, completion) => panic!("{completion:?} is no answer to {op:?}"),
+            (op, completion) => panic!("{completion:?} is not an answer to {op:?}"),
         }
         self.end(time_ns)
     }

@@ -21,7 +21,7 @@ pub mod load {
     /// Loads the cluster. When `interrupt` completes, the run ends early.
     ///
     /// # Errors
-    /// When the run fails. What the audit finds is no error: the [`Outcome`] has it.
+    /// When the run fails. What the audit finds is not an error: the [`Outcome`] has it.
     pub async fn run(
         job: Job,
         interrupt: impl Future<Output = ()> + Send,

@@ -188,7 +188,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         }
         _ if status.leader.is_none() && !remote::is_member(status) => {
             return Err(Failure::failed(format!(
-                "replica {} is no member of its cluster, and knows no leader: name a member in --target",
+                "replica {} is not a member of its cluster, and knows no leader: name a member in --target",
                 status.id
             )));
         }
@@ -231,7 +231,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
 
 fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
     let member = status.members.iter().find(|member| member.id == id);
-    member.ok_or_else(|| Failure::failed(format!("replica {id} is no member")))
+    member.ok_or_else(|| Failure::failed(format!("replica {id} is not a member")))
 }
 
 /// Says what is wrong with a replica that has just moved, once its peers have tried the new address.

@@ -49,7 +49,10 @@ fn invalid_arguments_are_refused_with_a_reason() {
         (vec!["cluster", "--base-port", "70000"], "--base-port"),
         (vec!["cluster", "--format", "xml"], "xml"),
         (vec!["cluster", "--election-timeout", "2s-1s"], "reversed"),
-        (node(&[("--election-timeout", "150")], &[]), "no duration"),
+        (
+            node(&[("--election-timeout", "150")], &[]),
+            "not a duration",
+        ),
         (node(&[("--heartbeat", "600ms")], &[]), "must be below"),
         (
             vec!["null", "--listen", "0.0.0.0:0"],
@@ -92,7 +95,7 @@ fn invalid_arguments_are_refused_with_a_reason() {
         (node(&[("--listen", "8351")], &[]), "--listen"),
         (node(&[("--peers", "")], &[]), "--peers"),
         (node(&[("--peers", "1")], &[]), "= is missing"),
-        (node(&[("--peers", "0=a:1")], &[]), "no number from 1"),
+        (node(&[("--peers", "0=a:1")], &[]), "not a number from 1"),
         (node(&[("--peers", "1=a")], &[]), "port is missing"),
         (node(&[("--peers", "1=:9351")], &[]), "host is missing"),
         (node(&[("--peers", "1=a:0")], &[]), "not a port"),

@@ -214,11 +214,11 @@ async fn all_that_is_wrong_with_the_hosts_is_named_before_any_run() {
     let ended = run(&["bench", "--hosts", &list]).await;
     ended
         .exits_with(2)
-        .says(&["list:3", "is no name of a host"]);
+        .says(&["list:3", "is not a name of a host"]);
     for name in ["--hosts=-oProxyCommand=true", "--hosts=a;b", "--hosts=a,,b"] {
         run(&["bench", name])
             .await
             .exits_with(2)
-            .says(&["is no name of a host"]);
+            .says(&["is not a name of a host"]);
     }
 }

@@ -244,7 +244,7 @@ async fn invalid_arguments_and_targets_are_refused_with_a_reason() {
         (
             vec!["load", &mixed, "--target", "http://"],
             2,
-            vec!["\"http://\" is no URL", "http://127.0.0.1:8351"],
+            vec!["\"http://\" is not a URL", "http://127.0.0.1:8351"],
         ),
     ];
     for (arguments, code, parts) in cases {

@@ -161,9 +161,9 @@ async fn impossible_changes_are_refused() {
     let free = free.as_str();
     for (arguments, why) in [
         (&["remove", "1"][..], "this is the last voter"),
-        (&["remove", "2"], "node 2 is no member"),
-        (&["promote", "2"], "replica 2 is no member"),
-        (&["transfer", "2"], "node 2 is no voter"),
+        (&["remove", "2"], "node 2 is not a member"),
+        (&["promote", "2"], "replica 2 is not a member"),
+        (&["transfer", "2"], "node 2 is not a voter"),
         (
             &["add-learner", "2", "--peer", &peer],
             "replica 1 has this address",
@@ -174,7 +174,7 @@ async fn impossible_changes_are_refused() {
         ),
         (
             &["replace", "5", "--with", "2", "--peer", free],
-            "replica 5 is no member",
+            "replica 5 is not a member",
         ),
     ] {
         let refused = admin(&target, arguments).await.exits_with(1);
@@ -207,7 +207,7 @@ async fn impossible_changes_are_refused() {
     let data_dir = dir.path().display().to_string();
     let refused = run(&["recover", "--data-dir", &data_dir, "--yes"]).await;
     let refused = refused.exits_with(1);
-    assert!(refused.stderr.contains("is no member"), "{refused:?}");
+    assert!(refused.stderr.contains("is not a member"), "{refused:?}");
 
     let dir = TempDir::new().expect("a directory");
     let data_dir = dir.path().join("new").display().to_string();

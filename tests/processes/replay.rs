@@ -186,7 +186,7 @@ async fn mistakes_in_a_recording_are_reported_with_their_line() {
             "size",
             "0,\"a\nb\",send,lobby,9\n1,ada,send,lobby,many\n",
             4,
-            "is no number",
+            "is not a number",
         ),
         ("room", "0,ada,send,,9\n", 2, "room"),
         (

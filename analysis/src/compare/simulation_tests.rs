@@ -39,7 +39,7 @@ fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
     for reading in trial.readings.iter_mut().filter(|it| it.measure == measure) {
         match &mut reading.value {
             TrialValue::Rate(value, _) | TrialValue::Known(value) => *value *= factor,
-            other => panic!("{other:?} is no figure"),
+            other => panic!("{other:?} is not a figure"),
         }
     }
 }

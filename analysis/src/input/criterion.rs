@@ -1,4 +1,4 @@
-//! Reads the directory in which criterion stores its figures. Its layout is no promise; this is that of criterion 0.8:
+//! Reads the directory in which criterion stores its figures. Its layout is not a promise; this is that of criterion 0.8:
 //!
 //! | file in `GROUP[/FUNCTION][/VALUE]/` | content |
 //! |---|---|

@@ -32,7 +32,7 @@ const FILES: [&str; 7] = [
 /// The directories that reports and exports create.
 const MADE: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
 
-/// Returns the results at `path`, and the directories there that are left out. Earlier reports are no problem.
+/// Returns the results at `path`, and the directories there that are left out. Earlier reports are not a problem.
 ///
 /// # Errors
 /// The path does not exist, or has no results.
@@ -58,7 +58,8 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
     }
     if inside.is_empty() {
         let files = FILES.join(", ");
-        let reason = format!("it is no result directory: there is none of runs.csv, {files} in it");
+        let reason =
+            format!("it is not a result directory: there is none of runs.csv, {files} in it");
         return Err(unreadable(path, reason));
     }
     others.retain(|it| !is_report(it));

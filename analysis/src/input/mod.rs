@@ -9,7 +9,7 @@
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `locate.rs` | which results a path stands for |
-//! | `criterion.rs` | criterion's directory, which is no part of the data |
+//! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
 //! | `data.rs` | the content of all directories |
 //! | `read.rs` | reading one directory |

@@ -105,7 +105,7 @@ impl Directory {
         self.add_to_runs(dir, |it: &GeneratorRow| &it.run_id, |it| &mut it.generators);
     }
 
-    /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is no problem.
+    /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is not a problem.
     pub(crate) fn loaded_suite(&self) -> Option<Suite> {
         let path = self.dir.as_ref()?.path().join("suite.toml");
         let is_resolved = |text: &String| text.contains("\n[workload.");
@@ -303,7 +303,7 @@ impl Directory {
 /// forever. A missing file passes, and its reader reports it.
 fn check_file(directory: &Path, file: &str, max_bytes: u64) -> Result<(), Problem> {
     let reason = match fs::metadata(directory.join(file)) {
-        Ok(found) if !found.is_file() => "it is no regular file".to_owned(),
+        Ok(found) if !found.is_file() => "it is not a regular file".to_owned(),
         Ok(found) if found.len() > max_bytes => {
             format!("it is larger than {} MiB", max_bytes >> 20)
         }

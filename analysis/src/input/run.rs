@@ -324,7 +324,7 @@ impl Run {
     }
 
     /// Returns the rows of single operations. If there is only one row, it is returned in any case. Deliveries and
-    /// elections are no operations of the clients.
+    /// elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let alone = self.rows.len() == 1;
         let is_single = |row: &RunRow| row.op != *ALL && !is_apart(row.op.as_str());

@@ -111,7 +111,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
                 found.insert(share.nth + 1, run);
                 continue;
             }
-            None => format!("shard {shard:?} is no share, as 2/4 is"),
+            None => format!("shard {shard:?} is not a share, as 2/4 is"),
         };
         wrong.push(reason.clone());
         unused.push((run, reason));
@@ -382,7 +382,7 @@ fn slo(rows: &[&RunRow]) -> OrOther<SloResult> {
     }
 }
 
-/// The value that all rows share; else the texts that are no known words, each with its shard.
+/// The value that all rows share; else the texts that are not known words, each with its shard.
 fn combined<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> OrOther<W> {
     let first = value(rows[0]);
     if rows.iter().all(|row| value(row) == first) {
@@ -392,7 +392,7 @@ fn combined<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> OrO
     }
 }
 
-/// `shard 2/4: …` for each row whose value is no known word.
+/// `shard 2/4: …` for each row whose value is not a known word.
 fn labelled<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> Vec<String> {
     let other_texts = rows.iter().filter(|row| !value(row).is_known());
     other_texts

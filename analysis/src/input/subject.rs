@@ -77,7 +77,7 @@ impl Data {
         let (name, systems) = (subject.name(), self.systems());
         let mut own = self.clone();
         (own.subject, own.of_program) = (subject.clone(), None);
-        // The baseline is Telegraft's server, so it is no ceiling of another system.
+        // The baseline is Telegraft's server, so it is not a ceiling of another system.
         let is_ceiling = |run: &Run| is_baseline(run.any()) && *subject == Subject::Telegraft;
         own.runs
             .retain(|run| run.any().system.as_str() == name || is_ceiling(run));

@@ -28,7 +28,7 @@ impl ForeignReport {
     /// Reads the table at `path`.
     ///
     /// # Errors
-    /// The file cannot be read, or is no unambiguous table of runs.
+    /// The file cannot be read, or is not an unambiguous table of runs.
     pub fn of_table(path: &Path, choices: &Choices) -> Result<ForeignReport, AnalysisError> {
         if is_description(path) {
             let reason = "it has statistics of runs, as pandas' describe() gives them. Save the runs themselves, with one row for each";

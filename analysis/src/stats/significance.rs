@@ -43,7 +43,7 @@ pub fn welch(a: &[f64], b: &[f64]) -> Option<Welch> {
 /// 1979: the i-th smallest of m p-values is multiplied by m + 1 − i, and is at least as large as
 /// the adjusted one before it.
 pub fn holm(p: &[f64]) -> Vec<f64> {
-    assert!(p.iter().all(|p| !p.is_nan()), "NaN is no p-value");
+    assert!(p.iter().all(|p| !p.is_nan()), "NaN is not a p-value");
     let mut order: Vec<usize> = (0..p.len()).collect();
     order.sort_by(|one, other| p[*one].total_cmp(&p[*other]));
     let mut adjusted = vec![0.0; p.len()];

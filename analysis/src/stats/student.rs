@@ -9,7 +9,7 @@
 //! as one of 0.5. Up to 10⁶ degrees of freedom, relative errors stay below 1e-11; the number of
 //! terms then grows with the square root of the degrees of freedom.
 //!
-//! The crate `statrs` 0.19 is no replacement: its p-values have one or two digits less, and its
+//! The crate `statrs` 0.19 is not a replacement: its p-values have one or two digits less, and its
 //! quantiles are wrong, panic or never return for small probabilities and for a million degrees of
 //! freedom.
 

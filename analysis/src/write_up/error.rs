@@ -19,7 +19,7 @@ pub struct LineError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// The file has a byte that is not UTF-8.
-    #[error("it is no text in UTF-8")]
+    #[error("it is not text in UTF-8")]
     NotUtf8,
     /// A marker does not end on its line.
     #[error("the marker has no `-->`")]
@@ -74,7 +74,7 @@ pub enum Problem {
         reason: String,
     },
     /// The name of a value has another form.
-    #[error("`{key}` is no TABLE/ROW/COLUMN")]
+    #[error("`{key}` is not TABLE/ROW/COLUMN")]
     MalformedKey {
         /// The name.
         key: String,

@@ -88,7 +88,7 @@ fn compares_the_output_of_other_tools() {
     let text = compare::sides(&[bad], &before, NOISE)
         .unwrap_err()
         .to_string();
-    assert!(text.contains("bad:2: \"x\" is no number"), "{text}");
+    assert!(text.contains("bad:2: \"x\" is not a number"), "{text}");
 }
 
 /// A latency that a tool prints as 1.1 ms may be 1.149 ms.

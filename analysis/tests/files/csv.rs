@@ -188,7 +188,7 @@ fn directories_in_place_of_files_are_reported() {
         fs::remove_file(copy.path().join(file)).unwrap();
         fs::create_dir(copy.path().join(file)).unwrap();
         let report = report(copy.path());
-        let line = format!("{file}: it is no regular file");
+        let line = format!("{file}: it is not a regular file");
         assert!(missing(&report).contains(&line), "{:?}", missing(&report));
     }
 }
@@ -203,7 +203,7 @@ fn a_device_is_not_read() {
         fs::remove_file(copy.path().join(file)).unwrap();
         std::os::unix::fs::symlink("/dev/zero", copy.path().join(file)).unwrap();
         let report = report(copy.path());
-        assert!(missing(&report).contains(&format!("{file}: it is no regular file")));
+        assert!(missing(&report).contains(&format!("{file}: it is not a regular file")));
     }
 }
 

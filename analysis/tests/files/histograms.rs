@@ -31,7 +31,7 @@ fn missing_histograms_and_directories_are_reported() {
     fs::remove_file(path(copy.path())).unwrap();
     assert_eq!(problems(copy.path()), [": there is no such file"]);
     fs::create_dir(path(copy.path())).unwrap();
-    assert_eq!(problems(copy.path()), [": it is no regular file"]);
+    assert_eq!(problems(copy.path()), [": it is not a regular file"]);
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
         .unwrap();
     let (head, encoded) = lines[send].rsplit_once(',').unwrap();
     for (bad, reason) in [
-        ("!".to_owned(), "the histogram is no base64: "),
+        ("!".to_owned(), "the histogram is not base64: "),
         (
             encoded[..encoded.len() / 8 * 4].to_owned(),
             "the histogram cannot be decoded: ",

@@ -154,7 +154,7 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
             "3 of 4",
             "shard 2/3 is of another division; shard 2 of 4 is missing",
         ),
-        (vec![odd], "1 of ?", "shard \"x\" is no share, as 2/4 is"),
+        (vec![odd], "1 of ?", "shard \"x\" is not a share, as 2/4 is"),
     ] {
         let Reported { report, .. } = report_on(&shares);
         let text = &report.markdown;
@@ -169,7 +169,7 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
         let extra = shares.len() - 1 > usize::from(count.as_bytes()[0] - b'1');
         assert_eq!(
             text.contains(": left out"),
-            extra || expected.contains("no share")
+            extra || expected.contains("not a share")
         );
     }
 }

@@ -206,7 +206,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
         (b"", ".json:1: EOF while parsing"),
         (half.as_bytes(), "EOF while parsing"),
         (b"{\"schema_version\": 1}", ".json:1: missing field"),
-        (b"\xff\xfe", ".json: it is no text in UTF-8"),
+        (b"\xff\xfe", ".json: it is not text in UTF-8"),
         (
             another.as_bytes(),
             "it is the verdict of another run, \"telegraft-5-stress-s8\"",
@@ -233,7 +233,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
     fs::create_dir(verdict(&path)).unwrap();
     inconclusive(
         &report::write(&path).unwrap(),
-        ".json: it is no regular file",
+        ".json: it is not a regular file",
     );
 }
 
@@ -287,6 +287,6 @@ fn pictures_of_violations_are_embedded_as_images() {
     assert!(report.markdown.contains(linked), "{}", report.markdown);
     fs::write(&picture, [0xff; 8]).unwrap();
     let report = report::write(&path).unwrap();
-    let expected = "- ⚠ verdict/telegraft-3-stress-s8.1.svg: it is no text in UTF-8";
+    let expected = "- ⚠ verdict/telegraft-3-stress-s8.1.svg: it is not text in UTF-8";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
 }

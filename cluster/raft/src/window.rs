@@ -158,7 +158,7 @@ impl Window {
     }
 
     /// Raises the limit at once, and lowers it only for a queue. Without one, the rate is that of the clients, and the link may
-    /// carry much more. One slow sync or lost packet is no queue: a message that left after its end must be late too.
+    /// carry much more. One slow sync or lost packet is not a queue: a message that left after its end must be late too.
     fn resize(&mut self, now: Time, sent_at: Time, fitting: usize, is_late: bool) {
         let (since, highest) = self.late.unwrap_or((now, 0));
         let highest = highest.max(fitting);

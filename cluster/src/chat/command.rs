@@ -2,7 +2,7 @@
 //!
 //! A command consists of a version byte, a byte that says whether a key follows, the key, the leader's clock, the
 //! kind of the action and its fields. Each command has exactly one form, so equal bytes of the action identify a
-//! retry. The HTTP server checks lengths and characters. Decoding only refuses bytes that are no command.
+//! retry. The HTTP server checks lengths and characters. Decoding only refuses bytes that are not a command.
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;

@@ -118,8 +118,8 @@ pub enum WriteError {
     /// No such room.
     #[error("there is no room {0}")]
     NoSuchRoom(u64),
-    /// The author is no member of the room.
-    #[error("user {user_id} is no member of room {room_id}")]
+    /// The author is not a member of the room.
+    #[error("user {user_id} is not a member of room {room_id}")]
     NotMember {
         /// The author.
         user_id: u64,

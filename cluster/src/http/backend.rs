@@ -92,13 +92,13 @@ pub enum ChangeRefused {
     #[error("this is the last voter: a cluster needs one")]
     LastVoter,
     /// There is no such member.
-    #[error("node {0} is no member")]
+    #[error("node {0} is not a member")]
     NoSuchMember(NodeId),
     /// There is no such voter.
-    #[error("node {0} is no voter")]
+    #[error("node {0} is not a voter")]
     NoSuchVoter(NodeId),
     /// The node is not a learner, and only a learner can become a voter.
-    #[error("node {0} is no learner: add it as one first, so that it can catch up")]
+    #[error("node {0} is not a learner: add it as one first, so that it can catch up")]
     NoLearner(NodeId),
     /// The learner lacks too many entries.
     #[error("node {id} lacks {entries} entries of the log: it cannot vote before it has caught up")]

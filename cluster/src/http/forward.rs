@@ -75,7 +75,7 @@ impl Forwarder {
             return Err(unreachable(url, &format!("its address is not {scheme}")));
         };
         let host = HeaderValue::try_from(address)
-            .map_err(|_| unreachable(url, "its address is no URL"))?;
+            .map_err(|_| unreachable(url, "its address is not a URL"))?;
         let mut request = Request::new(Full::new(body));
         *request.method_mut() = head.method.clone();
         let path = head.uri.path_and_query().cloned();
@@ -223,7 +223,7 @@ fn unreachable(url: &str, why: &str) -> Failure {
 pub(super) fn redirect(leader: &str, uri: &hyper::Uri) -> Result<Reply, Failure> {
     let path = uri.path_and_query().map_or("/", |all| all.as_str());
     let location = HeaderValue::try_from(format!("{leader}{path}"))
-        .map_err(|_| Failure::no_leader("the leader's address is no URL"))?;
+        .map_err(|_| Failure::no_leader("the leader's address is not a URL"))?;
     let mut reply = Response::new(Outgoing::default());
     *reply.status_mut() = StatusCode::TEMPORARY_REDIRECT;
     reply.headers_mut().insert(LOCATION, location);

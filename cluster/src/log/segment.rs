@@ -163,7 +163,7 @@ impl Header {
 /// Why a segment does not start with a header.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum HeaderError {
-    #[error("this is no log segment")]
+    #[error("this is not a log segment")]
     NoSegment,
     #[error("the segment header has an impossible length")]
     Length,

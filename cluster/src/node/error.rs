@@ -58,9 +58,9 @@ pub enum NodeError {
     /// An actor reported that the node cannot go on.
     #[error("{0}")]
     Fatal(String),
-    /// Recovery was refused, because the replica is no member of its cluster.
+    /// Recovery was refused, because the replica is not a member of its cluster.
     #[error(
-        "replica {0} is no member of its cluster, so it may lack most messages: nothing was changed"
+        "replica {0} is not a member of its cluster, so it may lack most messages: nothing was changed"
     )]
     NotAMember(NodeId),
     /// The disk of the log is full.

@@ -42,7 +42,7 @@ pub(super) enum NotReady {
     #[error("its data directory is an older copy: it cannot lead until a leader has refilled it")]
     OlderCopy,
     /// The replica was removed, or has not been added yet.
-    #[error("it is no member of its cluster: it was removed, or has not been added yet")]
+    #[error("it is not a member of its cluster: it was removed, or has not been added yet")]
     NoMember,
 }
 
@@ -113,7 +113,7 @@ impl Node {
         }
     }
 
-    /// Fails if this replica has diverged, is an older copy, or is no member. The status reports these errors to operators.
+    /// Fails if this replica has diverged, is an older copy, or is not a member. The status reports these errors to operators.
     fn check_state_and_membership(&self) -> Result<(), NotReady> {
         let context = &self.0.context;
         let shared = &context.shared;

@@ -264,7 +264,7 @@ fn a_verdict_has_the_right_figures() {
     let mut history = History::new();
     history.invoke(0, 1, &send("a"));
     history.complete(10 * MS, 1, &send("a"), &sent(1, 5));
-    // No client sends until 100 ms, so that is no outage. The outage lasts from the first failed send,
+    // No client sends until 100 ms, so that is not an outage. The outage lasts from the first failed send,
     // at 100 ms, to the next success, at 150 ms.
     history.invoke(100 * MS, 1, &send("b"));
     history.complete(110 * MS, 1, &send("b"), &Completion::Fail);

@@ -100,7 +100,7 @@ fn unreadable_files_are_errors_that_name_the_cause() {
         ),
         (
             text.replace("\"room\":1", "\"room\":1.5").into(),
-            "line 1: 1.5 is no whole number below 2^53",
+            "line 1: 1.5 is not a whole number below 2^53",
         ),
         (
             text.replace("\"room\":1", "\"room\":\"1\"").into(),

@@ -41,7 +41,7 @@ fn anomalies(lines: &[u8]) -> Vec<String> {
     let text = String::from_utf8(out).unwrap();
     let history = adya::History::from_json(&text).unwrap();
     let report = adya::check(&history, Workload::ListAppend, &Opts::default());
-    // If it can infer nothing, it reports "unknown", which is no anomaly.
+    // If it can infer nothing, it reports "unknown", which is not an anomaly.
     if report.valid == Valid::False {
         report.anomaly_types
     } else {

@@ -75,7 +75,7 @@ pub(crate) trait Launcher: Send + Sync {
     /// Sends SIGCONT.
     fn resume(&mut self, id: NodeId) -> Launching<'_>;
 
-    /// Starts a new replica, which is no member yet.
+    /// Starts a new replica, which is not a member yet.
     fn add(&mut self) -> Result<Replica, LocalError>;
 
     /// Sets the faults of links. They add to the delay that all links of the cluster have. If one fails, it sets the rest and

@@ -49,7 +49,7 @@ impl Histogram {
         self.combined(more, |count, more| count + more)
     }
 
-    /// Combines the counts of each bucket, and the sums. Returns `None` if the bounds differ, or the counts are no histogram.
+    /// Combines the counts of each bucket, and the sums. Returns `None` if the bounds differ, or the counts are not a histogram.
     fn combined(&self, other: &Histogram, combine: fn(f64, f64) -> f64) -> Option<Histogram> {
         if self.buckets.len() != other.buckets.len() {
             return None;

@@ -80,7 +80,7 @@ impl Scraper {
     /// Returns a scraper for the replicas at `urls`, like `http://127.0.0.1:8351`.
     ///
     /// # Errors
-    /// There are no replicas, or an address is no URL.
+    /// There are no replicas, or an address is not a URL.
     pub fn new(run_id: String, urls: &[String]) -> Result<Scraper, RoutesError> {
         Routes::new(urls, Targets::Any)?;
         Ok(Scraper {

@@ -44,7 +44,7 @@ impl Scrape {
         // `unreachable` is a word of the result files, and no replica reports it.
         let role = status.role.parse().ok();
         let role = role.filter(|role| *role != ReplicaRole::Unreachable);
-        let role = role.ok_or_else(|| format!("{url}: {:?} is no role", status.role))?;
+        let role = role.ok_or_else(|| format!("{url}: {:?} is not a role", status.role))?;
         let metrics = client.get(url, "/metrics").await.map_err(failed)?;
         if metrics.len() > MAX_ANSWER_BYTES {
             return Err(format!(

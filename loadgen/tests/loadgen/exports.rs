@@ -165,7 +165,7 @@ fn the_default_formats_of_programs_are_read() {
         "2025/04/02 8:35 GMT+5:3",
     ] {
         let error = span_of(&[time], None).unwrap_err();
-        assert!(error.contains("is no time"), "{error}");
+        assert!(error.contains("is not a time"), "{error}");
     }
 }
 
@@ -329,7 +329,7 @@ fn dates_with_several_readings_need_the_option() {
         (["2026-12-03 9:00", "13/03/2026 9:00"], "than line 2"),
         (["2024-12-03 9:00", "13/03/24 9:00"], "than line 2"),
         (["13/03/24 9:00", "2024-12-03T09:00:00"], "than line 2"),
-        (["2026-03-01 9:00", "2026-061 12:00"], "is no time"),
+        (["2026-03-01 9:00", "2026-061 12:00"], "is not a time"),
     ] {
         let error = span_of(&times, None).unwrap_err();
         assert!(error.contains(reason), "{error}");
@@ -424,24 +424,24 @@ fn an_offset_wins_over_other_times_and_counts_from_zero() {
 #[test]
 fn times_that_could_be_misread_are_refused() {
     for (time, reason) in [
-        ("13/13/2026 12:00", "is no time"),
-        ("3/25 12.10.45", "is no time"),
-        ("25 Mai 2026 12:00", "is no time"),
-        ("2026-03-01 18.3", "is no time"),
-        ("2026-03-01 13:00 PM", "is no time"),
-        ("2026-03-01 1:00 nachm.", "is no time"),
-        ("2026-03-01 下午1:00", "is no time"),
+        ("13/13/2026 12:00", "is not a time"),
+        ("3/25 12.10.45", "is not a time"),
+        ("25 Mai 2026 12:00", "is not a time"),
+        ("2026-03-01 18.3", "is not a time"),
+        ("2026-03-01 13:00 PM", "is not a time"),
+        ("2026-03-01 1:00 nachm.", "is not a time"),
+        ("2026-03-01 下午1:00", "is not a time"),
         ("25.03.2026", "has no time of day"),
         ("12:00:05", "has no date"),
         ("2026-03-01", "has no time of day"),
-        ("2026-02-30 12:00:00", "is no time"),
-        ("2026-03-01 12:00:00 CET", "is no time"),
+        ("2026-02-30 12:00:00", "is not a time"),
+        ("2026-03-01 12:00:00 CET", "is not a time"),
         ("0001-01-01T00:00:00Z", "is not in the years 1980 to 2099"),
         ("1.77237E+12", "may be rounded"),
         // A spreadsheet's days since 1900.
-        ("46082.5", "is no Unix time"),
-        ("20260301120000", "is no Unix time"),
-        ("0", "is no Unix time"),
+        ("46082.5", "is not a Unix time"),
+        ("20260301120000", "is not a Unix time"),
+        ("0", "is not a Unix time"),
         ("", "it is empty"),
         (
             "2026-03-01 12:00:00",

@@ -18,7 +18,7 @@ fn every_known_bug_fits_the_sources() {
 fn every_known_bug_has_a_description_and_its_own_switch() {
     for bug in project().bugs() {
         let (name, about) = (&bug.name, &bug.about);
-        assert!(about.ends_with('.'), "{name}: {about:?} is no sentence");
+        assert!(about.ends_with('.'), "{name}: {about:?} is not a sentence");
         assert!((1..=37).contains(&bug.fault), "{name}: fault {}", bug.fault);
         assert!(!bug.caught_by.is_empty(), "{name}");
 

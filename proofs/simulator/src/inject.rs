@@ -258,7 +258,7 @@ impl Injection {
     /// Replaces the disk of a random node by an empty one, if a majority keeps its data.
     async fn wipe(&mut self, fault: &Fault) {
         let id = self.node(Target::Any);
-        // A node that was no member yet has nothing to lose.
+        // A node that was not a member yet has nothing to lose.
         if !self.world.has_been_member(id) || !self.world.may_lose() || !self.is_up(id) {
             return;
         }

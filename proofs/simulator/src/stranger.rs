@@ -1,4 +1,4 @@
-//! A replica that is no part of the judged cluster, although its peers may take it for one. No client reaches it, no fault
+//! A replica that is not part of the judged cluster, although its peers may take it for one. No client reaches it, no fault
 //! hits it, and the judge does not look into it.
 
 use std::sync::Arc;

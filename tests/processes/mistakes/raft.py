@@ -144,7 +144,7 @@ class Replica:
         self.sent = dict.fromkeys(PEERS, len(self.log) - 1)
         self.matched = dict.fromkeys(PEERS, 0)
         self.heard = dict.fromkeys(PEERS, time.monotonic())
-        # This one is no mistake, because reads go through the log.
+        # This one is not a mistake, because reads go through the log.
         if "no-no-op" not in MISTAKES:
             self.propose({})
 

@@ -74,7 +74,7 @@ impl Site {
         (replicas, room)
     }
 
-    /// Starts a replica with `--join`. It is no member yet.
+    /// Starts a replica with `--join`. It is not a member yet.
     pub(super) async fn joining(&self, id: u64, member: &Replica, options: &[&str]) -> Replica {
         let mut new = self.replica(id);
         new.set_options(&[&["--join", &member.url()], options].concat());

@@ -51,9 +51,9 @@ pub(super) enum Reason {
     OtherWorkload(u64),
     #[error("a file may have at most {most} {of}")]
     TooMany { most: usize, of: &'static str },
-    #[error("{0:?} is no number{hint}", hint = comma_hint(.0))]
+    #[error("{0:?} is not a number{hint}", hint = comma_hint(.0))]
     NoNumber(String),
-    #[error("{0:?} is no latency{hint}", hint = comma_hint(.0))]
+    #[error("{0:?} is not a latency{hint}", hint = comma_hint(.0))]
     NoLatency(String),
 }
 

@@ -23,7 +23,10 @@ pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
     let mut decoded = decoder.take(MAX_BYTES + 1);
     decoded.read_to_end(&mut bytes).map_err(&failed)?;
     if bytes.len() as u64 > MAX_BYTES {
-        let reason = format!("it has more than {} MiB: it is no summary", MAX_BYTES >> 20);
+        let reason = format!(
+            "it has more than {} MiB: it is not a summary",
+            MAX_BYTES >> 20
+        );
         return Err(unreadable(path, None, &reason));
     }
     let text = without_colours(&String::from_utf8_lossy(&bytes)).replace("\r\n", "\n");

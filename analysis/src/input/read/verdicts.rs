@@ -121,7 +121,7 @@ fn pictures(
             let is_one = nth > 0 && svg.contains("<svg");
             is_one
                 .then_some(svg)
-                .ok_or_else(|| Problem::of_file(&file, "it is no picture of a violation"))
+                .ok_or_else(|| Problem::of_file(&file, "it is not a picture of a violation"))
         });
         match picture {
             Ok(svg) => pictures.push(ViolationPicture {
@@ -142,7 +142,7 @@ fn text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem>
         ErrorKind::NotFound | ErrorKind::NotADirectory => {
             Problem::of_file(file, "there is no such file")
         }
-        ErrorKind::InvalidData => Problem::of_file(file, "it is no text in UTF-8"),
+        ErrorKind::InvalidData => Problem::of_file(file, "it is not text in UTF-8"),
         _ => Problem::of_file(file, format!("cannot read it: {error}")),
     })
 }

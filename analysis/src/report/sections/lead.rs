@@ -78,7 +78,7 @@ pub(super) fn blocks(
     let mut lead = Section::new("", "");
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
-    // The verdict is no answer to a search.
+    // The verdict is not an answer to a search.
     let limits = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(limits.map(Block::Answer));
     lead.warnings(summary.warnings.iter().map(Text::plain).collect());

@@ -56,7 +56,7 @@ pub(crate) fn delayed_ack(context: &Context<'_>, reader: Reader) -> Option<Strin
     let each = text_if(systems.len() > 1, "each of ");
     (!systems.is_empty()).then(|| {
         format!(
-            "The HTTP server of {each}{} {DELAYED_ACK}. That time is no cost of Raft.{}",
+            "The HTTP server of {each}{} {DELAYED_ACK}. That time is not a cost of Raft.{}",
             listed(&systems, "and"),
             reader.advice(DELAYED_ACK_ADVICE)
         )

@@ -48,7 +48,7 @@ pub(super) fn slos(context: &Context<'_>) -> Table {
     for run in &context.data.runs {
         let results = distinct_values(run, |row| row.slo.as_str());
         if !results.is_empty() {
-            // Rows that missed an SLO have a text that is no known word.
+            // Rows that missed an SLO have a text that is not a known word.
             let missed = run.rows.iter().any(|row| !row.slo.is_known());
             let mark = if missed { "⚠ " } else { "" };
             table.row(vec![

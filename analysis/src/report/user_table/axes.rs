@@ -25,7 +25,7 @@ pub(super) struct Axis<'t> {
     pub(super) file: String,
 }
 
-/// Whether the values of a setting are numbers. A row without a load is no point of its curve.
+/// Whether the values of a setting are numbers. A row without a load is not a point of its curve.
 pub(super) fn is_numeric(setting: &Column) -> bool {
     setting.meaning == Meaning::Load || !setting.numbers.contains(&None)
 }

@@ -210,7 +210,7 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
     table.columns.iter().filter_map(warning).collect()
 }
 
-/// Counts the lines that are no runs, and those that lack a value.
+/// Counts the lines that are not runs, and those that lack a value.
 fn left_out(table: &RunTable) -> Vec<String> {
     let mut found = Vec::new();
     if !table.other_lines.is_empty() {

@@ -161,7 +161,7 @@ fn errors_name_the_line_and_the_known_names() {
         ),
         (
             "<!-- telegraft:value p99 --><!-- /telegraft -->",
-            "1: `p99` is no TABLE/ROW/COLUMN",
+            "1: `p99` is not TABLE/ROW/COLUMN",
         ),
         (
             "<!-- telegraft:plot x --><!-- /telegraft -->",

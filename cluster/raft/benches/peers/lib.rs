@@ -4,4 +4,4 @@
 //! cargo bench -p telegraft-core-peers
 //! ```
 //!
-//! This crate is no default member of the workspace, so that a usual build does not compile these libraries.
+//! This crate is not a default member of the workspace, so that a usual build does not compile these libraries.

@@ -18,7 +18,7 @@ use crate::time::Time;
 pub(super) struct Divergence {
     /// What the reports of each follower have shown, while this replica leads.
     followers: BTreeMap<NodeId, Finding>,
-    /// The followers that a majority has outvoted. Their differing digests are no evidence that this leader has diverged.
+    /// The followers that a majority has outvoted. Their differing digests are not evidence that this leader has diverged.
     outvoted: BTreeSet<NodeId>,
     /// The last contradiction that was logged, with its sender and term. A peer repeats it with each heartbeat.
     logged: Option<(NodeId, Term, Discriminant<Contradiction>)>,

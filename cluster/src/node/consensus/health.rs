@@ -173,7 +173,7 @@ impl Consensus {
         if shared.is_removed.load(Ordering::Relaxed) != is_removed {
             shared.is_removed.store(is_removed, Ordering::Relaxed);
             if is_removed {
-                tracing::info!("a peer says that this replica is no member of its cluster");
+                tracing::info!("a peer says that this replica is not a member of its cluster");
             }
         }
     }

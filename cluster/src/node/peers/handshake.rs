@@ -88,7 +88,7 @@ enum Refusal {
     OtherNode { wanted: NodeId, id: NodeId },
     #[error("it says that it is node {0}, which this is")]
     OwnId(NodeId),
-    #[error("{0} is no member")]
+    #[error("{0} is not a member")]
     NotAMember(NodeId),
     #[error("replica {0} has lost its data directory, and must be replaced")]
     Lost(NodeId),

@@ -43,8 +43,8 @@ pub struct ElectionTimeout {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TimingError {
-    /// A part of the text is no duration.
-    #[error("{0:?} is no duration: an election timeout is written as 150ms-300ms, or as 2s")]
+    /// A part of the text is not a duration.
+    #[error("{0:?} is not a duration: an election timeout is written as 150ms-300ms, or as 2s")]
     NoDuration(String),
     /// The range ends before it begins.
     #[error("the range is reversed: write {1:?}-{0:?}")]

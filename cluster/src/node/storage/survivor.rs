@@ -85,7 +85,7 @@ impl Survivor {
     /// ⚠ The other replicas must never start again: a majority of them would still be a cluster of its own.
     ///
     /// # Errors
-    /// The replica is no member, or its files cannot be written.
+    /// The replica is not a member, or its files cannot be written.
     pub fn go_on_alone(self) -> Result<(), NodeError> {
         let members = self.members.all();
         let address = members

@@ -31,7 +31,7 @@ impl LocalCluster {
         self.start_new(id, pair)
     }
 
-    /// Starts the new members that are to run on this machine, and stops the replicas that are no members any more.
+    /// Starts the new members that are to run on this machine, and stops the replicas that are not members any more.
     ///
     /// # Errors
     /// As for [`add`](Self::add), and if a replica does not stop cleanly.

@@ -179,7 +179,7 @@ mod tests {
     #[tokio::test]
     async fn progress_of_a_replay_extends_the_deadline() {
         let client = ReplicaClient::new(Duration::ZERO);
-        let why = client.ready("").await.expect_err("this is no URL");
+        let why = client.ready("").await.expect_err("this is not a URL");
         let starts = |progress| {
             let why = why.clone();
             [(1, Health::Not { why, progress })]

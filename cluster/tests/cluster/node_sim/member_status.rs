@@ -114,7 +114,7 @@ fn a_replica_without_a_leader_refuses_another_cluster_that_adds_it() {
         assert_eq!(cluster.end_of(1).await, None);
         assert_eq!(cluster.nodes[&4].0.status().await.unwrap().leader, None);
         let errors = cluster.nodes[&1].0.status_details().peer_errors;
-        assert!(errors[0].error.contains("1 is no member"), "{errors:?}");
+        assert!(errors[0].error.contains("1 is not a member"), "{errors:?}");
     });
 }
 

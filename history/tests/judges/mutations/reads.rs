@@ -88,7 +88,7 @@ pub(super) fn values_swapped(story: &mut Story, facts: &Facts, rng: &mut StdRng)
     true
 }
 
-/// Two neighbouring messages of a local read are swapped, so the page is no prefix of the room.
+/// Two neighbouring messages of a local read are swapped, so the page is not a prefix of the room.
 pub(super) fn local_no_prefix(story: &mut Story, facts: &Facts, rng: &mut StdRng) -> bool {
     let local = pick(&facts.reads, rng, |r| !r.fresh() && r.length >= 2);
     let Some(read) = local else { return false };

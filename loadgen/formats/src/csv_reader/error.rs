@@ -74,7 +74,7 @@ pub(crate) enum Cause {
     #[error("it is empty")]
     Blank,
     /// The value is not a number.
-    #[error("{0:?} is no number")]
+    #[error("{0:?} is not a number")]
     NoNumber(String),
     /// A spreadsheet has replaced the value.
     #[error("{0:?} is the error of a spreadsheet's formula")]

@@ -110,7 +110,7 @@ fn all_line_breaks_are_accepted() {
         let (rows, wrong) = read(quoted.replace('\n', end).as_bytes());
         let note = format!("two{end}lines");
         assert_eq!(rows, [(2, line("ada", 1, 1.0, &note))]);
-        assert_eq!(wrong, ["5: column count: \"x\" is no number"]);
+        assert_eq!(wrong, ["5: column count: \"x\" is not a number"]);
     }
 }
 
@@ -313,7 +313,7 @@ fn numbers_of_programs_and_spreadsheets_are_read() {
         ("18446744073709551616", "is too large"),
         ("1.23457E+15", "may be rounded"),
         ("78,78", "is not a whole number"),
-        ("many", "is no number"),
+        ("many", "is not a number"),
     ] {
         let found = count(text).expect_err(text);
         assert!(

@@ -40,7 +40,7 @@ pub enum MatrixError {
     Width(String, usize, usize),
     /// A line of a list does not have two sites and one clear round trip.
     #[error(
-        "the line {0:?} is no pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes begin with #. With further columns, it needs a header that names one round trip and its unit, as in from,to,rtt_ms,loss"
+        "the line {0:?} is not a pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes begin with #. With further columns, it needs a header that names one round trip and its unit, as in from,to,rtt_ms,loss"
     )]
     NoPair(String),
     /// A label speaks of one-way delays.
@@ -54,7 +54,7 @@ pub enum MatrixError {
     )]
     Unit(String, String),
     /// A cell is not a round trip. The fields are the cell's two sites and its text.
-    #[error("from {0:?} to {1:?}: {2:?} is no round trip: write it as 85.3 or 85.3ms")]
+    #[error("from {0:?} to {1:?}: {2:?} is not a round trip: write it as 85.3 or 85.3ms")]
     NoTime(String, String, String),
     /// A cell's point or comma may be a decimal mark or a thousands separator. The fields are its two sites and its text.
     #[error(

@@ -153,7 +153,7 @@ impl From<ResultsError> for Problem {
                 Problem::of_file(file, format!("cannot {action} it: {source}"))
             }
             ResultsError::Name(name) => {
-                Problem::of_file("latency", format!("{name:?} is no name of a run"))
+                Problem::of_file("latency", format!("{name:?} is not a name of a run"))
             }
         }
     }

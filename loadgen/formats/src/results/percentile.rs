@@ -9,10 +9,10 @@ pub struct Percentile {
     pub(super) per_million: u64,
 }
 
-/// A text is no percentile.
+/// A text is not a percentile.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{0:?} is no percentile: write a number from 1 to 100 with up to four decimals, as 95 or 99.9"
+    "{0:?} is not a percentile: write a number from 1 to 100 with up to four decimals, as 95 or 99.9"
 )]
 pub struct NoPercentile(String);
 

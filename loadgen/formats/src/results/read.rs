@@ -150,7 +150,7 @@ fn open(file: &str, path: &Path) -> Result<File, ResultsError> {
     };
     let metadata = fs::metadata(path).map_err(failed)?;
     if !metadata.is_file() {
-        let reason = "it is no regular file";
+        let reason = "it is not a regular file";
         return Err(ResultsError::unreadable(file, None, reason));
     }
     if file == RunRow::FILE && metadata.len() > MAX_RUNS_BYTES {

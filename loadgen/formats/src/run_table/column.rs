@@ -98,7 +98,7 @@ impl Column {
         neighbours.any(|it| self.texts[it[0]] != self.texts[it[1]])
     }
 
-    /// Whether several rows have the same value, which is no figure and no failure.
+    /// Whether several rows have the same value, which is neither a figure nor a failure.
     pub fn is_condition(&self) -> bool {
         let is_candidate = match self.meaning {
             Meaning::Errors => self.numbers.first() == Some(&Some(0.0)),

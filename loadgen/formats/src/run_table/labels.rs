@@ -18,7 +18,7 @@ pub(super) const MAX_SETTINGS: usize = 32;
 /// The endings of the files from which scripts collect results.
 const FILE_ENDINGS: [&str; 6] = [".json", ".csv", ".txt", ".log", ".out", ".dat"];
 
-/// From this factor on, rates are no trials of one configuration.
+/// From this factor on, rates are not trials of one configuration.
 pub const RATES_APART: f64 = 2.0;
 
 /// The same for latencies, whose tails vary more.

@@ -141,7 +141,7 @@ fn settle_latencies(columns: &mut [Column]) {
             } else {
                 it.varies() && it.texts.iter().all(is_step)
             };
-        // Beside `p99_ms`, `queue_p99` is no time.
+        // Beside `p99_ms`, `queue_p99` is not a time.
         let is_bare = it
             .texts
             .iter()

@@ -54,7 +54,7 @@ impl RunTable {
     /// Reads a table.
     ///
     /// # Errors
-    /// A column or a cell is ambiguous, or the rows are no runs.
+    /// A column or a cell is ambiguous, or the rows are not runs.
     pub fn read(input: impl Read, choices: &Choices) -> Result<RunTable, TableError> {
         Ok(read(input, choices)?)
     }
@@ -101,7 +101,7 @@ fn read(input: impl Read, choices: &Choices) -> Result<RunTable, Refusal> {
     })
 }
 
-/// Refuses lists of single requests and time series. Their rows are no independent trials.
+/// Refuses lists of single requests and time series. Their rows are not independent trials.
 fn refuse_other_forms(columns: &[Column]) -> Result<(), Refusal> {
     let mut runs = groups_by(columns, |it| it <= Meaning::Trial);
     let is_per_request = |it: Words| it.is_clock() || it.has("request status code outcome id");

@@ -104,7 +104,7 @@ const DERIVED: &str = "min max std stdev stddev sd dev deviation var variance ci
 const SCALES: &str = "k m thousand thousands million millions kops ktps kqps krps kreq mops tpm rpm kb kib mb mib gb gib \
     kbps mbps gbps kbit mbit gbit bits byte bytes kbits mbits gbits kbytes mbytes gbytes bps x1000 normalized relative";
 
-/// Words for what has a mean and percentiles, and is no latency.
+/// Words for what has a mean and percentiles, and is not a latency.
 const NO_TIMES: &str = "cpu mem memory rss heap size length depth count per";
 
 /// Words for what one experiment sets, and another measures or counts.
@@ -144,7 +144,7 @@ impl Words {
         self.0.iter().any(|word| is_in(list, word))
     }
 
-    /// Joins the words that are in none of the lists, and are no unit of time.
+    /// Joins the words that are in none of the lists, and are not a unit of time.
     pub(super) fn without(&self, lists: &[&str]) -> String {
         let is_kept = |word: &&str| unit(word).is_none() && !lists.iter().any(|it| is_in(it, word));
         self.0.iter().map(String::as_str).filter(is_kept).collect()
@@ -261,7 +261,7 @@ impl Words {
             "" => self.has(LATENCIES).then_some(Meaning::Latency),
             other if is_in(MEANS, other) => Some(Meaning::Mean),
             other if is_in(MEDIANS, other) => Some(Meaning::P50),
-            // A bare number is no name.
+            // A bare number is not a name.
             other if self.0.len() == 1 && other.parse::<u64>().is_ok() => None,
             other => format!("p{}", other.trim_matches(['p', '%', 't', 'h']))
                 .parse()
@@ -269,7 +269,7 @@ impl Words {
         }
     }
 
-    /// Whether the number is asked for or derived, and so is no measurement of its own.
+    /// Whether the number is asked for or derived, and so is not a measurement of its own.
     pub(super) fn is_secondary(&self) -> bool {
         let is_derived = |it: &String| is_in(DERIVED, it.trim_end_matches(char::is_numeric));
         self.has(TARGETS) || self.0.iter().any(is_derived)
@@ -319,7 +319,7 @@ impl Words {
         let is_time = has_unit || self.has(LATENCIES) || self.has("rtt time");
         let is_digits = |at: usize| self.0.get(at).is_some_and(|it| it.parse::<u32>().is_ok());
         match self.percentile() {
-            // `p99.5` is no p99.
+            // `p99.5` is not a p99.
             Some((at, _)) if is_digits(at + 1) => None,
             Some((at, digits)) if is_time || self.0[at].starts_with('p') => {
                 format!("p{digits}").parse().ok()

@@ -45,12 +45,14 @@ pub enum Form {
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum BadText {
     /// A name has other characters, or too many.
-    #[error("{0:?} is no name for a site: use 1 to {MAX_LETTERS} letters, digits, spaces, - or _")]
+    #[error(
+        "{0:?} is not a name for a site: use 1 to {MAX_LETTERS} letters, digits, spaces, - or _"
+    )]
     Name(String),
     /// A site has the name that is reserved for "no site".
     #[error("no site can be called {NO_CONDITION}")]
     Reserved,
-    /// The text is no list of pairs.
+    /// The text is not a list of pairs.
     #[error("{0:?} is neither \"{WORLD}\" nor a table, as {{ home = {{ office = \"10ms\" }} }}")]
     Pairs(String),
     /// The round trip from one site to another is there twice.

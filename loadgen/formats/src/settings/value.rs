@@ -76,10 +76,10 @@ pub enum Value {
 /// Why a text or a value does not suit a setting.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum Refusal {
-    /// The text is no number with a unit.
+    /// The text is not a number with a unit.
     #[error(transparent)]
     Text(#[from] ValueError),
-    /// The text is no election timeout.
+    /// The text is not an election timeout.
     #[error(transparent)]
     Timeout(#[from] TimingError),
     /// The election timeout begins at zero.
@@ -94,8 +94,8 @@ pub enum Refusal {
     /// The rate is not above zero.
     #[error("{0:?} is not a rate above zero")]
     NoRate(String),
-    /// The text is no number of processors.
-    #[error("{0:?} is no number of processors: write 0.1 for a tenth of one, or all")]
+    /// The text is not a number of processors.
+    #[error("{0:?} is not a number of processors: write 0.1 for a tenth of one, or all")]
     NoCpus(String),
     /// The delay is longer than this time.
     #[error("at most {} is possible: with more, requests would time out", duration_text(*.0))]
@@ -129,7 +129,7 @@ impl Kind {
     /// Parses the value of an option. A suite checks its bounds later.
     ///
     /// # Errors
-    /// The text is no value of this kind, or no cluster could work with it.
+    /// The text is not a value of this kind, or no cluster could work with it.
     pub fn parse(&self, text: &str) -> Result<Value, Refusal> {
         match self {
             Kind::Count(_, PERCENT) if text == DEFAULT => Ok(Value::Word(DEFAULT)),

@@ -173,7 +173,7 @@ impl HostList {
         };
         if name.len() > MAX_NAME_BYTES || !name.split('@').all(is_plain) {
             return Err(format!(
-                "{name:?} is no name of a host. Write it as h1 or me@h1.example.org: it begins with a letter or a digit, and \
+                "{name:?} is not a name of a host. Write it as h1 or me@h1.example.org: it begins with a letter or a digit, and \
                  has no other characters than these and . _ - : / @"
             ));
         }
@@ -256,7 +256,7 @@ mod tests {
             "h\n1",
         ] {
             let error = HostList::load(name, false).unwrap_err().to_string();
-            assert!(error.contains("is no name of a host"), "{name}: {error}");
+            assert!(error.contains("is not a name of a host"), "{name}: {error}");
         }
         let list = HostList::load("me@h1.example.org, fd00::7", true).unwrap();
         let names: Vec<&str> = list.hosts.iter().map(|host| host.name.as_str()).collect();
@@ -305,8 +305,8 @@ mod tests {
         );
         for (text, error) in [
             (String::new(), "1: --hosts reads the hosts from this file"),
-            ("a\nb slots=4".to_owned(), "2: \"b slots=4\" is no name"),
-            ("h[1-3]".to_owned(), "1: \"h[1-3]\" is no name"),
+            ("a\nb slots=4".to_owned(), "2: \"b slots=4\" is not a name"),
+            ("h[1-3]".to_owned(), "1: \"h[1-3]\" is not a name"),
             (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),
             (
                 format!("{one}data_dir = '/x'"),

@@ -37,7 +37,7 @@ pub struct Workload {
     /// The size of a message's body, in bytes.
     pub message_bytes: Sizes,
     /// The largest share of due operations that may fail, stay unknown or stay unfinished. A run with
-    /// more is `invalid:errors`. `None` is no limit: the default with faults, which make operations
+    /// more is `invalid:errors`. `None` means no limit: the default with faults, which make operations
     /// fail on purpose. The default without faults is 0.01.
     pub max_errors: Option<f64>,
     /// Whether the workload is meant to overload the replicas. Then a late generator does not invalidate a run, and

@@ -6,7 +6,7 @@ use crate::csv_reader;
 
 /// The file has NUL bytes, which no text has.
 #[derive(Debug, thiserror::Error)]
-#[error("this is UTF-16 without a byte-order mark, or no text: save the file as UTF-8")]
+#[error("this is UTF-16 without a byte-order mark, or not text: save the file as UTF-8")]
 pub struct NulBytes;
 
 /// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names. Lines

@@ -83,7 +83,7 @@ enum ValueDefect {
 /// Reads a duration: `250us`, `500ms`, `10s`, `1.5s`, `2m`, `1h`. The unit is required.
 ///
 /// # Errors
-/// The text is no duration, or not a whole number of nanoseconds.
+/// The text is not a duration, or not a whole number of nanoseconds.
 pub fn parse_duration(text: &str) -> Result<Duration, ValueError> {
     DURATION.parse(text).map(Duration::from_nanos)
 }
@@ -91,7 +91,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, ValueError> {
 /// Reads a size in bytes: `128`, `512B`, `64KiB`, `1.5MiB`, `10MB`.
 ///
 /// # Errors
-/// The text is no size, or not a whole number of bytes.
+/// The text is not a size, or not a whole number of bytes.
 pub fn parse_size(text: &str) -> Result<u64, ValueError> {
     SIZE.parse(text)
 }
@@ -99,7 +99,7 @@ pub fn parse_size(text: &str) -> Result<u64, ValueError> {
 /// Reads a count: `64`, `10k`, `1.5M`.
 ///
 /// # Errors
-/// The text is no whole number.
+/// The text is not a whole number.
 pub fn parse_count(text: &str) -> Result<u64, ValueError> {
     COUNT.parse(text)
 }
@@ -107,7 +107,7 @@ pub fn parse_count(text: &str) -> Result<u64, ValueError> {
 /// Reads a number that may have a fraction: `0.001`, `64`, `10k`.
 ///
 /// # Errors
-/// The text is no number.
+/// The text is not a number.
 pub fn parse_number(text: &str) -> Result<f64, ValueError> {
     match text.trim().parse::<f64>() {
         Ok(number) => Ok(number),

@@ -180,7 +180,7 @@ fn a_repeated_or_late_time_is_a_problem() {
         [
             "other.hlog:3: a second StartTime is ignored",
             "other.hlog:5: a BaseTime after the first interval is ignored",
-            "other.hlog:6: its StartTime \"soon\" is no number of seconds",
+            "other.hlog:6: its StartTime \"soon\" is not a number of seconds",
         ]
     );
     let log = read(format!("1,1,0,{at}\n1e10,1,0,{at}\n1e18,1,0,{at}\n"));

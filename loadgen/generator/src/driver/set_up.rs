@@ -115,11 +115,11 @@ pub enum RoutesError {
     Empty,
     /// An address is a URL that requests cannot use.
     #[error(
-        "{0:?} is no address of a replica: it must look like http://HOST:PORT, or have https:// with --certs"
+        "{0:?} is not an address of a replica: it must look like http://HOST:PORT, or have https:// with --certs"
     )]
     NotHttp(String),
     /// An address is not a URL.
-    #[error("{url:?} is no URL: {reason}")]
+    #[error("{url:?} is not a URL: {reason}")]
     NotUrl {
         /// The address.
         url: String,

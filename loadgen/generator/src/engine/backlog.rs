@@ -108,7 +108,7 @@ impl Steps {
         0.0
     }
 
-    /// Returns the three longest times without a success before the step `to`, in steps. The `usual` lag at the start is no gap.
+    /// Returns the three longest times without a success before the step `to`, in steps. The `usual` lag at the start is not a gap.
     fn gaps(&self, usual: f64, to: usize) -> [usize; 3] {
         let steps = &self.0[to.min(usual as usize)..to];
         let mut gaps = Vec::from_iter(steps.split(|it| it.done > 0).map(<[Step]>::len));

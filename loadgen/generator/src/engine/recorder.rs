@@ -404,7 +404,7 @@ impl Recorder {
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
         self.started = self.started.saturating_sub(1);
-        // Other errors, such as 404, 500 or a broken connection, are no sign of overload.
+        // Other errors, such as 404, 500 or a broken connection, are not a sign of overload.
         if let Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504)) = tries.troubles.last()
             && outcome != Ending::Ok
             && let Some(backlog) = &mut self.backlog

@@ -163,7 +163,7 @@ fn the_columns_of_a_recording_win_over_other_usual_names() {
 fn errors_name_the_line_and_the_column() {
     let operations = "there are send, read, read-latest, inbox, join, create-room";
     let cases: &[(&str, &str)] = &[
-        ("x,a,send,r,9\n", "2: column offset: \"x\" is no time"),
+        ("x,a,send,r,9\n", "2: column offset: \"x\" is not a time"),
         (",a,send,r,9\n", "2: column offset: it is empty"),
         (
             "-0.5,a,send,r,9\n",
@@ -178,15 +178,15 @@ fn errors_name_the_line_and_the_column() {
         ),
         (
             "0,a,send,r,40\n0,a,Snd,r,9\n",
-            "3: column operation: \"Snd\" is no operation (did you mean \"send\"?): ",
+            "3: column operation: \"Snd\" is not an operation (did you mean \"send\"?): ",
         ),
         (
             "0,a,readlatest,r,9\n",
-            "\"readlatest\" is no operation (did you mean \"read-latest\"?): ",
+            "\"readlatest\" is not an operation (did you mean \"read-latest\"?): ",
         ),
         ("0,a,whatever,r,9\n", operations),
-        ("0,a,whatever,r,9\n", "\"whatever\" is no operation: "),
-        ("0,a,,r,9\n", "\"\" is no operation: "),
+        ("0,a,whatever,r,9\n", "\"whatever\" is not an operation: "),
+        ("0,a,,r,9\n", "\"\" is not an operation: "),
         ("0,,send,r,9\n", "1: no row has a user"),
         ("0,a,send,,9\n", "2: column room: it is empty"),
         ("0,a,read-latest,,9\n", "2: column room: it is empty"),
@@ -199,7 +199,7 @@ fn errors_name_the_line_and_the_column() {
             "0,a,send,r,-1\n",
             "column size: \"-1\" is not a whole number",
         ),
-        ("0,a,send,r,1KiB\n", "column size: \"1KiB\" is no number"),
+        ("0,a,send,r,1KiB\n", "column size: \"1KiB\" is not a number"),
         ("0,a,read,r,0\n", "a page has messages from 1 to 1000, or"),
         ("0,a,inbox,,1001\n", "column size: 1001 is out of range"),
         ("0,a,send,r\n", "2: it has 4 fields, but the header has 5"),
@@ -231,7 +231,7 @@ fn errors_name_the_line_and_the_column() {
         ),
         (
             b"offset,user,operation,room,size\r\n0,a,send,r,40\r\n0,a,send,r,-\r\n",
-            "3: column size: \"-\" is no number",
+            "3: column size: \"-\" is not a number",
         ),
         (
             b"offset,user,operation,room,size\r\n0,\"a\r\n\",send,r,40\r\n\r\n0,a,send,r\r\n",

@@ -31,7 +31,7 @@ const NO_APPLY: &str = "A heartbeat does not advance commitIndex (Raft paper, Fi
 pub(crate) struct Wait {
     stall_timeout: Duration,
     pub(crate) began: Instant,
-    /// The end of the longest log at the first poll. Later entries are no progress, because the wait's own requests add them.
+    /// The end of the longest log at the first poll. Later entries are not progress, because the wait's own requests add them.
     goal: Option<u64>,
     /// The highest sum of the applied indexes, and when it was reached.
     progress: (u64, Instant),

@@ -126,7 +126,7 @@ impl Selection {
             }
             Err(omission) => omission,
         };
-        // Most words are no paths, and an absolute path outside the directory is one on the hosts.
+        // Most words are not paths, and an absolute path outside the directory is one on the hosts.
         if name.is_relative() && root.join(name).symlink_metadata().is_ok() {
             self.omitted.insert(name.to_owned(), omission);
         }

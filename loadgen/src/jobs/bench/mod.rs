@@ -130,7 +130,7 @@ pub struct SuiteTotals {
 /// Makes the runs. When `interrupt` completes, the current run ends early, and no other begins.
 ///
 /// # Errors
-/// When no run can be made. A run that fails and what audits find are no errors: the [`SuiteTotals`] has
+/// When no run can be made. A run that fails and what audits find are not errors: the [`SuiteTotals`] has
 /// them.
 pub async fn run(
     job: Job,

@@ -87,7 +87,7 @@ pub struct Job {
 /// with it.
 ///
 /// # Errors
-/// When a probe fails. It is no error if no rate meets the SLO or an audit finds something: the
+/// When a probe fails. It is not an error if no rate meets the SLO or an audit finds something: the
 /// [`SearchResult`] has that.
 pub async fn run(
     job: Job,

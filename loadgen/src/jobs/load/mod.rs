@@ -138,7 +138,7 @@ pub(crate) fn check_seen(
 /// Loads the cluster, and judges whether the run met its goals. When `interrupt` completes, the run ends early.
 ///
 /// # Errors
-/// When the run fails. What the audit finds is no error: the [`Outcome`] has it.
+/// When the run fails. What the audit finds is not an error: the [`Outcome`] has it.
 pub async fn run(
     job: Job,
     options: JobOptions,

@@ -32,7 +32,7 @@ const UNSEEN_RISE: Duration = Duration::from_millis(300);
 const MARGIN: f64 = 1.5;
 /// The measured time has at least this many response times.
 const RESPONSES: u32 = 5;
-/// A pause of this many microseconds is no slow answer. A disk or a share of a processor causes such pauses.
+/// A pause of this many microseconds is not a slow answer. A disk or a share of a processor causes such pauses.
 const PAUSE_US: f64 = 100_000.0;
 
 /// The seconds of a load, from its start.

@@ -201,6 +201,6 @@ pub enum ReadError {
     #[error("the answer cannot be read: {0}")]
     Answer(#[from] serde_json::Error),
     /// The cursor in the answer is not a log index.
-    #[error("the cursor {0:?} is no number")]
+    #[error("the cursor {0:?} is not a number")]
     Cursor(String),
 }

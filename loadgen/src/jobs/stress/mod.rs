@@ -146,7 +146,7 @@ pub struct StressResult {
 /// is left running.
 ///
 /// # Errors
-/// When there is no verdict. Violations are no errors: the [`StressResult`] has them.
+/// When there is no verdict. Violations are not errors: the [`StressResult`] has them.
 pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressResult, StressError> {
     let uploads = job.uploads()?;
     let plan = Plan::of_job(job)?;

@@ -95,12 +95,12 @@ fn rejects_malformed_numbers_with_their_line() {
         (
             "x\n[OVERALL], Throughput(ops/sec), fast\n",
             2,
-            "\"fast\" is no number",
+            "\"fast\" is not a number",
         ),
         (
             "[OVERALL], Throughput(ops/sec), 1,001.5\n",
             1,
-            "\"1,001.5\" is no number: write it without commas",
+            "\"1,001.5\" is not a number: write it without commas",
         ),
         (
             "[READ], 99thPercentileLatency(us), 1,001\n",
@@ -108,7 +108,7 @@ fn rejects_malformed_numbers_with_their_line() {
             "without commas",
         ),
         ("Summary:\n  Requests/sec:\t8,100.45\n", 2, "without commas"),
-        ("Summary:\n  99% in NaN secs.\n", 2, "is no latency"),
+        ("Summary:\n  99% in NaN secs.\n", 2, "is not a latency"),
         (
             "Summary:\n  Total:\t10.0 sec\n  Requests/sec:\t12\n",
             2,

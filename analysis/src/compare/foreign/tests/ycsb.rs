@@ -87,7 +87,7 @@ fn parses_the_units_of_ycsb() {
     }
     let (line, why) = refused("[READ], 99thPercentileLatency(days), 7\n");
     assert_eq!(line, Some(1));
-    assert_eq!(why, "\"7 days\" is no latency");
+    assert_eq!(why, "\"7 days\" is not a latency");
 }
 
 #[test]
@@ -106,7 +106,7 @@ fn load_and_run_phases_in_one_file_are_separate() {
         trials(&format!("{load}{YCSB}").repeat(3)),
         [expected.clone(), expected.clone(), expected.clone()]
     );
-    // One load for several runs is no part of a trial.
+    // One load for several runs is not part of a trial.
     let text = format!("{load}{YCSB}{YCSB}");
     assert_eq!(trials(&text), [&expected[2..], &expected[2..]]);
     assert!(warnings(&text).contains("so they are left out"));

@@ -7,7 +7,7 @@
 //! A link that only trickles is of no use, and another leader may have better ones. So the repeats end after a few seconds.
 //!
 //! ⚠ To Raft this is a duplicate, which any network may deliver. It names an old round, so it confirms no read and extends no
-//! lease. It is no news of the commit index either, so it keeps no follower ready.
+//! lease. It is not news of the commit index either, so it keeps no follower ready.
 
 use std::time::Duration;
 

@@ -75,7 +75,7 @@ pub(super) async fn connect(
     let Some(from) = found else {
         return dialer.set_zero_linger();
     };
-    // Some programs dial their own address too. That is no link between replicas: it has no faults, and is not counted.
+    // Some programs dial their own address too. That is not a link between replicas: it has no faults, and is not counted.
     let own = Link::new(0, from, from, Arc::default());
     let link = |from, to| links.get(&(from, to)).map_or(&own, Arc::as_ref);
     let (there, back) = (link(from, route.id), link(route.id, from));

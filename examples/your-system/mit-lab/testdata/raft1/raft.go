@@ -1,4 +1,4 @@
-// This stand-in has the interface of a lab, but is no Raft: replica 0 always leads, and sends its whole state to the others.
+// This stand-in has the interface of a lab, but is not Raft: replica 0 always leads, and sends its whole state to the others.
 package raft
 
 import (

@@ -35,7 +35,7 @@ pub(super) struct Interval<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum HlogLineError {
     /// A comment has a bad time.
-    #[error("its {name} {text:?} is no number of seconds")]
+    #[error("its {name} {text:?} is not a number of seconds")]
     Time {
         /// `StartTime` or `BaseTime`.
         name: &'static str,
@@ -43,11 +43,11 @@ pub(super) enum HlogLineError {
         text: String,
     },
     /// The line is neither a comment nor a histogram.
-    #[error("it is no line of a histogram log: {0}")]
+    #[error("it is not a line of a histogram log: {0}")]
     Interval(#[from] IntervalError),
 }
 
-/// Why a line is no histogram.
+/// Why a line is not a histogram.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum IntervalError {
     /// The line ends with the tag.
@@ -57,7 +57,7 @@ pub(super) enum IntervalError {
     #[error("it has {0} fields, and 4 are needed")]
     Fields(usize),
     /// A field is not a number of seconds.
-    #[error("{name} {text:?} is no number of seconds")]
+    #[error("{name} {text:?} is not a number of seconds")]
     Seconds {
         /// `timestamp` or `length`.
         name: &'static str,
@@ -68,7 +68,7 @@ pub(super) enum IntervalError {
     #[error("an interval cannot be {0} s long")]
     Length(String),
     /// The maximum is not a number.
-    #[error("maximum {0:?} is no number")]
+    #[error("maximum {0:?} is not a number")]
     Maximum(String),
 }
 
@@ -250,16 +250,22 @@ mod tests {
             ("1,2,3,4,5", "it has 5 fields, and 4 are needed"),
             (
                 "soon,2,3,HISTF",
-                "timestamp \"soon\" is no number of seconds",
+                "timestamp \"soon\" is not a number of seconds",
             ),
-            ("1,long,3,HISTF", "length \"long\" is no number of seconds"),
+            (
+                "1,long,3,HISTF",
+                "length \"long\" is not a number of seconds",
+            ),
             ("1,-2,3,HISTF", "an interval cannot be -2 s long"),
-            ("1,2,most,HISTF", "maximum \"most\" is no number"),
+            ("1,2,most,HISTF", "maximum \"most\" is not a number"),
             (
                 "#[StartTime: now]",
-                "its StartTime \"now\" is no number of seconds",
+                "its StartTime \"now\" is not a number of seconds",
             ),
-            ("#[BaseTime:", "its BaseTime \"\" is no number of seconds"),
+            (
+                "#[BaseTime:",
+                "its BaseTime \"\" is not a number of seconds",
+            ),
         ] {
             let error = Line::parse(line).expect_err(line).to_string();
             assert!(error.ends_with(why), "{line}: {error}");

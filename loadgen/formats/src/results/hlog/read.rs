@@ -45,7 +45,7 @@ enum Skipped {
     #[error("its timestamp is centuries after the file's start")]
     Timestamp,
     /// The histogram is not base64.
-    #[error("the histogram is no base64: {0}")]
+    #[error("the histogram is not base64: {0}")]
     Base64(#[from] DecodeError),
     /// The histogram has an encoding of other tools that is not supported.
     #[error("the histogram is encoded as {0}: only V2 with whole numbers can be read")]

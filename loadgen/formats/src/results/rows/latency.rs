@@ -114,7 +114,7 @@ impl Visitor<'_> for LatencyVisitor {
         match text.trim() {
             "" => Ok(LatencyUs::None),
             ">timeout" => Ok(LatencyUs::BeyondTimeout),
-            other => Err(E::custom(format!("{other:?} is no latency"))),
+            other => Err(E::custom(format!("{other:?} is not a latency"))),
         }
     }
 }

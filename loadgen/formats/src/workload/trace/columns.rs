@@ -20,7 +20,7 @@ const OPERATIONS: [(&str, Kind, bool); 6] = [
 
 /// A text that names no operation.
 #[derive(Debug, PartialEq, thiserror::Error)]
-#[error("{text:?} is no operation{}: there are {}", suggestion(text), operation_names().join(", "))]
+#[error("{text:?} is not an operation{}: there are {}", suggestion(text), operation_names().join(", "))]
 pub(super) struct UnknownOperation {
     text: String,
 }

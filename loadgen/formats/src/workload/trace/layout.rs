@@ -244,7 +244,7 @@ impl ColumnSearch<'_> {
             return false;
         }
         match meaning {
-            // If there is also a column `time`, then `date` holds only the day, and is no candidate for the time.
+            // If there is also a column `time`, then `date` holds only the day, and is not a candidate for the time.
             Meaning::Time => name != "date" || !self.normal.iter().any(|other| other == "time"),
             // In Telegraft's own recordings, `user` and `room` take precedence over columns such as `author` and `channel`.
             Meaning::User | Meaning::Room => !self.has_own_columns || COLUMNS.contains(&name),

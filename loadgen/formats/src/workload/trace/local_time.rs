@@ -45,7 +45,7 @@ pub(super) struct LocalTime {
     pub(super) zone: Option<Offset>,
 }
 
-/// Reads a text; none if it is no date, or has more than a date, a time of day and a zone.
+/// Reads a text; none if it is not a date, or has more than a date, a time of day and a zone.
 pub(super) fn parse(text: &str) -> Option<LocalTime> {
     let plain = text
         .replace(DIRECTION_MARKS, "")

@@ -14,7 +14,7 @@
 //!
 //! | file | step |
 //! |---|---|
-//! | `other_format.rs` | recognizes files that are no CSV |
+//! | `other_format.rs` | recognizes files that are not CSV |
 //! | `layout.rs` | finds the meaning of each column, from its name or the user's [`Selection`] |
 //! | `row.rs`, `time.rs`, `local_time.rs` | read the values of a row |
 //! | `date_order.rs` | finds the order of day, month and year over the whole file |

@@ -1,4 +1,4 @@
-//! Recognizes exports that are no CSV, so that the error can say what the user needs.
+//! Recognizes exports that are not CSV, so that the error can say what the user needs.
 
 use std::io::Read as _;
 

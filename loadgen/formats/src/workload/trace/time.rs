@@ -66,7 +66,7 @@ pub(super) enum TimeError {
     )]
     Ticks(String),
     #[error(
-        "{0} is no Unix time from 1980 to 2099: save dates as 2026-03-01 12:00:00, or name a column of \
+        "{0} is not a Unix time from 1980 to 2099: save dates as 2026-03-01 12:00:00, or name a column of \
          seconds from the start with --columns offset=NAME"
     )]
     Unix(String),
@@ -92,7 +92,7 @@ pub(super) enum TimeError {
     #[error("{0:?} is not in the years 1980 to 2099")]
     Year(String),
     #[error(
-        "{0:?} is no time: write 2026-03-01 12:00:00, with or without a zone, or Unix seconds or \
+        "{0:?} is not a time: write 2026-03-01 12:00:00, with or without a zone, or Unix seconds or \
          milliseconds"
     )]
     Unknown(String),

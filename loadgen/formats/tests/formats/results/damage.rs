@@ -63,7 +63,7 @@ pub(super) fn set(path: &Path, line: usize, column: &str, value: &str) {
 #[test]
 fn bad_rows_are_left_out_with_file_line_and_reason() {
     for (column, value, reason) in [
-        ("ok", "many", "column ok: \"many\" is no number"),
+        ("ok", "many", "column ok: \"many\" is not a number"),
         (
             "ok",
             "-1",
@@ -79,7 +79,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         (
             "response_p50_us",
             "12ms",
-            "column response_p50_us: \"12ms\" is no number",
+            "column response_p50_us: \"12ms\" is not a number",
         ),
         (
             "run_id",
@@ -170,7 +170,7 @@ fn stages_and_events_with_impossible_values_are_left_out() {
             "stages.csv:6: mean_us -1 is negative or not finite",
             "stages.csv:7: stage \"../queue\" has characters other than letters, digits, '.', '_' \
              and '-'",
-            "stages.csv:9: column replica: \"second\" is no number",
+            "stages.csv:9: column replica: \"second\" is not a number",
         ]
     );
 

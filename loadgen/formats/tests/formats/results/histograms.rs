@@ -120,13 +120,13 @@ fn bad_lines_of_a_histogram_log_are_left_out_with_line_and_reason() {
     assert_eq!(tags, "send inbox");
     assert_eq!(
         message,
-        "latency/a-1.total.hlog:6: it is no line of a histogram log: length \"long\" is no number of \
+        "latency/a-1.total.hlog:6: it is not a line of a histogram log: length \"long\" is not a number of \
          seconds"
     );
     let (tags, message) = problems(&good.replacen("HISTF", "HIST*", 1));
     assert_eq!(tags, "read inbox");
     assert!(
-        message.starts_with("latency/a-1.total.hlog:5: the histogram is no base64: "),
+        message.starts_with("latency/a-1.total.hlog:5: the histogram is not base64: "),
         "{message}"
     );
     let (tags, message) = problems(&good.replacen("HISTF", "AAAAA", 1));

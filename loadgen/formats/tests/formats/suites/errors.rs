@@ -167,7 +167,7 @@ fn files_that_are_no_workloads_are_refused() {
         "mine.toml:1: this is UTF-16 without a byte-order mark",
     );
     refused(
-        &b"# more than that is no workload\n".repeat(1 << 16),
+        &b"# more than that is not a workload\n".repeat(1 << 16),
         "longer than 1048576 bytes",
     );
     let nested = [b"a = ".as_slice(), &b"[".repeat(100_000)].concat();

@@ -62,7 +62,7 @@ fn wrong_places_are_refused_with_their_line() {
         (
             "{ cloud",
             "{ \"us/east\"",
-            ":7: \"us/east\" is no name for a site",
+            ":7: \"us/east\" is not a name for a site",
         ),
         (
             "= \"office\"",
@@ -260,8 +260,8 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ),
         ("\ta\tb\na\t\t1\nb\t1\nAll in µs\n", "the row \"All in µs\""),
         (";a;b\na;;1,500\n", "from \"a\" to \"b\": the mark in 1,500"),
-        (",a,b\na,,-1\n", "\"-1\" is no round trip"),
-        (",a,b\na,,inf\n", "\"inf\" is no round trip"),
+        (",a,b\na,,-1\n", "\"-1\" is not a round trip"),
+        (",a,b\na,,inf\n", "\"inf\" is not a round trip"),
         (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
         (
             "RTT (s),a,b\na,,0.4\n",
@@ -299,24 +299,24 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ("Delays in ns-3\n,a,b\na,,40\n", "may mean ns: write (ms)"),
         ("As in Sec. 5\n,a,b\na,,40\n", "may mean s: write (ms)"),
         ("from,to,s\na,b,0.4\n", "may mean s:"),
-        ("from,to,min,max\na,b,1,2\n", "\"a,b,1,2\" is no pair"),
-        ("from,to,mean,median\na,b,1,2\n", "is no pair"),
-        ("from,to,min (µs),avg\na,b,1,2\n", "is no pair"),
-        ("from,to,rtt,unit\na,b,900,us\n", "is no pair"),
-        ("from,to,rtt,loss\na,b,1,0\na,c,1,5,0\n", "is no pair"),
-        ("a b 900 µs\n", "is no pair"),
-        ("new york london 70\n", "is no pair"),
-        ("a,b,85,3\na,c,75\n", "\"a,b,85,3\" is no pair"),
+        ("from,to,min,max\na,b,1,2\n", "\"a,b,1,2\" is not a pair"),
+        ("from,to,mean,median\na,b,1,2\n", "is not a pair"),
+        ("from,to,min (µs),avg\na,b,1,2\n", "is not a pair"),
+        ("from,to,rtt,unit\na,b,900,us\n", "is not a pair"),
+        ("from,to,rtt,loss\na,b,1,0\na,c,1,5,0\n", "is not a pair"),
+        ("a b 900 µs\n", "is not a pair"),
+        ("new york london 70\n", "is not a pair"),
+        ("a,b,85,3\na,c,75\n", "\"a,b,85,3\" is not a pair"),
         (
             "a,b,900\na,c,800\nAll in µs,,\n",
-            "\"All in µs,,\" is no pair",
+            "\"All in µs,,\" is not a pair",
         ),
         (
             ",a,b,c\na,0,1,2\nb,1,0,3\nc,lost,3,0\n",
-            "\"lost\" is no round trip",
+            "\"lost\" is not a round trip",
         ),
-        ("a,b,lost\nb,a,2\n", "\"lost\" is no round trip"),
-        ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is no pair"),
+        ("a,b,lost\nb,a,2\n", "\"lost\" is not a round trip"),
+        ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is not a pair"),
     ] {
         let found = pasted("", matrix).unwrap_err();
         assert!(found.contains(error), "{matrix}: {found}");

@@ -260,7 +260,7 @@ impl Client {
             if !is_full || !self.catches_up {
                 return Ok(());
             }
-            // The next page is no retry.
+            // The next page is not a retry.
             self.tries.attempts -= 1;
         }
         self.inbox_page(user, limit).await.map(drop)

@@ -60,7 +60,7 @@ impl Draws {
         loop {
             let product = u128::from(self.u64()) * u128::from(n);
             let (whole, rest) = ((product >> 64) as u64, product as u64);
-            // 2^64 is no multiple of n in general, so some results would have one product more than
+            // 2^64 is not a multiple of n in general, so some results would have one product more than
             // others. Products with a rest below 2^64 mod n are drawn again. This remainder is below n, so
             // a rest of n or more needs no division.
             if rest >= n || rest >= n.wrapping_neg() % n {

@@ -11,7 +11,7 @@ use super::POLL;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::settle::HEAL;
 
-/// A replica that is no member for a while.
+/// A replica that is not a member for a while.
 #[derive(Debug)]
 pub(super) struct Away {
     /// Stopped once the cluster has removed it.

@@ -99,7 +99,7 @@ impl Request {
 /// Runs the situations, and passes a line to `show` as each one ends. When `interrupt` completes, the current one is given up.
 ///
 /// # Errors
-/// When the program cannot be started, or the results cannot be written. Violations are no errors.
+/// When the program cannot be started, or the results cannot be written. Violations are not errors.
 pub fn run<'a>(
     request: &'a Request,
     mut interrupt: LocalBoxFuture<'a, ()>,

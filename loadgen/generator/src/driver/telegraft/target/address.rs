@@ -13,7 +13,7 @@ pub enum AddressError {
     #[error("an address is empty: {EXAMPLE}")]
     Empty,
     /// The text is not a URL.
-    #[error("{text:?} is no URL ({reason}): {EXAMPLE}")]
+    #[error("{text:?} is not a URL ({reason}): {EXAMPLE}")]
     NotUrl {
         /// The text.
         text: String,
@@ -21,7 +21,7 @@ pub enum AddressError {
         reason: <Url as FromStr>::Err,
     },
     /// The URL has another scheme.
-    #[error("{0:?} is no HTTP address: {EXAMPLE}")]
+    #[error("{0:?} is not an HTTP address: {EXAMPLE}")]
     NotHttp(String),
     /// The URL has a path, a query or a user, too.
     #[error("{0:?} has more in it than a host and a port: {EXAMPLE}")]
@@ -89,9 +89,9 @@ mod tests {
         }
         for (written, why) in [
             ("", "empty"),
-            ("http://", "no URL"),
+            ("http://", "not a URL"),
             ("http://h:99999", "invalid port"),
-            ("ftp://h", "no HTTP address"),
+            ("ftp://h", "not an HTTP address"),
             (
                 "http://h:8351/v1/status",
                 "more in it than a host and a port",
