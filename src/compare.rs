@@ -153,7 +153,9 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
     let judged = counted(regressions.judged, "row");
     match regressions.judgement() {
         Judgement::Passed => {
-            say!("No regression of more than {limit} in {judged}.");
+            say!(
+                "No regression of more than {limit} in {judged}. The intervals show how large a loss may have been missed."
+            );
             Ok(Exit::Done)
         }
         Judgement::Regressed => {

@@ -81,7 +81,7 @@ pub(crate) struct Args {
     columns: Vec<String>,
     /// Compare criterion's benchmarks with this saved baseline.
     ///
-    /// `cargo bench -- --save-baseline NAME` saves one.
+    /// `cargo bench --bench FILE -- --save-baseline NAME` saves one.
     #[arg(long, value_name = "NAME", help_heading = FOREIGN, conflicts_with_all = ["paper", "write_up"])]
     baseline: Option<String>,
     /// Where to write the report [default: the first DIR, or NAME-report for NAME.csv].

@@ -37,6 +37,10 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     if setting == Setting::System {
         order.sort_by_cached_key(|at| system_sort_key(&configurations[*at], data));
     }
+    // Among values of equal rank, the one that appears first is the baseline of all its pairs.
+    let value = |at: &usize| configurations[*at].row.as_ref().map(|it| setting.value(it));
+    let values = distinct(order.iter().map(value));
+    order.sort_by_cached_key(|at| values.iter().position(|it| *it == value(at)));
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
     let mut bases: Vec<usize> = Vec::new();
     let mut found: Vec<[usize; 2]> = Vec::new();

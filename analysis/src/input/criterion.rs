@@ -180,7 +180,7 @@ fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<()
     let quoted = listed(names.iter().map(|it| format!("{it:?}")), "and");
     let known = text_if(!names.is_empty(), format!(", only {quoted}"));
     let reason = format!(
-        "no benchmark has the baseline {name:?}{known}. `cargo bench -- --save-baseline NAME` saves one"
+        "no benchmark has the baseline {name:?}{known}. `cargo bench --bench FILE -- --save-baseline NAME` saves one"
     );
     Err(unreadable(root, reason))
 }

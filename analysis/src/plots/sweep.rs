@@ -329,10 +329,6 @@ fn caption(input: &Sweep) -> Vec<String> {
             "Axes that do not begin at 0 are logarithmic.",
         ),
         (
-            any(&|quantity, _| quantity.ceilings().next().is_some()),
-            "Dashed lines across are the ceilings that systems without consensus reach.",
-        ),
-        (
             input.points().any(Point::beyond_timeout),
             "△ at the upper edge: so many operations did not succeed that the percentile is \
              beyond the timeout.",

@@ -40,6 +40,28 @@ fn compares_settings_within_a_suite() {
     assert!(nothing.terminal().contains("There is nothing to compare:"));
 }
 
+#[test]
+fn all_pairs_have_the_same_baseline_in_whatever_order_they_ran() {
+    let dir = tempfile::tempdir().unwrap();
+    let made = |(workload, mailbox)| Made {
+        workload,
+        mailbox,
+        ..SENDS
+    };
+    let order = [
+        ("chat", "lanes"),
+        ("chat", "fifo"),
+        ("sends", "fifo"),
+        ("sends", "lanes"),
+    ];
+    let suite = directory(&dir, "suite", &BEFORE, &order.map(made));
+    let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
+    for workload in ["chat", "sends"] {
+        let row = row(&comparison, workload, "ok_per_s");
+        assert_eq!(row["system"], "telegraft ×3, lanes → fifo", "{workload}");
+    }
+}
+
 /// Values of a setting may come from different directories, but then they were not interleaved.
 #[test]
 fn values_in_different_directories_may_drift() {

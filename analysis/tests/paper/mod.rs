@@ -272,13 +272,17 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         (
             "elections-answer",
-            "splits the votes: an election takes 1.85 terms",
+            "splits the votes: an election takes 1.95 terms",
         ),
     ] {
         assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
     }
-    // In this run, the interval of each step excludes 1.
-    assert!(!plain("replicas-answer").contains("more trials"));
+    // In this run, only the intervals of the first two steps include 1.
+    let steps = plain("replicas-answer");
+    for (from, is_named) in [("one", true), ("three", true), ("five", false)] {
+        let step = format!("From {from} to ");
+        assert_eq!(steps.contains(&step), is_named, "{steps}");
+    }
     assert!(!plain("elections-table").contains("p99"));
 
     let method = plain("method");

@@ -105,6 +105,7 @@ fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
     }
     let paths = [yours, mine];
     assert!(summary(&paths).notes.concat().contains("are about yours"));
+    assert!(summary(&paths).verdict.contains("audited runs of yours"));
     assert!(paper(&paths)["systems-answer.tex"].contains("mine handles 1,370"));
 }
 

@@ -7,7 +7,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
-use crate::lists::{grouped_by, listed};
+use crate::lists::{grouped_by, text_if};
 use crate::number::Number;
 use crate::report::document::{Cell, Column, Table};
 use crate::report::sections::results::replicas::{curves, further_evidence, sizes_of};
@@ -38,19 +38,17 @@ const COLUMNS: [Column; 10] = [
 pub(super) fn unseen_steps(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let sizes = curves.first().filter(|it| it.len() > 3)?;
-    let subject = if sizes[0].any().cpus().is_some() {
-        "With a share for each replica, the"
-    } else {
-        "The"
-    };
+    let shares = text_if(sizes[0].any().cpus().is_some(), " with a share each");
     let steps = sizes.windows(2).filter_map(|pair| {
         let found = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
         let [from, to] = [pair[0], pair[1]].map(|it| number(it.any().replicas));
         let change = phrases::unseen_change(found)?;
-        Some(format!("from {from} to {to} replicas {change}"))
+        Some(format!(
+            "From {from} to {to} replicas{shares}, the throughput shows {change}."
+        ))
     });
-    let steps = listed(steps, "and");
-    (!steps.is_empty()).then(|| format!("{subject} throughput shows {steps}."))
+    let steps = Vec::from_iter(steps);
+    (!steps.is_empty()).then(|| steps.join(" "))
 }
 
 /// Returns the clusters of each size under a write-heavy load, and under a read-heavy one.

@@ -164,7 +164,7 @@ fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
         .iter()
         .filter_map(|it| Some(it.0.baseline.as_ref()?.measured_at));
     let mut sentences = vec![format!(
-        "Against the baseline {baseline:?}: {} faster, {} slower, and {} without a clear change. It was measured at another time, {}, so a change may be the machine's.",
+        "Against the baseline {baseline:?}: {} faster, {} slower, and {} without a clear change. It was measured separately, {}, so a change may be the machine's.",
         faster.len(),
         slower.len(),
         compared.len() - faster.len() - slower.len(),

@@ -16,7 +16,7 @@ for (const table of document.querySelectorAll("table.sortable")) {
       return cell.dataset.value === undefined ? undefined : Number(cell.dataset.value);
     };
     const keys = new Map(written.map((row) => [row, key(row)]));
-    // Two infinities are equal, and their difference is not a number.
+    // Two infinities are equal, and their difference is no number.
     const order = (a, b) => (numbers ? (a > b) - (a < b) : words.compare(a, b));
     return [...written].sort((one, other) => {
       const [a, b] = [keys.get(one), keys.get(other)];

@@ -4,6 +4,7 @@ use telegraft_formats::results::AuditResult;
 
 use crate::input::run::Run;
 use crate::input::system::has_system_file;
+use crate::lists::text_if;
 use crate::report::document::MARK;
 use crate::report::sections::results::{situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
@@ -93,7 +94,10 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
             None => format!("each audited replica ({read} of {all})"),
         },
     };
-    let runs = counted(audited, "audited run");
+    // The verdict on a user's program leaves out the runs of other systems, so it names the program.
+    let subject = &context.data.subject;
+    let of = text_if(subject.is_program(), format!(" of {}", subject.name()));
+    let runs = counted(audited, "audited run") + &of;
     let skipped = clusters().count() - audited;
     let skipped = match skipped {
         0 => String::new(),
