@@ -80,7 +80,7 @@ fn broken_rule(broken: &webpki::Error) -> String {
              `openssl x509 -req`"
         }
         EndEntityUsedAsCa => {
-            "is signed by a certificate that is no authority: give that one basicConstraints=critical,CA:TRUE"
+            "is signed by a certificate that is not an authority: give that one basicConstraints=critical,CA:TRUE"
         }
         PathLenConstraintViolated | MaximumPathDepthExceeded => {
             "has more intermediate certificates than are allowed: sign it nearer to the authority"
