@@ -51,12 +51,12 @@ pub(crate) enum Cause {
     #[error("it has {0} fields or more")]
     TooManyFields(usize),
     /// A quoted field has no closing quotation mark.
-    #[error("a quotation mark in it is not closed")]
+    #[error("a quote is not closed")]
     OpenQuote,
     /// A quotation mark is neither around a field nor doubled.
     #[error(
-        "a quotation mark stands inside a field: such a field is written in quotation marks, and \
-         those inside it twice, as in \"the \"\"old\"\" room\""
+        "stray quote inside a field: quote the whole field and double the inner \
+         quotes, as in \"the \"\"old\"\" room\""
     )]
     StrayQuote,
     /// The row has fewer or more fields than there are column names.
@@ -77,7 +77,7 @@ pub(crate) enum Cause {
     #[error("{0:?} is not a number")]
     NoNumber(String),
     /// A spreadsheet has replaced the value.
-    #[error("{0:?} is the error of a spreadsheet's formula")]
+    #[error("{0:?} is a spreadsheet formula error")]
     FormulaError(String),
     /// The value is negative or has a fraction.
     #[error("{0:?} is not a whole number of 0 or more")]
@@ -90,7 +90,7 @@ pub(crate) enum Cause {
     TooLarge(String),
     /// The point or comma in the value may be either a thousands separator or a decimal mark.
     #[error(
-        "{0:?} can be read in two ways, with or without a fraction: save the file with commas \
+        "{0:?} is ambiguous (decimal mark or thousands separator): save the file with commas \
          between fields, a decimal point and no thousands separators"
     )]
     Ambiguous(String),

@@ -126,14 +126,11 @@ fn separators_and_decimal_marks_are_found() {
     // The separator does not show what `1,234` means, but another number does.
     let message = wrong("name;count;share\nada;1;1,234\n");
     assert!(
-        message.starts_with("2: column share: \"1,234\" can be read in two ways"),
+        message.starts_with("2: column share: \"1,234\" is ambiguous"),
         "{message}"
     );
     let message = wrong("name\tcount\tshare\nada\t1\t1.234\n");
-    assert!(
-        message.contains("\"1.234\" can be read in two ways"),
-        "{message}"
-    );
+    assert!(message.contains("\"1.234\" is ambiguous"), "{message}");
     for (text, share) in [
         ("name;count;share\nada;1;1,234\nbob;1;0,5\n", 1.234),
         ("name;count;share\nada;1;1.234\nbob;1;0.5\n", 1.234),
@@ -215,10 +212,10 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
     assert_eq!(rows, [(3, line("ada", 2, 1.0, "a"))]);
     assert_eq!(wrong.len(), 2, "{wrong:?}");
     assert!(
-        wrong[0].starts_with("2: a quotation mark stands inside a field"),
+        wrong[0].starts_with("2: stray quote inside a field"),
         "{wrong:?}"
     );
-    assert!(wrong[1].starts_with("4: a quotation mark"), "{wrong:?}");
+    assert!(wrong[1].starts_with("4: stray quote"), "{wrong:?}");
 
     for (bad, message) in [
         ("a\"b\",1,1,", "inside a field"),
@@ -348,7 +345,7 @@ fn only_the_errors_of_formulas_are_refused_as_such() {
     let errors = "#REF! #DIV/0! #NAME? #N/A #WERT! #NV #¡VALOR! #¿NOMBRE? #N/D #N/D! #ДЕЛ/0! #Н/Д #ΔΙΑΙΡ./0! \
                   #DĚLENÍ_NULOU! #HIÁNYZIK #AD?";
     for error in errors.split(' ') {
-        let expected = format!("2: column note: {error:?} is the error of a spreadsheet's formula");
+        let expected = format!("2: column note: {error:?} is a spreadsheet formula error");
         assert_eq!(wrong(&file(error)), expected);
     }
     for text in "#1 again!,#!,#?,#A!,#10!,#why?,#GO TEAM!,#RUST,#1/2,#a/b,REF!".split(',') {

@@ -40,12 +40,12 @@ pub enum MatrixError {
     Width(String, usize, usize),
     /// A line of a list does not have two sites and one clear round trip.
     #[error(
-        "the line {0:?} is not a pair: a list has two sites and one round trip on each line, as in a,b,85.3, and its notes begin with #. With further columns, it needs a header that names one round trip and its unit, as in from,to,rtt_ms,loss"
+        "the line {0:?} is not a pair: a list has two sites and one RTT on each line, as in a,b,85.3, and its notes begin with #. With further columns, it needs a header that names one RTT column and its unit, as in from,to,rtt_ms,loss"
     )]
     NoPair(String),
     /// A label speaks of one-way delays.
     #[error(
-        "{0:?} speaks of one-way delays, and the table must have round trips: double one-way delays, and write \"Round trips (ms)\" there instead"
+        "{0:?} indicates one-way delays, but the table needs RTTs: double the values, and write \"Round trips (ms)\" there instead"
     )]
     OneWay(String),
     /// The unit is unclear. The fields are the units that the labels may mean, and a number without a unit.
@@ -54,11 +54,11 @@ pub enum MatrixError {
     )]
     Unit(String, String),
     /// A cell is not a round trip. The fields are the cell's two sites and its text.
-    #[error("from {0:?} to {1:?}: {2:?} is not a round trip: write it as 85.3 or 85.3ms")]
+    #[error("from {0:?} to {1:?}: {2:?} is not an RTT: write it as 85.3 or 85.3ms")]
     NoTime(String, String, String),
     /// A cell's point or comma may be a decimal mark or a thousands separator. The fields are its two sites and its text.
     #[error(
-        "from {0:?} to {1:?}: the mark in {2} may separate a fraction or thousands: write it as 1.2340 or 1234"
+        "from {0:?} to {1:?}: {2} is ambiguous (decimal mark or thousands separator): write it as 1.2340 or 1234"
     )]
     Ambiguous(String, String, String),
 }

@@ -63,7 +63,7 @@ pub enum PlaceError {
     },
     /// The placement has another number of sites than the cluster has replicas.
     #[error(
-        "placement {0} does not suit {1} replicas: name one site for each replica, with - between the sites, or change the number of replicas"
+        "placement {0} does not match {1} replicas: name one site for each replica, with - between the sites, or change the number of replicas"
     )]
     Count(String, usize),
     /// No replica is at the leader's site.
@@ -73,11 +73,11 @@ pub enum PlaceError {
     #[error("slow_replica is {0}, and the cluster has no such replica: the last one is {1}")]
     NoSuchReplica(usize, usize),
     /// Two sites in use have no round trip.
-    #[error("the round trip between {0} and {1} is missing")]
+    #[error("the RTT between {0} and {1} is missing")]
     MissingPair(&'static str, &'static str),
     /// A round trip is too long for requests.
     #[error(
-        "the round trip between {0} and {1} is {time}, and at most {most} is possible: with more, requests would time out",
+        "the RTT between {0} and {1} is {time}, above the limit of {most}: requests would time out",
         time = duration_text(*.2),
         most = duration_text(MAX_DELAY)
     )]
@@ -204,7 +204,7 @@ impl Places {
             if time > MAX_DELAY {
                 return Err(PlaceError::TooFar(one, other, time));
             }
-            let what = format!("the round trip between {one} and {other}");
+            let what = format!("the RTT between {one} and {other}");
             TooSlow::check(&what, time, MAX_ROUND_TRIP, timeout)?;
         }
         if let Some((_, time)) = self.slow_disk {
@@ -228,7 +228,7 @@ impl Places {
             let [there, back, mean] = [there, back, mean].map(|it| it.as_micros() as f64 / 1e3);
             differs.then(|| {
                 format!(
-                    "the round trip takes {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
+                    "the RTT is {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
                 )
             })
         })

@@ -26,11 +26,11 @@ const LONG_WAIT_US: u64 = 5_000;
 
 /// What a server with Nagle's algorithm does. It follows the name of a user's program.
 #[doc(hidden)]
-pub const DELAYED_ACK: &str = "waits about 40 ms in answers that follow each other closely, because Nagle's algorithm holds a part of it back until the client's delayed ACK";
+pub const DELAYED_ACK: &str = "delays back-to-back responses by about 40 ms, because Nagle's algorithm waits for the client's delayed ACK";
 /// How to end that wait in the usual servers.
 #[doc(hidden)]
 pub const DELAYED_ACK_ADVICE: &str = "Set TCP_NODELAY: in Java with -Dsun.net.httpserver.nodelay=true, and in Python with \
-    disable_nagle_algorithm = True in the handler's class. Or send the head and the body in one write.";
+    disable_nagle_algorithm = True in the handler's class. Or send the headers and the body in one write.";
 
 /// Something that limited or disturbed a run. Shares are from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd, serde::Serialize, serde::Deserialize)]
@@ -229,24 +229,24 @@ pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static st
         // The user or a lost host may have interrupted the run.
         (RunVerdict::Interrupted | RunVerdict::Valid, _) => "Measure it again.",
         (RunVerdict::NothingDue, ArrivalModel::Open) => {
-            "Ask for a higher --rate or a longer --duration."
+            "Use a higher --rate or a longer --duration."
         }
-        (RunVerdict::NothingDue, _) => "Ask for a longer --duration or a shorter --warmup.",
+        (RunVerdict::NothingDue, _) => "Use a longer --duration or a shorter --warmup.",
         (RunVerdict::Errors, _) => {
-            "intervals.csv says what failed, and when. If the cluster had too much to do, take fewer --clients or a lower \
-             --rate; if it is meant to fail, raise max_errors in the workload's file."
+            "intervals.csv says what failed, and when. If the cluster was overloaded, use fewer --clients or a lower \
+             --rate; if errors are expected, raise max_errors in the workload file."
         }
-        (RunVerdict::NotSteady, _) => "Take a longer --warmup and a longer --duration.",
+        (RunVerdict::NotSteady, _) => "Use a longer --warmup and a longer --duration.",
         (_, ArrivalModel::Closed) => {
-            "Take fewer --clients, leave the generator more of the machine, or share the load among several machines \
+            "Use fewer --clients, give the load generator more CPU, or distribute it over several machines \
              (telegraft load --shard)."
         }
         (_, ArrivalModel::Open) => {
-            "Take a lower --rate, leave the generator more of the machine, or share the load among several machines \
+            "Use a lower --rate, give the load generator more CPU, or distribute it over several machines \
              (telegraft load --shard)."
         }
         (_, ArrivalModel::Trace) => {
-            "Take a lower --speed, leave the generator more of the machine, or share the load among several machines \
+            "Use a lower --speed, give the load generator more CPU, or distribute it over several machines \
              (telegraft load --shard)."
         }
     }
@@ -259,28 +259,28 @@ impl Cause {
         match self {
             Cause::Overload(overload) => match overload.bottleneck {
                 Bottleneck::Generator => verdict_advice(RunVerdict::GeneratorSaturated, arrival),
-                Bottleneck::Cluster if is_trace => "Take a lower --speed.",
-                Bottleneck::Cluster => "Take a lower --rate.",
+                Bottleneck::Cluster if is_trace => "Use a lower --speed.",
+                Bottleneck::Cluster => "Use a lower --rate.",
                 Bottleneck::ClusterOrConnections if is_trace => {
-                    "Take a lower --speed, or allow more with --clients (and ulimit -n)."
+                    "Use a lower --speed, or allow more connections with --clients (and ulimit -n)."
                 }
                 Bottleneck::ClusterOrConnections => {
-                    "Take a lower --rate, or allow more with --clients (and ulimit -n)."
+                    "Use a lower --rate, or allow more connections with --clients (and ulimit -n)."
                 }
             },
             Cause::Pause(_) => "Measure again without suspending the command or the machine.",
-            Cause::Connections(..) => "Allow more with --clients (and ulimit -n).",
+            Cause::Connections(..) => "Allow more connections with --clients (and ulimit -n).",
             Cause::Opening(_) => {
                 "To find the cause, open more connections at the start with --clients."
             }
             Cause::ListenQueue(_) => {
                 "Raise net.core.somaxconn, and the backlog of your own server."
             }
-            Cause::OverShare(_) => "Take a larger --cpus or a longer --duration.",
+            Cause::OverShare(_) => "Use a larger --cpus or a longer --duration.",
             Cause::OtherPrograms(_) => "Close the other programs, and measure again.",
             Cause::Host(_) | Cause::Stall(_) => "Measure again, or on a quieter machine.",
-            Cause::Backlog(..) if is_trace => "Take a lower --speed.",
-            Cause::Backlog(..) => "Take a lower --rate.",
+            Cause::Backlog(..) if is_trace => "Use a lower --speed.",
+            Cause::Backlog(..) => "Use a lower --rate.",
             Cause::Generator(_) | Cause::FullMachine(_) => {
                 verdict_advice(RunVerdict::GeneratorSaturated, arrival)
             }
@@ -303,14 +303,14 @@ impl fmt::Display for Overload {
             Bottleneck::ClusterOrConnections => {
                 "the cluster was overloaded or had too few connections, which were all busy"
             }
-            Bottleneck::Generator => "the generator was overloaded",
+            Bottleneck::Generator => "the load generator was overloaded",
         };
         let rate = |per_s: f64| with_commas(&format!("{per_s:.*}", usize::from(per_s < 99.95)));
         let [completed, offered] =
             [1.0 - self.shortfall, 1.0].map(|share| rate(share * self.offered_per_s));
         write!(
             f,
-            "{who}: the run completed only {completed} of the {offered} operations a second that it offered"
+            "{who}: throughput was only {completed} of the offered {offered} ops/s"
         )
     }
 }
@@ -323,17 +323,17 @@ impl fmt::Display for Cause {
         let wait = |us: u64| format!("operations waited {most}{:.0} ms (p99)", us as f64 / 1e3);
         f.write_str(&match *self {
             Cause::Overload(overload) => overload.to_string(),
-            Cause::Pause(seconds) => format!("this command stood still for {most}{seconds:.1} s, which the measured times may include"),
-            Cause::Connections(us, count) => format!("{} for the generator's connections ({count}), which the response times include", wait(us)),
+            Cause::Pause(seconds) => format!("this command was suspended for {most}{seconds:.1} s, which the measured times may include"),
+            Cause::Connections(us, count) => format!("{} for the load generator's connections ({count}), which counts as latency", wait(us)),
             Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),
-            Cause::ListenQueue(count) => format!("a full listen queue made {most}{count} connections wait a second or more"),
-            Cause::Generator(share) => format!("a thread of the generator was busy for {} of the time", percent(share)),
-            Cause::OtherPrograms(share) => format!("other programs took {} of the processors' time", percent(share)),
-            Cause::OverShare(excess) => format!("a replica used {} more than its share of a processor", percent(excess)),
-            Cause::Host(share) => format!("the virtual machine's host took {} of the time", percent(share)),
+            Cause::ListenQueue(count) => format!("a listen queue overflow delayed {most}{count} connections by 1 s or more"),
+            Cause::Generator(share) => format!("a load generator thread was {} busy", percent(share)),
+            Cause::OtherPrograms(share) => format!("background load took {} of the CPU time", percent(share)),
+            Cause::OverShare(excess) => format!("a replica exceeded its CPU limit by {}", percent(excess)),
+            Cause::Host(share) => format!("CPU steal reached {}", percent(share)),
             Cause::Backlog(us, count) => format!("the cluster fell behind, and {} for one of {count} busy connections", wait(us)),
-            Cause::FullMachine(share) => format!("the generator's processors were busy for {} of the time", percent(share)),
-            Cause::Stall(share) => format!("the machine stalled, with its processors idle for {} of the time", percent(share)),
+            Cause::FullMachine(share) => format!("the load generator's CPUs were {} busy", percent(share)),
+            Cause::Stall(share) => format!("the machine stalled, although its CPUs were {} idle", percent(share)),
         })
     }
 }
@@ -414,14 +414,14 @@ mod tests {
         let cluster = with(0.1, 4_096.0, 0.0);
         assert_eq!(
             cluster[0].to_string(),
-            "the cluster was overloaded: the run completed only 400 of the 1,200 operations a second that it offered"
+            "the cluster was overloaded: throughput was only 400 of the offered 1,200 ops/s"
         );
         assert_eq!(cluster[1..], [Cause::Host(0.5)]);
         let both = with(0.1, 100.0, 860.0);
         assert!(both[0].to_string().contains("or had too few connections"));
         assert_eq!(both[1], Cause::Connections(2_000_000, 100));
         let generator = with(0.99, 100.0, 0.0)[0];
-        assert!(generator.to_string().starts_with("the generator"));
+        assert!(generator.to_string().starts_with("the load generator"));
         assert!(!generator.is_like(both[0]));
     }
 

@@ -40,8 +40,8 @@ pub enum ResultsError {
 /// Says that a later version of this program wrote something.
 pub(super) fn newer(found: &str) -> String {
     format!(
-        "this is format version {found}, and this program knows versions up to \
-         {SCHEMA_VERSION}: a later telegraft wrote it"
+        "this is format version {found}, but this binary supports versions up \
+         to {SCHEMA_VERSION}: a later telegraft wrote it"
     )
 }
 
@@ -153,7 +153,7 @@ impl From<ResultsError> for Problem {
                 Problem::of_file(file, format!("cannot {action} it: {source}"))
             }
             ResultsError::Name(name) => {
-                Problem::of_file("latency", format!("{name:?} is not a name of a run"))
+                Problem::of_file("latency", format!("{name:?} is not a valid run name"))
             }
         }
     }

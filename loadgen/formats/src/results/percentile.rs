@@ -12,7 +12,7 @@ pub struct Percentile {
 /// A text is not a percentile.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "{0:?} is not a percentile: write a number from 1 to 100 with up to four decimals, as 95 or 99.9"
+    "{0:?} is not a percentile: write a number from 1 to 100 with up to four decimals, such as 95 or 99.9"
 )]
 pub struct NoPercentile(String);
 

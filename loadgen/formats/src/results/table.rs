@@ -198,8 +198,8 @@ fn why_cannot_append(
         .read(&mut start)?;
     let end = start[..read].strip_prefix(head.as_bytes());
     if !end.is_some_and(|end| end.starts_with(b"\n") || end == b"\r\n") {
-        let reason = "it has other columns than this program writes, or another program saved it: \
-                      begin another result directory";
+        let reason = "its columns differ from this version's, or another program saved it: use \
+                      a new result directory";
         return Ok(Some((Some(1), reason)));
     }
     let mut last = [0];

@@ -216,9 +216,9 @@ impl Setting {
             Setting::Replicas => counted("replica"),
             Setting::Clients => counted("client"),
             Setting::Elections => counted("election"),
-            Setting::Rate => format!("{} a second", counted("operation")),
-            Setting::Cpus if amount == "all" => "the whole machine".to_owned(),
-            Setting::Cpus => format!("{} for each replica", counted("processor")),
+            Setting::Rate => format!("{amount} ops/s"),
+            Setting::Cpus if amount == "all" => "no CPU limit".to_owned(),
+            Setting::Cpus => format!("{amount} CPU per replica"),
             Setting::MessageBytes => format!("{} messages", amount.replace(" bytes", "-byte")),
             _ if amount == NO_CONDITION && self.is_condition() => {
                 format!("no {}", self.names().title)
@@ -242,8 +242,7 @@ impl Setting {
     /// Returns a row's value for one side of a comparison: `8 clients`, `20 ms`.
     pub fn value(self, row: &RunLine) -> String {
         match (self, self.of(row)) {
-            (Setting::Clients | Setting::MessageBytes, Some(_)) => self.phrase(row),
-            (Setting::Rate, Some(rate)) => format!("{rate} ops/s"),
+            (Setting::Clients | Setting::MessageBytes | Setting::Rate, Some(_)) => self.phrase(row),
             _ => self.text(row),
         }
     }

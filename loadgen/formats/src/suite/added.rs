@@ -11,9 +11,9 @@ impl Added {
         let why = if self.text(Setting::Operations) == Some("0") {
             "--operations: at least one is needed".to_owned()
         } else if self.operations().is_some() && !workload.faults.is_empty() {
-            format!("workload {name} has faults at set times: use --duration, not --operations")
+            format!("workload {name} has scheduled faults: use --duration, not --operations")
         } else if let Some(Err(why)) = self.reads().map(|share| workload.set_reads(share)) {
-            format!("--reads does not suit workload {name}: {why}")
+            format!("--reads does not apply to workload {name}: {why}")
         } else {
             return self.check_http_client(workload, tls);
         };

@@ -114,7 +114,7 @@ pub(super) fn check(
 }
 
 const NETWORK_EXAMPLE: &str =
-    "a distance, as \"region\", or a table, as { rtt = \"10ms\", jitter = \"1ms\" }";
+    "a preset, such as \"region\", or a table, such as { rtt = \"10ms\", jitter = \"1ms\" }";
 
 /// The settings in the table `network`.
 const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];

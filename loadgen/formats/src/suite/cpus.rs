@@ -63,7 +63,7 @@ fn misfit(cpus: f64, added: &Added, replicas: usize, processors: usize) -> Optio
         (cpus > most).then(|| {
             let replicas = counted(replicas, "replica");
             let most = (most * 100.0).floor() / 100.0;
-            format!("is too much: this machine has at most {most} for each of {replicas}, beside the generator")
+            format!("is too high: the load generator leaves at most {most} for each of {replicas} on this machine")
         })
     }
 }
@@ -82,7 +82,7 @@ mod tests {
         );
         assert_eq!(
             why(0.125, 9, 1).unwrap(),
-            "is too much: this machine has at most 0.1 for each of 9 replicas, beside the generator"
+            "is too high: the load generator leaves at most 0.1 for each of 9 replicas on this machine"
         );
     }
 

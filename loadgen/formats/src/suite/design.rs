@@ -91,7 +91,7 @@ impl Suite {
         if runs > MAX_RUNS {
             return Err(SuiteError::Override(format!(
                 "suite {} has {runs} runs, and a result directory is meant for {MAX_RUNS} at most: run \
-                 parts of it one after the other, and put them together with telegraft report",
+                 parts of it one after the other, and merge them with telegraft report",
                 self.name
             )));
         }
@@ -218,7 +218,7 @@ impl Part {
         let can_pretend = system.promises().has(Promise::Conditions);
         if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
-                "{system} cannot have a slower disk than the machine: leave out {system} or --sync-time"
+                "{system} cannot simulate a slow disk: leave out {system} or --sync-time"
             )));
         }
         if let Some(most) = system.max_replicas().filter(|most| replicas > *most) {
@@ -253,7 +253,7 @@ impl Part {
                 .is_some_and(|it| it.on == ListenOn::Followers)
         {
             return Err(SuiteError::Override(format!(
-                "the users of workload {} listen at followers, but a cluster of one replica has none",
+                "the users of workload {} subscribe at followers, but a cluster of 1 replica has none",
                 workload.name
             )));
         }

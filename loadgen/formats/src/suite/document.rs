@@ -119,7 +119,7 @@ impl<'a> Table<'a> {
             } else {
                 format!(" in [{}]", self.path)
             };
-            self.invalid(format!("missing `{key}`{place}: as {example}"))
+            self.invalid(format!("missing `{key}`{place}, such as {example}"))
         })
     }
 
@@ -262,10 +262,10 @@ impl<'a> Item<'a> {
     pub(super) fn list(&self, max: usize, example: &str) -> Result<Vec<Item<'a>>, Invalid> {
         let path = &self.path;
         let DeValue::Array(list) = self.value else {
-            return Err(self.wrong_type(&format!("a list, as {example}")));
+            return Err(self.wrong_type(&format!("a list, such as {example}")));
         };
         if list.is_empty() {
-            let message = format!("{path} is empty: name at least one, as {example}");
+            let message = format!("{path} is empty: name at least one, such as {example}");
             return Err(self.invalid(message));
         }
         if list.len() > max {
@@ -300,7 +300,7 @@ impl<'a> Item<'a> {
     where
         T: TryFrom<u64> + PartialOrd + Display,
     {
-        self.whole(bounds, parse_count, "a count, as 64 or \"10k\"", note)
+        self.whole(bounds, parse_count, "a count, such as 64 or \"10k\"", note)
     }
 
     /// Reads a size in bytes within bounds.
@@ -309,7 +309,7 @@ impl<'a> Item<'a> {
         bounds: RangeInclusive<usize>,
         note: &str,
     ) -> Result<usize, Invalid> {
-        self.whole(bounds, parse_size, "a size, as 128 or \"1KiB\"", note)
+        self.whole(bounds, parse_size, "a size, such as 128 or \"1KiB\"", note)
     }
 
     /// Reads a whole number within bounds: a TOML integer, or a text that `parse` accepts.
@@ -346,19 +346,19 @@ impl<'a> Item<'a> {
             DeValue::String(text) => {
                 Some(parse_number(text).map_err(|error| self.unparsable(&error))?)
             }
-            _ => return Err(self.wrong_type("a number, as 0.5 or 100 or \"10k\"")),
+            _ => return Err(self.wrong_type("a number, such as 0.5 or 100 or \"10k\"")),
         };
         self.within(number, &bounds, note)
     }
 
     /// Reads a share of a whole: a number from 0 to 1, or a percentage.
     pub(super) fn share(&self) -> Result<f64, Invalid> {
-        const NOTE: &str = ": a share of all, as 0.9 for 90 %";
+        const NOTE: &str = ": a fraction, such as 0.9 for 90 %";
         let Some(text) = self.as_text().map(str::trim) else {
             return self.number(0.0..=1.0, NOTE);
         };
-        let share =
-            parse_share(text).ok_or_else(|| self.wrong_type("a share, as 0.001 or \"0.1%\""))?;
+        let share = parse_share(text)
+            .ok_or_else(|| self.wrong_type("a fraction, such as 0.001 or \"0.1%\""))?;
         self.within(Some(share), &(0.0..=1.0), NOTE)
     }
 
@@ -383,9 +383,11 @@ impl<'a> Item<'a> {
         let text = match self.value {
             DeValue::String(text) => text,
             DeValue::Integer(_) | DeValue::Float(_) => {
-                return Err(self.wrong_type("a duration with its unit, as \"500ms\" or \"10s\""));
+                return Err(
+                    self.wrong_type("a duration with its unit, such as \"500ms\" or \"10s\"")
+                );
             }
-            _ => return Err(self.wrong_type("a duration, as \"500ms\" or \"10s\"")),
+            _ => return Err(self.wrong_type("a duration, such as \"500ms\" or \"10s\"")),
         };
         let duration = parse_duration(text).map_err(|error| self.unparsable(&error))?;
         if bounds.contains(&duration) {

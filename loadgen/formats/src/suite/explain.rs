@@ -85,7 +85,7 @@ impl Explanation {
     }
 
     fn population(&mut self, population: &Population) {
-        self.head("Who is there");
+        self.head("Population");
         let Population {
             users,
             rooms,
@@ -106,7 +106,7 @@ impl Explanation {
             self.line(format_args!("  Every room has {members}."));
         } else {
             self.line(format_args!(
-                "  Rooms have {about}{least} to {most} members, half of them at most {median}."
+                "  Rooms have {about}{least} to {most} members (median {median})."
             ));
         }
         if prefill > 0 {
@@ -150,7 +150,7 @@ impl Explanation {
         }
         let (least, most) = sizes.range();
         self.line(format_args!(
-            "  {least} to {most} bytes: {} on average, half of them at most {}, 99 % at most {}.",
+            "  {least} to {most} bytes: mean {}, p50 {}, p99 {}.",
             number(sizes.mean().round()),
             sizes.p50(),
             sizes.p99()
@@ -158,24 +158,23 @@ impl Explanation {
     }
 
     fn arrival(&mut self, workload: &Workload, warmup: Duration, duration: Duration) {
-        self.head("When");
+        self.head("Arrivals");
         let measured = duration.as_secs_f64();
         match &workload.arrival {
             Arrival::Closed { clients, think } => {
                 self.line(format_args!(
-                    "  Closed loop: each of {} begins the next operation when the one before is \
-                     done{}.",
+                    "  Closed loop: {}, {}.",
                     counted(*clients, "client"),
                     match think {
-                        Think::None => String::new(),
-                        Think::Fixed(time) => format!(" and {} have passed", duration_text(*time)),
+                        Think::None => "no think time".to_owned(),
+                        Think::Fixed(time) => format!("think time {}", duration_text(*time)),
                         Think::Uniform(from, to) => format!(
-                            " and {} to {} have passed",
+                            "think time {} to {}",
                             duration_text(*from),
                             duration_text(*to)
                         ),
                         Think::Exponential(mean) =>
-                            format!(" and {} on average have passed", duration_text(*mean)),
+                            format!("mean think time {}", duration_text(*mean)),
                     }
                 ));
             }
@@ -185,15 +184,15 @@ impl Explanation {
                 stages,
             } => {
                 let spacing = match spacing {
-                    Spacing::Poisson => "at random times (Poisson)",
-                    Spacing::Bursts => "at random times, in bursts",
+                    Spacing::Poisson => "Poisson",
+                    Spacing::Bursts => "random, bursty",
                     Spacing::Constant => "evenly spaced",
                 };
                 self.line(format_args!(
-                    "  Open loop: operations are due {spacing}, however long others take; {}.",
+                    "  Open loop: {spacing} arrivals; {}.",
                     open_at_a_time(*connections)
                 ));
-                let head = ["from", "to", "a second", "due"];
+                let head = ["from", "to", "ops/s", "scheduled"];
                 let mut rows = vec![head.map(str::to_owned).to_vec()];
                 for span in spans(stages, measured) {
                     let rate = if span.first == span.last {
@@ -223,7 +222,7 @@ impl Explanation {
                 speed,
                 connections,
             } => self.line(format_args!(
-                "  As in {}{}; {}.",
+                "  Replay of {}{}; {}.",
                 printable(&file.to_string_lossy()),
                 if *speed == 1.0 {
                     String::new()
@@ -236,14 +235,14 @@ impl Explanation {
         if let Some(polling) = &workload.polling {
             let online = match polling.users {
                 Some(users) if users < workload.population.users => {
-                    format!("{} are online and read", counted(users, "user"))
+                    format!("{} are online and poll", counted(users, "user"))
                 }
-                _ => "All users are online and read".to_owned(),
+                _ => "All users are online and poll".to_owned(),
             };
             let every = duration_text(polling.every);
             self.line(format_args!("  {online} their inbox every {every}."));
             if polling.catch_up {
-                self.line("  Each user reads on until a page is not full.");
+                self.line("  Each user keeps reading until a page is not full.");
             }
         }
         if let Some(listening) = workload.listening {
@@ -259,10 +258,9 @@ impl Explanation {
                 Arrival::Open { stages, .. } => stages.first().map(|stage| stage.rate),
                 _ => None,
             };
-            let at =
-                first.map_or_else(String::new, |rate| format!(" at {} a second", number(rate)));
+            let at = first.map_or_else(String::new, |rate| format!(" at {} ops/s", number(rate)));
             self.line(format_args!(
-                "  Before that, a warm-up of {}{at}, which does not count.",
+                "  Warm-up: {}{at}, not measured.",
                 duration_text(warmup)
             ));
         }
@@ -276,11 +274,11 @@ impl Explanation {
             Arrival::Open { stages, .. } => Some(stages),
             Arrival::Closed { .. } => None,
         };
-        self.head("What");
+        self.head("Operations");
         if !workload.operations.sequence.is_empty() {
             let names = workload.operations.sequence.iter().map(|kind| kind.name());
             let names = names.collect::<Vec<_>>().join(", ");
-            self.line(format_args!("  In turn: {names}."));
+            self.line(format_args!("  Sequence: {names}."));
         }
         let Some(stages) = stages else {
             let rows = shares.iter().map(|(kind, share)| {
@@ -295,7 +293,7 @@ impl Explanation {
             .polling
             .map(|polling| polling.rate(&workload.population) * measured);
         let all = arrivals + polls.unwrap_or(0.0);
-        let head = ["", "share", "a second", "expected"];
+        let head = ["", "share", "ops/s", "expected"];
         let mut rows = vec![head.map(str::to_owned).to_vec()];
         let mut row = |name: &str, due: f64| {
             rows.push(vec![
@@ -323,11 +321,11 @@ impl Explanation {
         };
         let pause = think.mean();
         if pause.is_zero() {
-            return self.line("  The run measures the rate.");
+            return self.line("  The rate is not limited.");
         }
         let most = *clients as f64 / pause.as_secs_f64();
         self.line(format_args!(
-            "  The run measures the rate. The clients' pauses keep it below {} a second, or {} in all.",
+            "  Think time limits throughput to {} ops/s, or {} operations in total.",
             number(most),
             number((most * duration.as_secs_f64()).round())
         ));
@@ -337,21 +335,21 @@ impl Explanation {
         if let Some(read) = workload.operations.read {
             let page = match read.page {
                 ReadPage::Latest => "the latest messages of a room",
-                ReadPage::SinceLastSeen => "what came since the user last read the room",
+                ReadPage::SinceLastSeen => "a room's messages since the user's last read",
             };
             let limit = read.limit;
-            self.line(format_args!("  A read takes {page}, {limit} at most."));
+            self.line(format_args!("  A read returns {page}, {limit} at most."));
         }
         let inbox = workload.operations.inbox.map(|inbox| inbox.limit);
         if let Some(limit) = inbox.or(workload.polling.map(|polling| polling.limit)) {
             self.line(format_args!(
-                "  An inbox read takes what is new in all of a user's rooms, {limit} at most."
+                "  An inbox read returns the new messages in all of a user's rooms, {limit} at most."
             ));
         }
         let how = match workload.consistency {
             Consistency::Linearizable => "linearizable",
-            Consistency::Lease => "linearizable by the leader's lease",
-            Consistency::Local => "local, so a replica that lags returns old data",
+            Consistency::Lease => "linearizable (leader lease)",
+            Consistency::Local => "local, and may be stale",
         };
         let targets = workload.targets;
         self.line(format_args!("  Reads are {how}; targets: {targets}."));
@@ -363,16 +361,16 @@ impl Explanation {
     }
 
     fn limits(&mut self, workload: &Workload) {
-        self.head("What it must reach");
+        self.head("Thresholds");
         match workload.max_errors {
             Some(share) => self.line(format_args!(
-                "  At most {} of the operations fail, or the run is invalid.",
+                "  The run is invalid if the error rate exceeds {}.",
                 percent(share)
             )),
-            None => self.line("  Any number of operations may fail."),
+            None => self.line("  No limit on the error rate."),
         }
         if workload.overload {
-            self.line("  It is meant to overload the replicas, so the generator may be late.");
+            self.line("  Overload is intended, so the load generator may fall behind schedule.");
         }
         for (operation, slo) in &workload.slo {
             let goals = goals(slo).join(", ");
@@ -387,7 +385,7 @@ impl Explanation {
         if faults.is_empty() {
             return;
         }
-        self.head("What happens meanwhile");
+        self.head("Faults");
         for fault in faults {
             let whom = match fault.to {
                 _ if fault.action == FaultAction::Add => "a new replica",
@@ -400,7 +398,7 @@ impl Explanation {
                 Some(lasts) if fault.at + lasts < duration => {
                     format!("; it {back} {} later", duration_text(lasts))
                 }
-                _ => format!("; it {back} when the load is over"),
+                _ => format!("; it {back} after the load ends"),
             };
             let never = if fault.at < duration {
                 ""
@@ -413,7 +411,7 @@ impl Explanation {
     }
 }
 
-/// Describes each goal of an SLO.
+/// Describes each goal of an SLO. These words must not change: they name rows of the capacity table.
 pub fn goals(slo: &Slo) -> Vec<String> {
     let mut goals = Vec::new();
     for (name, limit) in slo.responses() {
@@ -433,7 +431,7 @@ pub fn goals(slo: &Slo) -> Vec<String> {
 
 fn open_at_a_time(connections: usize) -> String {
     match connections {
-        AS_NEEDED => "the generator takes as many connections as it needs".to_owned(),
-        most => format!("at most {most} operations are open at a time"),
+        AS_NEEDED => "connections are opened as needed".to_owned(),
+        most => format!("at most {most} operations in flight"),
     }
 }

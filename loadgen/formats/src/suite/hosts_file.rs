@@ -133,7 +133,7 @@ impl HostList {
         if let Some(item) = table.get("data_dir") {
             let directory = item.text("a path in quotes")?;
             if !directory.starts_with('/') || directory.contains(char::is_control) {
-                return Err(item.invalid("data_dir must be an absolute path, as \"/var/tmp\""));
+                return Err(item.invalid("data_dir must be an absolute path, such as \"/var/tmp\""));
             }
             directory.clone_into(&mut self.data_dir);
         }
@@ -148,7 +148,7 @@ impl HostList {
                 return Err(item.invalid(format!("move `{key}` above the first [[host]]")));
             }
             table.allow_only(&HOST_KEYS)?;
-            let text = |item: &Item<'_>| item.text("text in quotes").map(str::to_owned);
+            let text = |item: &Item<'_>| item.text("a string").map(str::to_owned);
             let host = Host {
                 name: text(&table.required("name", "name = \"h1\"")?)?,
                 address: table.read("address", text)?,
@@ -174,8 +174,8 @@ impl HostList {
         };
         if name.len() > MAX_NAME_BYTES || !name.split('@').all(is_plain) {
             return Err(format!(
-                "{name:?} is not a name of a host. Write it as h1 or me@h1.example.org: it begins with a letter or a digit, and \
-                 has no other characters than these and . _ - : / @"
+                "{name:?} is not a valid host name. Write it as h1 or me@h1.example.org: start with a letter or digit, and use \
+                 only letters, digits and . _ - : / @"
             ));
         }
         if self.hosts.iter().any(|other| other.name == *name) {
@@ -196,9 +196,11 @@ impl HostList {
 }
 
 fn ip_address(item: &Item<'_>) -> Result<IpAddr, Invalid> {
-    let ip = item.text("text in quotes")?.parse().ok();
+    let ip = item.text("a string")?.parse().ok();
     ip.filter(|ip: &IpAddr| !ip.is_unspecified())
-        .ok_or_else(|| item.invalid("public_address must be an IP address, as \"203.0.113.7\""))
+        .ok_or_else(|| {
+            item.invalid("public_address must be an IP address, such as \"203.0.113.7\"")
+        })
 }
 
 fn without_comment(line: &str) -> &str {
@@ -216,7 +218,7 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
     let words = item.list(MAX_WORDS, LAUNCHER)?;
     let words: Vec<&str> = words
         .iter()
-        .map(|word| word.text("text in quotes"))
+        .map(|word| word.text("a string"))
         .collect::<Result<_, _>>()?;
     if !words[1..]
         .iter()
@@ -257,7 +259,10 @@ mod tests {
             "h\n1",
         ] {
             let error = HostList::load(name, false).unwrap_err().to_string();
-            assert!(error.contains("is not a name of a host"), "{name}: {error}");
+            assert!(
+                error.contains("is not a valid host name"),
+                "{name}: {error}"
+            );
         }
         let list = HostList::load("me@h1.example.org, fd00::7", true).unwrap();
         let names: Vec<&str> = list.hosts.iter().map(|host| host.name.as_str()).collect();
@@ -312,8 +317,11 @@ mod tests {
         );
         for (text, error) in [
             (String::new(), "1: --hosts reads the hosts from this file"),
-            ("a\nb slots=4".to_owned(), "2: \"b slots=4\" is not a name"),
-            ("h[1-3]".to_owned(), "1: \"h[1-3]\" is not a name"),
+            (
+                "a\nb slots=4".to_owned(),
+                "2: \"b slots=4\" is not a valid host",
+            ),
+            ("h[1-3]".to_owned(), "1: \"h[1-3]\" is not a valid host"),
             (format!("{one}adress = 'x'"), "3: unknown key \"adress\""),
             (
                 format!("{one}data_dir = '/x'"),

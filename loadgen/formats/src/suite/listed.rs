@@ -39,7 +39,7 @@ pub(super) fn systems(
 
 pub(super) fn replicas(item: &Item<'_>) -> Result<Vec<usize>, Invalid> {
     distinct(item, "[1, 3, 5]", |item| {
-        item.count(REPLICAS, " replicas of one cluster")
+        item.count(REPLICAS, " replicas per cluster")
     })
 }
 
@@ -56,7 +56,7 @@ pub(super) fn listed(
     let mut workloads = Vec::new();
     let mut offsets = Vec::new();
     for item in source.located(list.list(MAX_LISTED, EXAMPLE))? {
-        let name = item.text("names of workloads, as [\"write-heavy\"]");
+        let name = item.text("names of workloads, such as [\"write-heavy\"]");
         let name = source.located(name)?;
         let workload = find_workload(name, source.directory.as_deref(), inline);
         let workload = workload.map_err(|error| match error {
@@ -110,7 +110,7 @@ fn find_workload(
     let document = source.parse()?;
     let table = Table::root(&document);
     if is_suite(&table) {
-        let message = format!("this is a suite, not a workload: say telegraft bench {name}");
+        let message = format!("this is a suite, not a workload: run telegraft bench {name}");
         return Err(source.error_at(0, message));
     }
     workload(&source, &table)
@@ -140,11 +140,11 @@ pub(super) fn inline(source: &Source, table: &Table<'_>) -> Result<Vec<Workload>
     let Some(item) = table.get(INLINE) else {
         return Ok(Vec::new());
     };
-    let table = item.table("tables by name, as [workload.mine]")?;
+    let table = item.table("tables by name, such as [workload.mine]")?;
     let directory = source.directory.as_deref().unwrap_or(Path::new(""));
     let read = |(name, item): (&str, Item<'_>)| {
         check_plain("workload", name).map_err(|error| item.invalid(error.to_string()))?;
-        let table = item.table("a workload, as [workload.mine]")?;
+        let table = item.table("a workload, such as [workload.mine]")?;
         read::workload(&table, name, directory)
     };
     table.items().map(read).collect()

@@ -96,7 +96,7 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     let is_given = |it| overrides.sweep.has(it);
     let has_no_use =
         overrides.rate.is_some() || is_given(Setting::Cpus) || is_given(Setting::Build);
-    let why = "their shares of a processor do not suit --rate, --cpus or --baseline-bin";
+    let why = "their CPU limits conflict with --rate, --cpus or --baseline-bin";
     let without_shares = (has_no_use && source.directory.is_none())
         .then(|| suite.leave_out_parts(|it| it == Setting::Cpus, why));
     // A workload that the user has named keeps its load, and so does a suite in a file.
@@ -163,7 +163,10 @@ fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String
     }
     if overrides.conditions.rtt.is_some() {
         let has_own = |it: Setting| it.is_place() || it == Setting::ElectionTimeout;
-        notes.extend(suite.leave_out_parts(has_own, "--rtt may not suit their places or timeouts"));
+        notes.extend(suite.leave_out_parts(
+            has_own,
+            "--rtt may conflict with their placements or timeouts",
+        ));
     }
     notes
 }
@@ -400,13 +403,13 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
     table.allow_only(&known)?;
     let name = match table.get("name") {
         Some(item) => {
-            let name = item.text("text, as \"nightly\"")?;
+            let name = item.text("a string, such as \"nightly\"")?;
             check_plain("suite", name).map_err(|error| item.invalid(error.to_string()))?;
             name
         }
         None => {
             check_plain("suite", &source.name).map_err(|error| {
-                table.invalid(format!("{error} (or say name = \"…\" in the file)"))
+                table.invalid(format!("{error} (or set name = \"…\" in the file)"))
             })?;
             &source.name
         }
@@ -416,7 +419,7 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         item.text("a string (Telegraft writes this key itself)")
     })?;
     let description = table.read("description", |item| {
-        item.text("text, as \"What it is for\"")
+        item.text("a string, such as \"What it is for\"")
     })?;
     let warmup = table.read("warmup", |item| {
         item.duration(Duration::ZERO..=MAX_DURATION)
@@ -494,7 +497,7 @@ fn check_workload_faults(
         .any(|system| system.promises().missing_for(workload).is_none());
     if has_cluster && replicas.iter().any(|replicas| *replicas < THREE) {
         return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: a cluster needs at least {THREE} replicas to go on without it"
+            "workload {name} stops a replica: a cluster needs at least {THREE} replicas to keep a majority"
         )));
     }
     Ok(())

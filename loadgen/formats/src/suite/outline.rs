@@ -1,7 +1,6 @@
 //! The list of a suite's runs, for people who want to know how long it takes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::{RunSettings, Suite, SuiteError};
@@ -26,23 +25,19 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     let places = configurations.iter().filter_map(RunSettings::places);
     let pairs: BTreeSet<_> = places.flat_map(|it| Vec::from_iter(it.pairs())).collect();
     if !pairs.is_empty() {
-        text += "\nRound trips in use\n";
+        text += "\nRTTs between sites\n";
     }
     for ([one, other], time) in pairs {
         text += &format!("  {one} – {other}: {} ms\n", time.as_nanos() as f64 / 1e6);
     }
-    text += "\nConfigurations, which take turns in each trial\n";
+    text += "\nConfigurations (trials are interleaved)\n";
     let widths = configurations.iter().map(|each| each.name.len());
     let width = widths.max().unwrap_or(0);
     // The number of runs with each warm-up, duration and count of operations.
     let mut runs: BTreeMap<(Duration, Duration, Option<u64>), u32> = BTreeMap::new();
     for each in &configurations {
-        let times = match each.trials {
-            1 => "once".to_owned(),
-            trials => format!("{trials} times"),
-        };
-        writeln!(text, "  {:<width$}  {times}", each.name)
-            .expect("writing to a string cannot fail");
+        let trials = counted(each.trials as usize, "trial");
+        text += &format!("  {:<width$}  {trials}\n", each.name);
         let count = each.added.operations();
         *runs.entry((each.warmup, each.duration, count)).or_default() += each.trials;
     }
@@ -75,7 +70,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
     if let elections @ 1.. = elections.sum() {
         let elections = counted(elections, "election");
         text += &format!(
-            "The loads are followed by {elections}, each of about one election timeout and a restart.\n"
+            "The runs also time {elections}, each taking about one election timeout plus a restart.\n"
         );
     }
     if let Some(stress) = &suite.stress {
@@ -85,7 +80,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
             counted(stress.replicas, "replica")
         );
         if suite.systems.iter().any(|it| it.file().is_some()) {
-            text += "Each of your programs gets that run, and then the situations.\n";
+            text += "Each of your programs gets that run, and then the situations (scripted fault scenarios).\n";
         }
     }
     Ok(text)

@@ -55,13 +55,13 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     within("the warm-up", overrides.warmup, warmups, text)?;
     let speed = overrides.speed;
     within("the speed of a trace", speed, SPEED, f64::to_string)?;
-    within("the busiest stretch", overrides.busiest, BUSIEST, text)?;
+    within("the busiest window", overrides.busiest, BUSIEST, text)?;
     within("trials", overrides.trials, TRIALS, u32::to_string)?;
     within("the seed", overrides.seed, 0..=MAX_SEED, u64::to_string)
 }
 
 const TRACE_HAS_NO_RATE: &str =
-    "a trace has its own times, so it takes no rate: use --speed to make it faster or slower";
+    "a trace has its own timestamps, so it takes no rate: use --speed to make it faster or slower";
 
 /// Checks that a list has at least one value and no duplicates.
 fn distinct<T: PartialEq>(what: &str, values: Option<&[T]>) -> Result<(), SuiteError> {
@@ -189,7 +189,7 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
         if let Some(bytes) = overrides.message_bytes {
             if matches!(workload.arrival, Arrival::Trace { .. }) {
                 return Err(SuiteError::Override(format!(
-                    "workload {}: a recording has its own sizes of messages",
+                    "workload {}: a recording has its own message sizes",
                     workload.name
                 )));
             }
@@ -238,7 +238,7 @@ fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     };
     if workload.operations == Operations::default() {
         return Err(SuiteError::Override(format!(
-            "workload {name} does nothing but poll, so it has no operations that a rate could apply to"
+            "workload {name} only polls, so a rate does not apply"
         )));
     }
     workload.arrival = Arrival::Open {
@@ -266,7 +266,7 @@ pub(super) fn trace(file: &Path) -> Result<Workload, SuiteError> {
     }
     Ok(Workload {
         name,
-        description: format!("What {} recorded", file.display()),
+        description: format!("Replay of {}", file.display()),
         consistency: Consistency::default(),
         targets: Targets::default(),
         transport: Transport::default(),

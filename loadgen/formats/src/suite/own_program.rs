@@ -32,7 +32,7 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
     if let Some(short) = &mut suite.short {
         (short.trials, short.duration) = (suite.trials, SHORT_TRIAL);
     }
-    let why = "a small share of a processor can make your leader miss its heartbeats (try --cpus)";
+    let why = "a low CPU limit can make your leader miss its heartbeats (try --cpus)";
     let without_shares = suite.leave_out_parts(|it| it == Setting::Cpus, why);
     let mut changes = BTreeSet::new();
     let mut has_elections = false;
@@ -52,9 +52,9 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
     }
     let mut slow_down = |rate: &mut f64| {
         let is_high = *rate > HIGHEST_KEPT_RATE;
-        changes.extend(is_high.then(|| {
-            format!("Open loops send {RATE} operations a second, unless you give --rate.")
-        }));
+        changes.extend(
+            is_high.then(|| format!("Open loops send {RATE} ops/s, unless you give --rate.")),
+        );
         is_high.then(|| RATE / std::mem::replace(rate, RATE))
     };
     for part in &mut suite.also {
@@ -83,7 +83,7 @@ pub(super) fn ease(suite: &mut Suite) -> Option<String> {
     }
     let changes = Vec::from_iter(changes).join("\n  ");
     let changes = (!changes.is_empty())
-        .then(|| format!("The suite is made easier for your program:\n  {changes}"));
+        .then(|| format!("The suite is scaled down for your program:\n  {changes}"));
     changes
         .into_iter()
         .chain(without_shares)
@@ -99,7 +99,7 @@ fn ease_lists(sweep: &mut Sweep, changes: &mut BTreeSet<String>) {
             }
             (Setting::Rtt, Value::Time(rtt)) if *rtt > LONGEST_RTT => {
                 format!(
-                    "Sweeps have round trips of at most {} ms.",
+                    "Sweeps have RTTs of at most {} ms.",
                     LONGEST_RTT.as_millis()
                 )
             }

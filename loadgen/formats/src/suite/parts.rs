@@ -98,7 +98,7 @@ struct PartReader<'a> {
 impl PartReader<'_> {
     fn part(&mut self, item: &Item<'_>) -> Result<(), SuiteError> {
         let source = self.source;
-        let table = source.located(item.table(&format!("tables, as {EXAMPLE}")))?;
+        let table = source.located(item.table(&format!("tables, such as {EXAMPLE}")))?;
         let mut part = source.located(self.settings(&table))?;
         source.located(places::check(&table, &part.sweep, &part.replicas))?;
         let offsets = match table.get("workloads") {
@@ -146,7 +146,7 @@ impl PartReader<'_> {
         let of_settings = sweep::with_keys(&OWN).map(Setting::key);
         table.allow_only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
         let item = table.required("name", "name = \"fifo\"")?;
-        let name = item.text("text, as \"fifo\"")?;
+        let name = item.text("a string, such as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
         if self.parts.iter().any(|(other, _)| other.name == name) {
             return Err(item.invalid(format!("two parts have the name {name}")));

@@ -14,7 +14,7 @@ use crate::workload::bounds::MAX_RUNS;
 pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid> {
     let text = match form {
         Form::RoundTrips => round_trips::read(item)?,
-        _ => item.text("names of sites, as text")?.to_owned(),
+        _ => item.text("a string of site names")?.to_owned(),
     };
     let parsed = form.parse(&text);
     parsed.map_err(|why| item.invalid(why.to_string()))
@@ -77,7 +77,7 @@ pub(super) fn check_configuration(one: &RunSettings) -> Result<(), SuiteError> {
         )
     } else if !one.workload.faults.is_empty() {
         format!(
-            "workload {workload} has faults, and with {key} the leader must stay in its place: leave one of them out"
+            "workload {workload} has faults, and with {key} the leader is pinned: leave one of them out"
         )
     } else if let Some(why) = why_not_slower(one) {
         why.to_owned()

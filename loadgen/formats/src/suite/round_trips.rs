@@ -8,7 +8,7 @@ use crate::places::read_matrix;
 use crate::settings::sites::Form;
 use crate::workload::units::{ValueError, duration_text, parse_duration};
 
-const EXAMPLE: &str = "round trips to other sites, as { office = \"10ms\", cloud = \"80ms\" }";
+const EXAMPLE: &str = "RTTs to other sites, such as { office = \"10ms\", cloud = \"80ms\" }";
 
 /// The longest round trip that may be written as a number, in ms. A run checks its own limits only for the pairs it uses.
 const MAX_MS: f64 = 3_600_000.0;
@@ -40,9 +40,8 @@ pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
             let name = name.map_err(|why| invalid(why.to_string()))?;
             let first = *spellings.entry(name).or_insert(written);
             if first != written {
-                let why = format!(
-                    "{first:?} and {written:?} are both the site {name}: write it in one way"
-                );
+                let why =
+                    format!("{first:?} and {written:?} are both the site {name}: use one spelling");
                 return Err(invalid(why));
             }
             pairs.push(name.to_owned());

@@ -98,7 +98,7 @@ impl Source {
             .map_err(|error| unreadable(&error))?;
         if bytes.len() as u64 > MAX_FILE_BYTES {
             let message = format!(
-                "it is longer than {MAX_FILE_BYTES} bytes, which is too long for a file of settings"
+                "it is longer than {MAX_FILE_BYTES} bytes, the limit for a configuration file"
             );
             return Err(unreadable(&message));
         }

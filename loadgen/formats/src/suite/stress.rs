@@ -27,7 +27,7 @@ impl Stress {
         let table = item.table("a table with replicas, duration and faults")?;
         table.allow_only(&["replicas", "duration", "faults"])?;
         let replicas = table.read("replicas", |item| {
-            item.count(REPLICAS, " replicas of one cluster")
+            item.count(REPLICAS, " replicas per cluster")
         })?;
         let duration = table.read("duration", |item| {
             item.duration(MIN_DURATION..=MAX_DURATION)

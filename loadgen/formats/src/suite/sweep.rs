@@ -39,7 +39,7 @@ impl Sweep {
     }
 
     pub(super) fn extend(&mut self, setting: Setting, values: &[Value]) {
-        assert!(!values.is_empty(), "a list has at least one value");
+        assert!(!values.is_empty(), "a list needs at least one value");
         self.lists.entry(setting).or_default().extend(values);
     }
 
@@ -216,15 +216,15 @@ pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid>
         },
         Kind::Count(bounds, note) => Value::Count(item.count(bounds, note)?),
         Kind::Size(bounds) => Value::Bytes(item.bytes(bounds, " bytes")?),
-        Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " a second")?),
+        Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " ops/s")?),
         Kind::Cpus => match item.as_text() {
             Some(text) => (Kind::Cpus.parse(text)).map_err(|why| item.invalid_value(why))?,
-            None => Value::Cpus(item.number(CPUS, " processors")?),
+            None => Value::Cpus(item.number(CPUS, " CPUs")?),
         },
-        Kind::Bandwidth => Value::Bytes(item.bytes(BANDWIDTH, " bytes a second")?),
+        Kind::Bandwidth => Value::Bytes(item.bytes(BANDWIDTH, " bytes/s")?),
         Kind::Delay(longest) => Value::Time(item.duration(Duration::ZERO..=longest)?),
         kind @ (Kind::Timeout | Kind::Interval) => {
-            let parsed = kind.parse(item.text("a time as text, as \"150ms\"")?);
+            let parsed = kind.parse(item.text("a duration, such as \"150ms\"")?);
             parsed.map_err(|why| item.invalid_value(why))?
         }
         Kind::Sites(form) => Value::Word(places::read(form, item)?),

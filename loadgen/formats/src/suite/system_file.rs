@@ -82,7 +82,7 @@ fn files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
 }
 
 fn name(item: &Item<'_>) -> Result<String, Invalid> {
-    let name = item.text("text, as \"my-raft\"")?;
+    let name = item.text("a string, such as \"my-raft\"")?;
     check_plain("system", name).map_err(|error| item.invalid(error.to_string()))?;
     if name.starts_with('-') {
         let why = "a name cannot begin with '-': shells take it for an option, and spreadsheets for a formula";
@@ -127,7 +127,7 @@ fn peer(item: &Item<'_>) -> Result<String, Invalid> {
 
 /// Reads a text whose placeholders are all `known`.
 fn template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
-    let text = item.text("text in quotes")?;
+    let text = item.text("a string")?;
     if text.contains('\0') {
         return Err(item.invalid("a program cannot get an argument with U+0000"));
     }

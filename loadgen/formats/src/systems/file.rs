@@ -104,18 +104,18 @@ impl SystemFile {
         let (name, consistency) = (&self.name, workload.consistency);
         if workload.transport != Transport::Http {
             return Some(format!(
-                "--transport {} cannot reach {name}: a system file describes a program that serves HTTP",
+                "--transport {} does not apply to {name}: a system file describes a program that serves HTTP",
                 workload.transport
             ));
         }
         if durability != Durability::default() {
             return Some(format!(
-                "--durability {durability} cannot reach {name}: give it an argument of its own, in a second system file"
+                "--durability {durability} does not apply to {name}: give it an argument of its own, in a second system file"
             ));
         }
         if mailbox != Mailbox::default() {
             return Some(format!(
-                "--mailbox cannot reach {name}: only Telegraft's replicas have it"
+                "--mailbox does not apply to {name}: only Telegraft's replicas have it"
             ));
         }
         let needed = match consistency {
@@ -125,7 +125,7 @@ impl SystemFile {
         };
         (!self.has.contains(&needed)).then(|| {
             let why = self.lacks(needed);
-            format!("--consistency {consistency} cannot reach {name}: {why}")
+            format!("--consistency {consistency} does not apply to {name}: {why}")
         })
     }
 }

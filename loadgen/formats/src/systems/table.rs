@@ -42,21 +42,21 @@ pub(super) const BUILT_IN: &[Definition] = &[
     },
     Definition {
         name: "null",
-        description: "The same HTTP server with nothing behind it: the highest rate possible",
+        description: "The same HTTP server with no-op handlers: the throughput ceiling",
         promises: &[Accounts, Inbox, Socket],
         election_timer: ElectionTimer::Unknown,
         max_replicas: None,
     },
     Definition {
         name: "etcd",
-        description: "A cluster of etcd, if it is installed",
+        description: "An etcd cluster, if installed",
         promises: &[Stores, Once, FreshReads, LocalReads, AnyReplica],
         election_timer: ElectionTimer::Ticks,
         max_replicas: None,
     },
     Definition {
         name: "nats",
-        description: "A cluster of NATS with JetStream, if it is installed",
+        description: "A NATS JetStream cluster, if installed",
         promises: &[Stores, Order, Once],
         // Both limits are compiled into its server.
         election_timer: ElectionTimer::Fixed(Duration::from_secs(4)..=Duration::from_secs(9)),

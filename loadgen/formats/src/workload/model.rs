@@ -151,7 +151,7 @@ impl Workload {
         let unpolled = self.unpolled();
         (!unpolled.is_zero() && duration <= unpolled).then(|| {
             format!(
-                "workload {} needs a --duration of more than {}: the messages after the last polls cannot be seen",
+                "workload {} needs a --duration of more than {}: messages sent after the last polls are never delivered",
                 self.name,
                 super::units::duration_text(unpolled)
             )
@@ -723,12 +723,12 @@ impl FaultAction {
     /// Says what happens to the replica, and how that ends. The second text is empty if the fault does not last.
     pub fn explained(self) -> (&'static str, &'static str) {
         match self {
-            FaultAction::Kill => ("is killed (SIGKILL)", "is started again"),
-            FaultAction::Pause => ("is stopped (SIGSTOP)", "goes on"),
-            FaultAction::Restart => ("is ended (SIGTERM) and started again at once", ""),
-            FaultAction::Partition => ("is cut off from its peers", "reaches them again"),
+            FaultAction::Kill => ("is killed (SIGKILL)", "is restarted"),
+            FaultAction::Pause => ("is paused (SIGSTOP)", "resumes"),
+            FaultAction::Restart => ("is stopped (SIGTERM) and restarted immediately", ""),
+            FaultAction::Partition => ("is partitioned from its peers", "reconnects"),
             FaultAction::Add => ("joins the cluster", ""),
-            FaultAction::Replace => ("is killed (SIGKILL), and a new one takes its place", ""),
+            FaultAction::Replace => ("is killed (SIGKILL) and replaced by a new replica", ""),
         }
     }
 }

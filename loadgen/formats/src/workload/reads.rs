@@ -15,7 +15,7 @@ const PLAIN_READ: Read = Read {
 pub(crate) enum FixedMix {
     #[error("a recording has its own operations")]
     Recording,
-    #[error("it does not draw its operations by weights")]
+    #[error("it has no weighted operation mix")]
     NoWeights,
     #[error("it needs writes for its faults or deliveries")]
     NeedsWrites,

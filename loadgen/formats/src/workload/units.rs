@@ -64,7 +64,7 @@ pub struct ValueError {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 enum ValueDefect {
-    #[error("has a comma, which could mark a fraction or thousands")]
+    #[error("has a comma, which could be a decimal mark or a thousands separator")]
     Comma,
     #[error("is not a number with a unit")]
     NotANumber,

@@ -299,7 +299,7 @@ fn a_histogram_that_needs_too_much_memory_is_refused() {
         panic!("{:?}", log.problems);
     };
     assert!(
-        problem.starts_with("other.hlog:1: the histogram has room for 4")
+        problem.starts_with("other.hlog:1: the histogram needs 4")
             && problem.ends_with("MiB of counts, and 32 MiB is the limit"),
         "{problem}"
     );

@@ -55,7 +55,7 @@ enum Skipped {
     Histogram(DeserializeError),
     /// The histogram needs this many bytes of memory.
     #[error(
-        "the histogram has room for {} MiB of counts, and {} MiB is the limit",
+        "the histogram needs {} MiB of counts, and {} MiB is the limit",
         .0 >> 20,
         MAX_COUNTS_BYTES >> 20
     )]

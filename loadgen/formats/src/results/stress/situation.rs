@@ -41,9 +41,9 @@ impl Situation {
     /// Describes the situation in a line.
     pub const fn text(self) -> &'static str {
         match self {
-            Situation::IsolatedLeader => "the leader is cut off, replaced, and asked to read",
-            Situation::PausedLeader => "the leader is paused, replaced, and asked to read",
-            Situation::LaggingFollower => "a follower falls far behind, and then leads",
+            Situation::IsolatedLeader => "the leader is partitioned and deposed, then gets a read",
+            Situation::PausedLeader => "the leader is paused and deposed, then gets a read",
+            Situation::LaggingFollower => "a follower lags far behind, then becomes leader",
             Situation::KilledLeader => "the leader is killed and replaced",
             Situation::KilledCluster => "all replicas are killed, restarted and read",
         }

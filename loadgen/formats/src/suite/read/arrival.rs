@@ -31,7 +31,8 @@ fn keys(model: ArrivalModel) -> &'static [&'static str] {
 
 /// Reads the table. The path of a recording is relative to `directory`.
 pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Selection), Invalid> {
-    let table = item.table("a table, as [arrival] with model = \"closed\" and clients = 64")?;
+    let table =
+        item.table("a table, such as [arrival] with model = \"closed\" and clients = 64")?;
     let Some(model) = table.get("model") else {
         // Check for unknown keys first: if `model` is only misspelt, that error is more helpful.
         let mut known: Vec<&str> = vec!["model"];
@@ -42,11 +43,11 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
         }
         table.allow_only(&known)?;
         return Err(table.invalid(
-            "missing `model` in [arrival]: \"closed\" (clients that wait for answers), \
-             \"open\" (a rate) or \"trace\" (a recording)",
+            "missing `model` in [arrival]: \"closed\" (a fixed number of clients), \
+             \"open\" (an arrival rate) or \"trace\" (a recording)",
         ));
     };
-    let model = model.name("model of arrival")?;
+    let model = model.name("arrival model")?;
     check_keys(&table, model)?;
     let arrival = match model {
         ArrivalModel::Closed => closed(&table),
@@ -55,7 +56,7 @@ pub(super) fn arrival(item: &Item<'_>, directory: &Path) -> Result<(Arrival, Sel
     }?;
     let columns = Columns {
         names: table.read("columns", column_names)?.unwrap_or_default(),
-        date_order: table.read("date_order", |item| item.name("order of dates"))?,
+        date_order: table.read("date_order", |item| item.name("date order"))?,
     };
     let busiest = table.read("busiest", |item| item.duration(BUSIEST))?;
     Ok((arrival, Selection { columns, busiest }))
@@ -97,11 +98,11 @@ fn think(item: &Item<'_>) -> Result<Think, Invalid> {
     match item.choice(&["exponential", "uniform"], FORMS)? {
         ("exponential", mean) => Ok(Think::Exponential(mean.duration(times)?)),
         (_, range) => {
-            let [min, max] = range.pair("two times, as [\"1s\", \"3s\"]")?;
+            let [min, max] = range.pair("two durations, such as [\"1s\", \"3s\"]")?;
             let from = min.duration(Duration::ZERO..=MAX_DURATION)?;
             let to = max.duration(times)?;
             if from > to {
-                return Err(max.invalid("the shorter time comes first, as [\"1s\", \"3s\"]"));
+                return Err(max.invalid("the shorter time comes first, such as [\"1s\", \"3s\"]"));
             }
             Ok(Think::Uniform(from, to))
         }
@@ -125,13 +126,13 @@ fn open(table: &Table<'_>) -> Result<Arrival, Invalid> {
         (None, Some(item)) => self::stages(&item)?,
         (Some(_), Some(stages)) => {
             return Err(stages.invalid(
-                "an open arrival has a rate or stages, not both: a single rate is a stage \
+                "an open loop has a rate or stages, not both: a single rate is a stage \
                  without an end",
             ));
         }
         (None, None) => {
             return Err(table.invalid(
-                "an open arrival needs a rate, as rate = 2000, or [[arrival.stages]] with a \
+                "an open loop needs a rate, such as rate = 2000, or [[arrival.stages]] with a \
                  rate and `for` each",
             ));
         }
@@ -145,10 +146,10 @@ fn open(table: &Table<'_>) -> Result<Arrival, Invalid> {
 }
 
 fn rate(item: &Item<'_>) -> Result<f64, Invalid> {
-    let rate = item.number(0.0..=MAX_RATE, " a second")?;
+    let rate = item.number(0.0..=MAX_RATE, " ops/s")?;
     if rate > 0.0 && rate < MIN_RATE {
         return Err(item.invalid(format!(
-            "a rate of {rate} a second is too low: use 0, or at least {MIN_RATE}"
+            "a rate of {rate} ops/s is too low: use 0, or at least {MIN_RATE}"
         )));
     }
     // Adding zero turns -0.0 into 0.0.
@@ -160,7 +161,7 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
     let items = item.list(MAX_STAGES, EXAMPLE)?;
     let last = items.len() - 1;
     let stage = |(nth, item): (usize, &Item<'_>)| {
-        let table = item.table(&format!("tables, as {EXAMPLE}"))?;
+        let table = item.table(&format!("tables, such as {EXAMPLE}"))?;
         table.allow_only(&["rate", "to", "for"])?;
         let stage = Stage {
             rate: rate(&table.required("rate", "rate = 500")?)?,
@@ -172,13 +173,13 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
         }
         if nth != last {
             return Err(table.invalid(
-                "missing `for` in [[arrival.stages]], as for = \"5s\": only the last stage may \
+                "missing `for` in [[arrival.stages]], such as for = \"5s\": only the last stage may \
                  have no end",
             ));
         }
         match table.get("to") {
             Some(to) => Err(to.invalid(
-                "a stage with `to` needs a length, as \
+                "a stage with `to` needs a length, such as \
                  for = \"5s\"",
             )),
             None => Ok(stage),
@@ -189,13 +190,13 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
 
 fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
     let file = table.required("file", "file = \"day.csv\", relative to this file")?;
-    let text = file.text("a path, as \"day.csv\"")?;
+    let text = file.text("a path, such as \"day.csv\"")?;
     if text.is_empty() {
-        return Err(file.invalid("name the recording, as file = \"day.csv\""));
+        return Err(file.invalid("name the recording, such as file = \"day.csv\""));
     }
     // The path must also work in the resolved suite, which is written to another directory.
     let path = path::absolute(directory.join(text))
-        .map_err(|error| file.invalid(format!("cannot tell where {text:?} is: {error}")))?;
+        .map_err(|error| file.invalid(format!("cannot resolve the path {text:?}: {error}")))?;
     if path.to_str().is_none() {
         let message = "the directory's name is not UTF-8: the recording's path cannot be written to suite.toml";
         return Err(file.invalid(message));
@@ -211,11 +212,11 @@ fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {
 }
 
 fn column_names(item: &Item<'_>) -> Result<BTreeMap<Meaning, String>, Invalid> {
-    let table = item.table("a table, as { time = \"created\", room = \"room_id\" }")?;
+    let table = item.table("a table, such as { time = \"created\", room = \"room_id\" }")?;
     table.allow_only(<Meaning as strum::VariantNames>::VARIANTS)?;
     let names = table.items().map(|(meaning, name)| {
         let meaning = meaning.parse().expect("the key is one of the meanings");
-        let name = name.text("a column's name, as \"created\"")?;
+        let name = name.text("a column's name, such as \"created\"")?;
         Ok((meaning, name.to_owned()))
     });
     names.collect()

@@ -22,7 +22,7 @@ pub(super) fn faults(item: &Item<'_>) -> Result<Vec<Fault>, Invalid> {
 }
 
 fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
-    let table = item.table("tables, as [[faults]] with at, action and to")?;
+    let table = item.table("tables, such as [[faults]] with at, action and to")?;
     if let Some(kill) = table.get("kill") {
         return Err(kill.invalid(
             "a fault has no key `kill`: write action = \"kill\" and \
@@ -48,7 +48,7 @@ fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
     };
     match table.get("for") {
         Some(item) if fault.action == FaultAction::Restart => Err(item.invalid(
-            "a restart has no `for`: the replica is started again at once. To keep it down for a time, use a kill",
+            "a restart has no `for`: the replica restarts immediately. To keep it down for a time, use a kill",
         )),
         Some(item) if fault.action.changes_members() => {
             Err(item.invalid("a new replica stays, so there is no `for`"))

@@ -66,7 +66,7 @@ pub(super) fn workload(
     };
     let faults = table.read("faults", faults::faults)?.unwrap_or_default();
     let description = table.read("description", |item| {
-        item.text("text, as \"What it stands for\"")
+        item.text("a string, such as \"What it stands for\"")
     })?;
     let consistency = table.read("consistency", |item| item.name("consistency"))?;
     let targets = table.read("targets", |item| item.name("targets"))?;
@@ -96,7 +96,7 @@ pub(super) fn workload(
         faults,
     };
     if workload.measures_seen() && workload.operations.send.is_none() {
-        let why = "nobody sends a message that could be seen: add [operations.send]";
+        let why = "there are no messages to deliver: add [operations.send]";
         let item = table.get("listening").or_else(|| table.get("polling"));
         return Err(item.expect("one of them asks for it").invalid(why));
     }
@@ -111,7 +111,7 @@ fn refuse_recorded_tables(table: &Table<'_>) -> Result<(), Invalid> {
     for key in ["population", "operations", "polling", "listening"] {
         if let Some(item) = table.get(key) {
             return Err(item.invalid(format!(
-                "a trace has no [{key}]: who did what, and when, is in the recording"
+                "a trace has no [{key}]: the recording defines the users, operations and times"
             )));
         }
     }
@@ -137,18 +137,19 @@ fn population_and_operations(
     };
     if arrival.peak() == Some(0.0) {
         if table.get("polling").is_none() {
-            let message = "nothing would ever be due: a rate of 0 is for a workload with [polling]";
+            let message =
+                "no operation would be scheduled: a rate of 0 is for a workload with [polling]";
             return Err(error_at("arrival", message));
         }
     } else if operations == Operations::default() {
         let message = "name at least one operation (send, read, inbox, join, create-room), \
-                       as [operations.send]";
+                       such as [operations.send]";
         return Err(error_at("operations", message));
     }
     Ok((population, operations))
 }
 
-const SIZES: &str = "a size as 128 or \"1KiB\", { uniform = [32, 512] }, \
+const SIZES: &str = "a size, such as 128 or \"1KiB\", { uniform = [32, 512] }, \
                      { log-normal = { median = 90, sigma = 0.9, max = \"4KiB\" } } or \
                      { table = [[64, 60], [512, 40]] }";
 /// The reason for [`MESSAGE_BYTES`], for error messages.
@@ -158,7 +159,7 @@ fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid>
     match table.get("message_bytes") {
         Some(item) => message_sizes(&item),
         None if matches!(arrival, Arrival::Trace { .. }) => Ok(Sizes::Fixed(RECORDED_BYTES)),
-        None => Err(table.invalid("missing `message_bytes`: as message_bytes = 128")),
+        None => Err(table.invalid("missing `message_bytes`, such as message_bytes = 128")),
     }
 }
 
@@ -172,12 +173,12 @@ fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
     let (form, item) = item.choice(&["uniform", "log-normal", "table"], SIZES)?;
     match form {
         "uniform" => {
-            let [min, max] = item.pair("two sizes, as [32, 512]")?;
+            let [min, max] = item.pair("two sizes, such as [32, 512]")?;
             let from = min.bytes(MESSAGE_BYTES, WHY)?;
             let to = max.bytes(MESSAGE_BYTES, WHY)?;
             if from > to {
                 return Err(max.invalid(format!(
-                    "sizes from {from} to {to}: the smaller one comes first, as [32, 512]"
+                    "sizes from {from} to {to}: the smaller one comes first, such as [32, 512]"
                 )));
             }
             Ok(Sizes::Uniform(from, to))
@@ -200,7 +201,7 @@ fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
 }
 
 fn sizes_table(item: &Item<'_>) -> Result<Sizes, Invalid> {
-    const ROW: &str = "a size and its weight, as [512, 30]";
+    const ROW: &str = "a size and its weight, such as [512, 30]";
     let max_weight = f64::from(MAX_WEIGHT);
     let mut sizes: Vec<(usize, f64)> = Vec::new();
     for row in item.list(MAX_SIZES, "[[64, 60], [512, 40]]")? {

@@ -14,7 +14,7 @@ use crate::workload::{
 const DEFAULT_LIMIT: usize = 50;
 
 pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
-    let table = item.table("tables of operations, as [operations.send]")?;
+    let table = item.table("tables of operations, such as [operations.send]")?;
     let mut known = vec!["sequence"];
     known.extend(Kind::ALL.map(Kind::name));
     table.allow_only(&known)?;
@@ -27,7 +27,7 @@ pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {
     for kind in Kind::ALL {
         let item = table.get(kind.name());
         let settings = item
-            .map(|item| item.table("a table, as [operations.send]"))
+            .map(|item| item.table("a table, such as [operations.send]"))
             .transpose()?;
         if settings.is_some() || operations.sequence.contains(&kind) {
             add(&mut operations, kind, settings.as_ref())?;
@@ -49,7 +49,7 @@ fn sequence(item: &Item<'_>, table: &Table<'_>) -> Result<Vec<Kind>, Invalid> {
         };
         if !sequence.contains(&kind) {
             return Err(item.invalid(format!(
-                "[operations.{kind}] is not in the sequence, so it would never be done"
+                "[operations.{kind}] is not in the sequence, so it would never run"
             )));
         }
     }
@@ -71,7 +71,7 @@ fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Re
         Some(item) if !operations.sequence.is_empty() => {
             return Err(item.invalid(
                 "operations have weights or a sequence, not both: name one twice in the \
-                 sequence to have it done twice as often",
+                 sequence to run it twice as often",
             ));
         }
         Some(item) => item.count(
@@ -105,7 +105,7 @@ fn add(operations: &mut Operations, kind: Kind, table: Option<&Table<'_>>) -> Re
 }
 
 fn limit(item: &Item<'_>) -> Result<usize, Invalid> {
-    item.count(1..=MAX_LIMIT, " messages of a page")
+    item.count(1..=MAX_LIMIT, " messages per page")
 }
 
 pub(super) fn polling(
@@ -113,11 +113,11 @@ pub(super) fn polling(
     arrival: &Arrival,
     population: &Population,
 ) -> Result<Polling, Invalid> {
-    let table = item.table("a table, as [polling] with every = \"5s\"")?;
+    let table = item.table("a table, such as [polling] with every = \"5s\"")?;
     table.allow_only(&["every", "users", "limit", "catch_up", "seen"])?;
     if !matches!(arrival, Arrival::Open { .. }) {
         return Err(table.invalid(
-            "polling needs model = \"open\" in [arrival]: a closed loop has no set times (for \
+            "polling needs model = \"open\" in [arrival]: a closed loop has no schedule (for \
              polls alone, rate = 0)",
         ));
     }
@@ -134,14 +134,14 @@ pub(super) fn polling(
     let rate = polling.rate(population);
     if rate > MAX_RATE {
         return Err(every.invalid(format!(
-            "that would be {rate:.0} polls a second: {MAX_RATE} at most"
+            "that would be {rate:.0} polls/s: {MAX_RATE} at most"
         )));
     }
     Ok(polling)
 }
 
 pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<Listening, Invalid> {
-    let table = item.table("a table, as [listening] with on = \"followers\"")?;
+    let table = item.table("a table, such as [listening] with on = \"followers\"")?;
     table.allow_only(&["users", "on", "slow"])?;
     let users = table.read("users", |item| {
         item.count(1..=population.users, ": that is the number of users")
@@ -154,13 +154,13 @@ pub(super) fn listening(item: &Item<'_>, population: &Population) -> Result<List
     };
     if listening.users > *CONNECTIONS.end() {
         return Err(table.invalid(format!(
-            "{} users would listen, each on a socket of its own: set `users` to {} at most",
+            "{} users would subscribe, each on its own socket: set `users` to {} at most",
             listening.users,
             CONNECTIONS.end()
         )));
     }
     if listening.readers() == 0 {
-        return Err(table.invalid("no listener would read: take a lower share for `slow`"));
+        return Err(table.invalid("no subscriber would read: lower `slow`"));
     }
     Ok(listening)
 }

@@ -18,7 +18,7 @@ pub(in crate::suite) const PLACEHOLDER: Population = Population {
 };
 
 pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
-    let table = item.table("a table, as [population] with users, rooms and rooms_per_user")?;
+    let table = item.table("a table, such as [population] with users, rooms and rooms_per_user")?;
     table.allow_only(&[
         "users",
         "rooms",

@@ -14,7 +14,7 @@ const ALL: &str = "all";
 const MIN_RESPONSE: Duration = Duration::from_micros(1);
 
 pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<String, Slo>, Invalid> {
-    const FORM: &str = "tables by operation, as [slo.send] with response_p99 = \"20ms\"";
+    const FORM: &str = "tables by operation, such as [slo.send] with response_p99 = \"20ms\"";
     let table = item.table(FORM)?;
     let mut known = vec![ALL];
     known.extend(Kind::ALL.map(Kind::name));
@@ -52,7 +52,7 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
 
 /// Reads the goals of one operation.
 fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
-    let table = item.table("a table, as [slo.send] with response_p99 = \"20ms\"")?;
+    let table = item.table("a table, such as [slo.send] with response_p99 = \"20ms\"")?;
     let mut known: Vec<&str> = Slo::default().responses().map(|(name, _)| name).into();
     known.extend(["failed", "ok_per_s"]);
     table.allow_only(&known)?;
@@ -66,7 +66,7 @@ fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
         response_max: response("response_max")?,
         failed: table.read("failed", Item::share)?,
         ok_per_s: table.read("ok_per_s", |item| {
-            item.number(MIN_RATE..=MAX_RATE, " a second")
+            item.number(MIN_RATE..=MAX_RATE, " ops/s")
         })?,
     };
     if slo == Slo::default() {

@@ -105,13 +105,13 @@ pub(super) enum FieldError {
     Time(#[from] TimeError),
     #[error(transparent)]
     Operation(#[from] UnknownOperation),
-    #[error("it is empty: sends, reads and joins have a room")]
+    #[error("it is empty: sends, reads and joins need a room")]
     NoRoom,
     #[error("it has {0} bytes, and a name has at most {MAX_NAME_BYTES} (is a quote left open?)")]
     LongName(usize),
     #[error("it has more than {MAX_NAMES} different names")]
     TooManyNames,
-    #[error("{size} is out of range: {what} from {min} to {max}, or it is left empty")]
+    #[error("{size} is out of range: give {min} to {max} {what}, or leave it empty")]
     SizeOutOfRange {
         size: u64,
         /// What the size measures, in the words of the error message, such as "a send has bytes".

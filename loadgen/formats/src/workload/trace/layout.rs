@@ -53,7 +53,7 @@ enum ColumnProblem {
     #[error("there are two columns {0:?}: rename one")]
     SameName(String),
     #[error(
-        "both {1:?} and {2:?} could be the {0}: choose one, as with --columns {0}={name}",
+        "both {1:?} and {2:?} could be the {0}: choose one, for example with --columns {0}={name}",
         name = normal_name(.1)
     )]
     TwoCandidates(Meaning, String, String),

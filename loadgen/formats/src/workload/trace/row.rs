@@ -128,9 +128,9 @@ impl<'a> RowValues<'a> {
         let (what, default, min, max) = match kind {
             Kind::Send => {
                 let bytes = self.text(Meaning::Text).map_or(send_bytes, text_bytes);
-                ("a send has bytes", bytes, 0, MAX_SEND_BYTES)
+                ("bytes per send", bytes, 0, MAX_SEND_BYTES)
             }
-            Kind::Read | Kind::Inbox => ("a page has messages", DEFAULT_PAGE, 1, max_page),
+            Kind::Read | Kind::Inbox => ("messages per page", DEFAULT_PAGE, 1, max_page),
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
         let place = self.layout.place(Meaning::Size);

@@ -101,7 +101,7 @@ pub enum ColumnsError {
     #[error("{0:?} is not MEANING=NAME: write time=created,room=room_id")]
     NoPair(String),
     /// The word before `=` is unknown.
-    #[error("{0:?} is not a meaning of a column: there are {known}", known = Meaning::VARIANTS.join(", "))]
+    #[error("{0:?} is not a valid MEANING: use one of {known}", known = Meaning::VARIANTS.join(", "))]
     UnknownMeaning(String),
     /// A meaning has two names.
     #[error("{0} is given twice")]

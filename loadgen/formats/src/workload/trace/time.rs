@@ -61,7 +61,7 @@ pub(super) enum TimeError {
     )]
     Offset(String, f64),
     #[error(
-        "{0} may be .NET ticks or nanoseconds, and no other row settles that: save the times as dates or as Unix seconds. \
+        "{0} may be .NET ticks or nanoseconds, and no other row shows which: save the times as dates or as Unix seconds. \
          For ticks, these are TICKS / 10000000 - 62135596800"
     )]
     Ticks(String),
@@ -74,14 +74,12 @@ pub(super) enum TimeError {
     Rounded(String),
     /// The date order is ambiguous. The fields are the file's first time, and the orders that fit all dates.
     #[error(
-        "the date of {0:?} can be ambiguous, and no other row settles the order: choose {options}",
+        "the date of {0:?} is ambiguous, and no other row shows the order: choose {options}",
         options = .1.options()
     )]
     AmbiguousDate(String, Orders),
     /// The value's date order contradicts an earlier line, whose number is the second field.
-    #[error(
-        "{0:?} has another order of day, month and year than line {1}: write all dates in one way"
-    )]
+    #[error("{0:?} has another order of day, month and year than line {1}: use one date format")]
     OtherOrder(String, u64),
     #[error("{0:?} does not fit --date-order {1} ({words})", words = .1.in_words())]
     NotInOrder(String, DateOrder),
@@ -97,7 +95,7 @@ pub(super) enum TimeError {
     )]
     Unknown(String),
     /// The value's clock (the second field) differs from the first row's clock (the third field).
-    #[error("{0:?} is {1}, and the first row has {2}: write all times in one way")]
+    #[error("{0:?} is {1}, and the first row has {2}: use one time format")]
     OtherClock(String, Clock, Clock),
 }
 

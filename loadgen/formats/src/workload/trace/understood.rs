@@ -109,7 +109,7 @@ impl Understood {
             .span
             .min(ticks.map_or(length, Duration::from_nanos_u128));
         let length = duration_text(length);
-        let subject = format!("Only its busiest stretch of {length} is replayed. That");
+        let subject = format!("Only its busiest window of {length} is replayed. That");
         self.note(&subject, trace);
     }
 
@@ -169,10 +169,10 @@ impl Understood {
         if trace.raised > 0 {
             let raised = counted(trace.raised as usize, "message");
             lines.push(format!(
-                "Raised to {MIN_BODY_BYTES} bytes, which an id needs: {raised}."
+                "Padded to {MIN_BODY_BYTES} bytes to fit an id: {raised}."
             ));
         }
-        format!("\nWhat the file has\n  {}\n", lines.join("\n  "))
+        format!("\nRecording\n  {}\n", lines.join("\n  "))
     }
 
     /// Returns the ways in which the replay may differ from what the user expects.
@@ -226,7 +226,7 @@ impl Understood {
         };
         if let Some(unit) = coarse {
             warnings.push(format!(
-                "the times are whole {unit}s, so all operations of a {unit} are due at once"
+                "the times are whole {unit}s, so all operations of a {unit} are scheduled at once"
             ));
         }
         if self.may_be_cut_off {

@@ -23,7 +23,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     assert_eq!(read(&dir), (vec![(2, plain.clone())], vec![]));
     let error = dir.append_run(&[plain.clone()]).unwrap_err().to_string();
     assert!(
-        error.starts_with("runs.csv:1: it has other columns"),
+        error.starts_with("runs.csv:1: its columns differ"),
         "{error}"
     );
 
@@ -124,7 +124,7 @@ fn files_of_a_later_version_are_refused() {
     assert!(matches!(error, ResultsError::Newer { .. }));
     assert_eq!(
         error.to_string(),
-        "runs.csv:3: this is format version 2, and this program knows versions up to 1: a later \
+        "runs.csv:3: this is format version 2, but this binary supports versions up to 1: a later \
          telegraft wrote it"
     );
 

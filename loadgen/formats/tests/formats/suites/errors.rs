@@ -126,10 +126,10 @@ fn an_open_loop_needs_something_to_do() {
         let error = workload_error("mine", text.as_bytes());
         assert!(error.contains(part), "{error}");
     };
-    refused(base, "mine.toml:2: nothing would ever be due");
+    refused(base, "mine.toml:2: no operation would be scheduled");
     refused(
         &replaced(base, "rate = 0\n", ""),
-        "mine.toml:2: an open arrival needs a rate",
+        "mine.toml:2: an open loop needs a rate",
     );
     let polling = format!("{base}[polling]\nevery = \"1s\"\n");
     refused(
@@ -137,7 +137,7 @@ fn an_open_loop_needs_something_to_do() {
         "at least one operation",
     );
     let many = replaced(&polling, "users = 4", "users = 2000").replace("\"1s\"", "\"1ms\"");
-    refused(&many, "mine.toml:10: that would be 2000000 polls a second");
+    refused(&many, "mine.toml:10: that would be 2000000 polls/s");
     let stages = "[[arrival.stages]]\nrate = 1\nfor = \"1s\"\n".repeat(1001);
     refused(
         &replaced(base, "rate = 0\n", &stages),

@@ -302,5 +302,5 @@ fn a_workload_that_only_polls_cannot_have_a_rate() {
     let error = suite::load(path.to_str().unwrap(), &overrides)
         .unwrap_err()
         .to_string();
-    assert!(error.contains("nothing but poll"), "{error}");
+    assert!(error.contains("only polls"), "{error}");
 }

@@ -46,7 +46,7 @@ fn wrong_places_are_refused_with_their_line() {
         (
             "office = { cloud = \"75ms\" }",
             "",
-            ":5: the round trip between office and cloud is missing",
+            ":5: the RTT between office and cloud is missing",
         ),
         (
             "{ cloud",
@@ -57,7 +57,7 @@ fn wrong_places_are_refused_with_their_line() {
         (
             "\"75ms\"",
             "\"2s\"",
-            ":5: the round trip between office and cloud is 2s",
+            ":5: the RTT between office and cloud is 2s",
         ),
         (
             "{ cloud",
@@ -72,7 +72,7 @@ fn wrong_places_are_refused_with_their_line() {
         (
             "home-office-office",
             "home-office",
-            ":2: placement home-office does not suit 3 replicas",
+            ":2: placement home-office does not match 3 replicas",
         ),
         (
             "\"slow\"",
@@ -165,7 +165,7 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
         "Sao_Paulo West_Europe 175ms",
     ];
     assert_eq!(pairs(&places), means);
-    let warning = "the round trip takes 200 ms from West_Europe to Sao_Paulo, and 150 ms from Sao_Paulo to West_Europe: \
+    let warning = "the RTT is 200 ms from West_Europe to Sao_Paulo, and 150 ms from Sao_Paulo to West_Europe: \
                    both get the mean, 175 ms";
     assert_eq!(places.warnings().collect::<Vec<_>>(), [warning]);
     assert_eq!(pasted("", PUBLISHED).as_ref(), Ok(&places));
@@ -259,9 +259,12 @@ fn a_matrix_that_could_be_misread_is_refused() {
             "has 3 cells",
         ),
         ("\ta\tb\na\t\t1\nb\t1\nAll in µs\n", "the row \"All in µs\""),
-        (";a;b\na;;1,500\n", "from \"a\" to \"b\": the mark in 1,500"),
-        (",a,b\na,,-1\n", "\"-1\" is not a round trip"),
-        (",a,b\na,,inf\n", "\"inf\" is not a round trip"),
+        (
+            ";a;b\na;;1,500\n",
+            "from \"a\" to \"b\": 1,500 is ambiguous",
+        ),
+        (",a,b\na,,-1\n", "\"-1\" is not an RTT"),
+        (",a,b\na,,inf\n", "\"inf\" is not an RTT"),
         (",a,b\na,,1\na,,2\n", "from a to b is given twice"),
         (
             "RTT (s),a,b\na,,0.4\n",
@@ -275,7 +278,7 @@ fn a_matrix_that_could_be_misread_is_refused() {
             "MS Azure's pings, microseconds\n,a,b\na,,250\n",
             "250 is unclear, because the first cell or the caption may mean us:",
         ),
-        ("µs;a;b\na;;10.500\n", "the mark in 10.500"),
+        ("µs;a;b\na;;10.500\n", "10.500 is ambiguous"),
         ("a,b,c,d\nb,10\nc,20,30\nd,40,50,60\n", "has 2 cells"),
         (",a,b,c\nb,10,5\nc,20,30,5\n", "has 3 cells"),
         ("\ta\tb\tc\nx\t10\t30\n", "has 3 cells"),
@@ -292,10 +295,10 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ("a b\na 0 1\n", "must name the sites"),
         (
             "One-way latency (ms),a,b\na,,1\n",
-            "\"One-way latency (ms)\" speaks of one-way delays",
+            "\"One-way latency (ms)\" indicates one-way delays",
         ),
-        ("Table 2: RTT / 2\n,a,b\na,,1ms\n", "speaks of one-way"),
-        ("from,to,owd_ms\na,b,1\n", "speaks of one-way"),
+        ("Table 2: RTT / 2\n,a,b\na,,1ms\n", "indicates one-way"),
+        ("from,to,owd_ms\na,b,1\n", "indicates one-way"),
         ("Delays in ns-3\n,a,b\na,,40\n", "may mean ns: write (ms)"),
         ("As in Sec. 5\n,a,b\na,,40\n", "may mean s: write (ms)"),
         ("from,to,s\na,b,0.4\n", "may mean s:"),
@@ -313,9 +316,9 @@ fn a_matrix_that_could_be_misread_is_refused() {
         ),
         (
             ",a,b,c\na,0,1,2\nb,1,0,3\nc,lost,3,0\n",
-            "\"lost\" is not a round trip",
+            "\"lost\" is not an RTT",
         ),
-        ("a,b,lost\nb,a,2\n", "\"lost\" is not a round trip"),
+        ("a,b,lost\nb,a,2\n", "\"lost\" is not an RTT"),
         ("a,b,1\na,c\nb,c,2\n", "\"a,c\" is not a pair"),
     ] {
         let found = pasted("", matrix).unwrap_err();
@@ -347,7 +350,7 @@ fn the_outline_shows_the_round_trips_in_use() {
     let table = "round_trips = \'\'\'\nusec,a,b,c,d\na,,250,1500,9\nb,,,200,9\n\'\'\'";
     let outline = suite::outline(&load(&format!("workloads = ['small']\n{table}")).unwrap());
     let outline = outline.unwrap();
-    let expected = "Round trips in use\n  a – b: 0.25 ms\n  a – c: 1.5 ms\n  b – c: 0.2 ms\n\n";
+    let expected = "RTTs between sites\n  a – b: 0.25 ms\n  a – c: 1.5 ms\n  b – c: 0.2 ms\n\n";
     assert!(outline.contains(expected), "{outline}");
 }
 

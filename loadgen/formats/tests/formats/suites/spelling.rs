@@ -36,7 +36,7 @@ fn shares_may_be_percentages() {
     for text in ["0,1%", "%", "few"] {
         let error = failed(text).unwrap_err();
         assert!(
-            error.contains("takes a share, as 0.001 or \"0.1%\""),
+            error.contains("takes a fraction, such as 0.001 or \"0.1%\""),
             "{error}"
         );
     }

@@ -47,7 +47,10 @@ fn other_systems_can_have_a_slower_network_but_no_slower_disk() {
         ..ConditionOverrides::default()
     });
     let error = runs_of("peers", &slow).unwrap_err();
-    assert!(error.contains("etcd cannot have a slower disk"), "{error}");
+    assert!(
+        error.contains("etcd cannot simulate a slow disk"),
+        "{error}"
+    );
 }
 
 #[test]
