@@ -4,6 +4,7 @@ use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
 use crate::groups::group::Group;
+use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, capacities};
 use crate::lists::{distinct, grouped_by, join_filled, listed, present, text_if};
@@ -15,7 +16,7 @@ use crate::report::wording::cells::{heading, warning};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalised;
 
-const CAPTION: &str = "The highest rate that meets the SLO is the median of the searches.";
+const CAPTION: &str = "Each rate is the median over searches.";
 
 const COLUMNS: [Column; 4] = [
     Column::text("configuration", "configuration"),
@@ -52,9 +53,11 @@ impl<'a> Searched<'a> {
         });
         let slos = distinct(all.iter().map(Capacity::slo));
         let name = |capacity: &Capacity<'a>| {
-            let settings = keys
-                .iter()
-                .filter_map(|key| Some(key.phrase(&group(capacity)?)));
+            let settings = keys.iter().filter_map(|key| match key {
+                // The name is the id of a row.
+                Key::Of(Setting::Cpus) => Some(in_macro(Setting::Cpus, group(capacity)?.any())),
+                _ => Some(key.phrase(&group(capacity)?)),
+            });
             join_filled(
                 settings.chain([text_if(slos.len() > 1, capacity.slo())]),
                 ", ",
@@ -84,12 +87,12 @@ impl<'a> Searched<'a> {
 }
 
 fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
-    let met = |rate| format!("{} operations a second meet the SLO", all_digits(rate));
+    let met = |rate| format!("{} ops/s meet the SLO", all_digits(rate));
     let mut text = match (capacity.rate_per_s(), capacity.cap()) {
         _ if capacity.searches.is_empty() => {
             "the search stopped before it found a rate.".to_owned()
         }
-        (None, _) => "no rate could be judged.".to_owned(),
+        (None, _) => "the search was inconclusive.".to_owned(),
         (Some(0.0), _) => "no rate meets the SLO.".to_owned(),
         (Some(rate), None) => format!("up to {}.", met(rate)),
         (Some(rate), Some(cap)) => format!("at least {}; {cap}.", met(rate)),

@@ -14,16 +14,16 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-From the moment when a send was due until a member of its room has the message, by polling or by a subscription. Each \
-message counts once for each online member, over all trials together. *Never*: deliveries that had not happened at the \
-end of the run; they count as slower than all others. *Send*: the response time of the sends themselves.";
+Time from a send's scheduled start until a room member receives the message, by polling or subscription. There is one sample per \
+message and online member, pooled over trials. *Undelivered*: still pending at the end of the run; these rank as slowest. \
+*Send*: response time of the send itself.";
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("send_p50_ms", "send p50", "ms"),
     Column::number("deliveries", "deliveries", ""),
-    Column::number("never", "never", ""),
+    Column::number("never", "undelivered", ""),
     Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
     Column::text("trials", "trials"),
 ];
@@ -59,13 +59,13 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
             LatencyUs::None => None,
         };
         Some(match groups.len() {
-            1 => format!("{}, and the 99th percentile is {}", at(500)?, at(990)?),
+            1 => format!("{}, and p99 is {}", at(500)?, at(990)?),
             _ => format!("{} ({name})", at(500)?),
         })
     };
     let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
     let text = format!(
-        "From a send until a member has the message, the median is {}.",
+        "Median end-to-end delivery latency is {}.",
         listed(&medians, "and")
     );
     (!medians.is_empty()).then_some(text)
@@ -78,7 +78,7 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
     let never = sum(rows().map(|row| row.unfinished));
     (never > 0).then(|| {
         format!(
-            "{} of {} deliveries did not arrive in their run. Pollers that fall behind need catch_up = true.",
+            "{} of {} deliveries did not arrive before their run ended. Polling clients that fall behind need catch_up = true.",
             count(never),
             count(sum([never, sum(rows().map(|row| row.ok))].into_iter()))
         )

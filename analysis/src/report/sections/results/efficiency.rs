@@ -12,21 +12,19 @@ use crate::report::wording::context::Context;
 use crate::stats;
 
 const CAPTION: &str = "\
-*Per CPU-second*: successful operations for each second of processor time, which is summed over \
-all replicas. *Leader*: the leader's own processor time for an operation. *Log per message*: by how much a replica's log grows for each \
-message. *Messages per fdatasync*: how many messages share one sync. These two and the cores \
-are means over the trials.";
+*Per CPU-second*: successful operations per second of CPU time, summed over all replicas. *Leader CPU*: the leader's CPU time per \
+operation. *Log per message*: growth of one replica's log. Cores, log growth and messages per fdatasync are means over trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("ops_per_cpu_s", "per CPU-second", "ops"),
-    Column::interval("ops_per_cpu_s_95", "95 % interval", "ops"),
+    Column::interval("ops_per_cpu_s_95", "95 % CI", "ops"),
     Column::number("cluster_cpu_cores", "cluster CPU", "cores"),
     Column::number("generator_cpu_cores", "generator CPU", "cores"),
     Column::number("log_bytes_per_message", "log per message", "B"),
     Column::number("messages_per_fdatasync", "messages per fdatasync", ""),
-    Column::number("leader_cpu_us", "leader", "µs"),
+    Column::number("leader_cpu_us", "leader CPU", "µs"),
 ];
 
 /// The costs by workload and system.

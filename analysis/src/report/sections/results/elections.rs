@@ -6,8 +6,9 @@ use telegraft_formats::settings::Setting;
 use super::failover::{self, election_timeout};
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
+use crate::groups::id::in_macro;
 use crate::input::run::Run;
-use crate::lists::{distinct, listed, text_if};
+use crate::lists::{distinct, join_filled, listed, text_if};
 use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
@@ -16,14 +17,13 @@ use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::{self, counted, replicas};
 
 const CAPTION: &str = "\
-The time from the kill of the idle leader until another replica answers that it leads, over all trials whose audit has not failed. An \
-election that is not over at the *limit* has *no winner*, and counts as slower than all others (>limit). *Terms*: the mean number of \
-terms that an election began, if all had a winner; 1 means no split vote. *First write*: the median time until the first send was acknowledged. \
-*Precision*: Telegraft polls the replicas, so it can see a new leader late. In 99 % of the elections, this delay was at most the precision.";
+Time from killing the idle leader until another replica reports that it is leader, over all trials without a failed audit. An \
+election still undecided at the *limit* has *no winner*, and ranks as slowest (>limit). *Terms*: mean terms per election, if all \
+had a winner; 1 means no split vote. *First write*: median time to the first acknowledged send. *Polling error*: p99 of the \
+upper bound on the delay in detecting the new leader.";
 
 /// Follows the caption if a configuration has several trials.
-const TRIALS: &str =
-    " *Least–greatest*: the means of the single trials, each of which has a cluster of its own.";
+const TRIALS: &str = " *Min–max*: range of the per-trial means; each trial has its own cluster.";
 
 const COLUMNS: [Column; 13] = [
     Column::text("election_timeout", "timeout"),
@@ -31,13 +31,13 @@ const COLUMNS: [Column; 13] = [
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("mean_ms", "mean", "ms"),
-    Column::interval("mean_trials_ms", "least–greatest", "ms"),
+    Column::interval("mean_trials_ms", "min–max", "ms"),
     Column::number("max_ms", "max", "ms"),
     Column::number("terms", "terms", ""),
     Column::number("first_write_p50_ms", "first write", "ms"),
     Column::number("unended", "no winner", ""),
     Column::number("limit_ms", "limit", "ms"),
-    Column::number("uncertainty_ms", "precision", "ms"),
+    Column::number("uncertainty_ms", "polling error", "ms"),
     Column::text("trials", "trials"),
 ];
 
@@ -150,11 +150,16 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     };
     let mut groups = context.select(|group| !rows(group).is_empty());
     groups.sort_by_key(|group| timeout(group));
+    // A label is the id of a row.
+    let id = |setting: Setting, row: &RunLine| match setting {
+        Setting::Cpus | Setting::Rate => in_macro(setting, row),
+        _ => setting.phrase(row),
+    };
     let label = |group: &Group<'_>| {
         // Labels name the settings in which a group differs from the last one, which serves as the reference.
         let with_last = [group.any(), groups[groups.len() - 1].any()];
         let all = groups.iter().copied();
-        let mut parts = differences(group, all, |it| it.varies(with_last), Setting::phrase);
+        let mut parts = differences(group, all, |it| it.varies(with_last), id);
         parts.extend((!context.is_subject(group)).then(|| group.any().system.to_string()));
         if parts.is_empty() {
             range(group)
@@ -208,22 +213,19 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let unended = match all.iter().map(Elections::unended).sum() {
         0 => String::new(),
         unended => format!(
-            " {} of {} had no winner within {} limit.",
+            " {} of {} had no winner within the time limit.",
             count(unended),
             counted(all.iter().map(|it| it.rows.len()).sum(), "election"),
-            if unended == 1 { "its" } else { "their" }
         ),
     };
     let conditions = Setting::further()
-        .filter(|it| it.is_condition() && it.is_unusual(last.any()) && is_shared(*it));
-    let conditions: Vec<String> = conditions
-        .map(|it| phrases::setting(it, last.any()))
-        .collect();
-    let with = phrases::with_clause(&conditions);
-    let of = format!(" of {}", replicas(context, last));
-    let of = text_if(is_shared(Setting::Replicas), of);
+        .filter(|it| it.is_condition() && it.is_unusual(last.any()) && is_shared(*it))
+        .map(|it| phrases::setting(it, last.any()));
+    let size = text_if(is_shared(Setting::Replicas), replicas(context, last));
+    let setup = join_filled([size].into_iter().chain(conditions), ", ");
+    let setup = text_if(!setup.is_empty(), format!(" ({setup})"));
     Some(format!(
-        "After a kill of the leader{of}{with}, the median election takes {}.{unended}",
+        "After a leader crash{setup}, the median election takes {}.{unended}",
         clauses.join("; ")
     ))
 }
@@ -242,7 +244,7 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     let (many, few) = (narrow.mean_terms()?, wide.mean_terms()?);
     (width(&narrow) < width(&wide) && many >= few + CLEARLY_MORE_TERMS).then(|| {
         format!(
-            "A narrow range lets several replicas campaign at once, which splits the votes: an election takes {} terms with {}, and {} with {}.",
+            "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
             sig3(many), narrow.label, sig3(few), wide.label
         )
     })
@@ -284,9 +286,9 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
     });
     let bound = text_if(failover::unended(loaded) > 0, "over ");
     Some(format!(
-        "The outage of {bound}{outage} ms comes from another experiment. There a fresh cluster of {}{own_timeout} is under load and \
-         has one fault, and the time ends when a write succeeds. Here an idle cluster of {} loses its leader again and again, and \
-         the time ends when another replica leads. That figure is a mean, and those here are medians.{terms}",
+        "The outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
+         fresh, loaded cluster of {}{own_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
+         and end when a new leader is elected.{terms}",
         cluster(loaded),
         cluster(idle.group)
     ))
@@ -342,8 +344,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         limit_ms: it.limit_ms(),
     };
     let series: Vec<Series> = measured(context).iter().map(series).collect();
-    let heading = heading("elections", "Time to replace a killed leader");
-    let what =
-        "The share of the elections that had ended after each time, for each election timeout.";
+    let heading = heading("elections", "Leader election time");
+    let what = "Cumulative distribution for each election timeout.";
     (!series.is_empty()).then(|| Figure::from_plot(cumulative::draw(&heading, &series), what))
 }

@@ -19,17 +19,16 @@ use crate::report::wording::varied::Varied;
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str =
-    "The longest time without a successful write after a fault, as the clients saw it.";
-const PLOT_CAPTION: &str =
-    "The longest time without a successful write, as the mean of the trials.";
-const PLOT_AXIS: &str = "time without a write (ms)";
+    "The longest time without a successful write after a fault, measured at the clients.";
+const PLOT_CAPTION: &str = "The longest time without a successful write (mean over trials).";
+const PLOT_AXIS: &str = "write outage (ms)";
 
 /// Follows the caption if writes continued in a trial.
 const OUTAGES: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault.";
 
 /// Follows the caption if the results have this column.
-const NEW_LEADER: &str = " *New leader*: the mean time from the fault until another replica was first seen to lead. Status polls \
-    may see that only after writes have resumed.";
+const NEW_LEADER: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
+    writes have resumed.";
 
 /// A sentence lists the outages of at most this many configurations. For more, it gives the shortest and the longest.
 const MAX_LISTED: usize = 8;
@@ -39,26 +38,24 @@ const LONGER_THAN_ELECTION: f64 = 1.5;
 
 /// Follows the caption if the results have such a time.
 const BOUNDS: &str =
-    " A time with > is a lower bound: in the *unended* trials, writes never succeeded again.";
+    " A time with > is a lower bound: in the *unrecovered* trials, writes never resumed.";
 
 /// Follows the caption if the results have these columns.
-const TIMEOUTS: &str = " \
-*Election timeout*: how long a replica waits without a leader before it starts an election. *Attempt limit*: how \
-long a client waits for an answer before it tries again. A leader that hangs or is cut off can stop writes for that long, \
-however soon another is elected.";
+const TIMEOUTS: &str = " *Retry timeout*: how long a client waits for a response before it retries. A hung or partitioned leader can \
+    block writes that long, even after a new one is elected.";
 
 const COLUMNS: [Column; 12] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("failover_ms", "mean", "ms"),
-    Column::interval("failover_95_ms", "95 % interval", "ms"),
-    Column::interval("failover_trials_ms", "least–greatest", "ms"),
+    Column::interval("failover_95_ms", "95 % CI", "ms"),
+    Column::interval("failover_trials_ms", "min–max", "ms"),
     Column::interval("election_timeout_ms", "election timeout", "ms"),
-    Column::number("attempt_limit_ms", "attempt limit", "ms"),
+    Column::number("attempt_limit_ms", "retry timeout", "ms"),
     Column::text("trials", "trials"),
-    Column::number("unended", "unended", ""),
+    Column::number("unended", "unrecovered", ""),
     Column::number("new_leader_ms", "new leader", "ms"),
-    Column::number("gap_before_fault_ms", "before the fault", "ms"),
+    Column::number("gap_before_fault_ms", "gap before fault", "ms"),
     Column::number("outages", "outages", ""),
 ];
 
@@ -132,18 +129,22 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     side_by_side(context, &groups)
 }
 
-/// Describes the faults as far as the files name them, for example `a kill of the leader`.
+/// Describes the faults as far as the files name them, for example `a leader crash`.
 pub(crate) fn faults(group: &Group<'_>) -> String {
     let each = fault_names(group).into_iter().map(|it| format!("a {it}"));
     listed(each, "or")
 }
 
-/// Returns the kinds of faults without articles, for example `kill of the leader`.
+/// Returns the kinds of faults without articles, for example `leader crash`.
 fn fault_names(group: &Group<'_>) -> Vec<String> {
     let events = group.counted.iter().flat_map(|run| &run.events);
     // Events that end a fault have no detail.
     let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
-    let known = distinct(faults.map(|it| format!("{} of the {}", it.event, it.detail)));
+    let known = distinct(faults.map(|it| match it.event.known() {
+        Some(EventKind::Kill) => format!("{} crash", it.detail),
+        Some(EventKind::Replace) => format!("{} replacement", it.detail),
+        _ => format!("{} of the {}", it.event, it.detail),
+    }));
     if known.is_empty() {
         vec!["fault".to_owned()]
     } else {
@@ -210,19 +211,19 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             return sentence(context, group).map(Text::plain);
         }
         let trials = match (by_trial.len(), unended(group)) {
-            (1, _) => "in one trial".to_owned(),
+            (1, _) => "in 1 trial".to_owned(),
             (n, 0) => format!(
-                "on average, and for {} ms in the worst of {n} trials",
+                "on average, and {} ms in the worst of {n} trials",
                 sig3(longest)
             ),
             (n, unended) => {
-                format!("on average. In {unended} of {n} trials, writes never succeeded again")
+                format!("on average. In {unended} of {n} trials, writes never resumed")
             }
         };
         let load = [Setting::Rate, Setting::Clients, Setting::MessageBytes];
         let said = context.constant(group, &load);
         Some(Text::plain(format!(
-            "After {} ({}), the clients of {}{} had no successful write for {}{} ms {trials}.{}",
+            "After {} ({}), the write outage on {}{} was {}{} ms {trials}.{}",
             faults(group),
             group.any().workload,
             replicas(context, group),
@@ -289,7 +290,7 @@ pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     }
     let bound = if unended(group) > 0 { "over" } else { "about" };
     Some(format!(
-        "After {fault}, clients see an outage of {bound} {ms} ms.{}",
+        "After {fault}, writes are unavailable for {bound} {ms} ms.{}",
         new_leader(group)
     ))
 }
@@ -345,7 +346,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         time = format!("{range} ms, {time} on average");
     }
     let timeout = election_timeout(group.any()).map_or(String::new(), |text| format!(" ({text})"));
-    let text = format!("After {fault}, clients of {cluster} saw an outage of {time}{timeout}");
+    let text = format!("After {fault}, the write outage on {cluster} was {time}{timeout}");
     Some(ended(context, &text, group) + &explanation(group))
 }
 
@@ -384,7 +385,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
         let [min, max] = [&sorted[0], &sorted[sorted.len() - 1]].map(item);
         format!("between {min} and {max}")
     };
-    let text = format!("After {fault}, the clients' outage was {times}");
+    let text = format!("After {fault}, the write outage was {times}");
     let wait = groups.iter().find_map(|group| client_limit(group));
     let text = if only_systems_differ {
         ended(context, &text, first)
@@ -407,7 +408,7 @@ fn explanation(group: &Group<'_>) -> String {
 }
 
 fn new_leader(group: &Group<'_>) -> String {
-    let sentence = |ms| format!(" A new leader was first seen after {} ms.", sig3(ms));
+    let sentence = |ms| format!(" A new leader was detected after {} ms.", sig3(ms));
     early_leader_ms(group).map_or(String::new(), sentence)
 }
 
@@ -422,7 +423,7 @@ fn client_limit(group: &Group<'_>) -> Option<String> {
     let is_reached = by_trial(group).iter().any(|ms| *ms >= 0.9 * limit as f64);
     (may_hang && (is_reached || early_leader_ms(group).is_some())).then(|| {
         format!(
-            " Clients wait up to {} ms at a replica that hangs, even if another one already leads.",
+            " Clients wait up to {} ms for an unresponsive replica, even after a new leader is elected.",
             count(limit)
         )
     })
@@ -435,8 +436,8 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         curves.retain(|curve| curve.iter().filter_map(|group| outage_ms(group)).count() > 1);
         let texts = [
             "failover",
-            "Time without writes",
-            "Time without writes after a fault",
+            "Write outage",
+            "Write outage after a fault",
             PLOT_CAPTION,
         ];
         metric_along(context, varied.setting, curves, texts, PLOT_AXIS, point)
@@ -489,14 +490,14 @@ fn by_system(context: &Context<'_>) -> Option<Figure> {
     };
     let timeouts = distinct(rows().filter_map(|row| {
         let limit = row.attempt_limit_ms.map_or(String::new(), |ms| {
-            format!(", attempt limit {} ms", count(ms))
+            format!(", retry timeout {} ms", count(ms))
         });
         let timeout = election_timeout(row)?;
         Some(format!(" {}: {timeout}{limit}.", row.system))
     }));
     let input = sweep::Sweep {
-        heading: heading("failover-system", "Time without writes by system"),
-        what: "Time without writes after a fault by system".to_owned(),
+        heading: heading("failover-system", "Write outage by system"),
+        what: "Write outage after a fault by system".to_owned(),
         axis: "system".to_owned(),
         bars: true,
         series: vec![(String::new(), facets.colour(firsts.first()?, 0))],

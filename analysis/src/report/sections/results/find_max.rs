@@ -19,9 +19,8 @@ use crate::report::wording::cells::{self, heading, latency_in_plot, numbered};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Each probe offers one rate and measures the response times of all operations together. An \
-invalid probe says nothing about the cluster: it missed the service level, but the generator \
-could not keep up either.";
+Each probe offers one rate; percentiles cover all operations. An invalid probe is inconclusive: it missed the SLO, but the \
+load generator could not keep up either.";
 
 const COLUMNS: [Column; 3] = [
     Column::text("directory", "directory").page_only(),
@@ -91,7 +90,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
             numbered("offered-load", nth),
             format!("Search for the highest rate{place}"),
         );
-        let what = "Each mark is one probe. A probe below the limit fails if it misses another goal, or falls behind its rate.";
+        let what = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
         Figure::from_plot(search::draw(&heading, &probes), what)
     };
     Searched::new(context)
@@ -115,7 +114,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     columns.push(Column::text("configuration", "configuration"));
     columns.push(Column::text("search", "search"));
     columns.push(Column::text("meets_slo", "meets SLO"));
-    columns.push(Column::text("why", "why not"));
+    columns.push(Column::text("why", "reason"));
     let mut table = context.table(TableId::FindMax, CAPTION, &groups, &columns);
     for (name, capacity) in Searched::new(context).named {
         let searches = searches::split(&capacity.source.probes);

@@ -20,11 +20,11 @@ use crate::report::wording::facets::Facets;
 use crate::report::wording::{english, phrases, trials};
 
 const CAPTION: &str = "\
-*Network and disk alone*: a round trip to the nearest followers that complete a majority, and their sync. The disk's \
-own time is that of an fdatasync that overwrites, as the log's do, before the first run. With several clients, a send also waits for those of others.";
+*Lower bound*: a round trip to the nearest followers that complete a majority, plus their fsync. Disk latency was measured before \
+the first run, as an overwrite with fdatasync, like the log's. With several clients, sends also queue behind each other.";
 
 const ON_HOSTS: &str =
-    " On hosts, the floor includes the measured round trips, as if the best-placed replica led.";
+    " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";
 
 /// The conditions that a series of the plot may differ in, with its name.
 const VARIED: [(&str, &[Setting]); 2] = [
@@ -123,8 +123,8 @@ fn table_of(
         Column::text("workload", "workload"),
         Column::text("system", "system"),
         Column::text("clients", "clients"),
-        Column::number("floor_ms", "network and disk alone", "ms"),
-        Column::number("p50_ms", "p50 of sends", "ms"),
+        Column::number("floor_ms", "lower bound", "ms"),
+        Column::number("p50_ms", "send p50", "ms"),
         Column::number("ratio", "ratio", ""),
         Column::number("above_ms", "difference", "ms"),
     ];
@@ -170,7 +170,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let change = english::change(&[Setting::Rtt], far.any(), near.any());
         let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
         let who = phrases::replicas(context, far);
-        let text = format!("{change}, the median send takes {slow} instead of {fast} ms on {who}");
+        let text = format!("{change}, median send latency is {slow} instead of {fast} ms on {who}");
         return Some(phrases::ended_with_load(
             context,
             &text,
@@ -191,7 +191,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         least => span([least, above.max], sig3)?,
     };
     Some(format!(
-        "With a single client, a send takes {more} ms more than the round trip and the sync that it needs."
+        "With 1 client, median send latency is {more} ms above the lower bound (RTT plus fsync)."
     ))
 }
 
@@ -225,9 +225,12 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         points,
     });
     let series: Vec<_> = series.collect();
-    let what = "Sends of all trials. The dashed line is what a round trip and a sync take alone.";
+    let what = "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).";
     let figure = |(nth, series): (usize, &[plots::floor::Series])| {
-        let heading = heading(numbered("floor", nth), "Sends on slower networks and disks");
+        let heading = heading(
+            numbered("floor", nth),
+            "Sends with added network and disk latency",
+        );
         let plot = plots::floor::draw(&heading, series);
         Figure::from_plot(plot, what).noting(trials::in_caption(&bases))
     };

@@ -13,20 +13,20 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Response times of sends while the cluster has additional work. p50 and p99 are medians over the seconds with this work \
-alone. The ratios compare it with no additional work, before the cluster has more replicas.";
+Send latency during maintenance tasks. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
+relative to the windows without a task, before the cluster grew.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
-    Column::text("meanwhile", "meanwhile"),
-    Column::number("entries", "entries in the log", ""),
-    Column::number("took_s", "it took", "s"),
+    Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
+    Column::number("entries", "log entries", ""),
+    Column::number("took_s", "duration", "s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("p99_ratio", "p99 ratio", "×"),
     Column::number("p50_ratio", "p50 ratio", "×"),
-    Column::number("worst_p99_ms", "p99 of the worst second", "ms"),
+    Column::number("worst_p99_ms", "max per-second p99", "ms"),
 ];
 
 /// Additional work that the cluster does during the load.
@@ -198,7 +198,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     }
     let ratio = sig3(ratios.into_iter().reduce(f64::max)?);
     let mut text = format!(
-        "While a new replica catches up, a typical second has up to {ratio} times the usual p99"
+        "While a new replica catches up, the median per-second p99 is up to {ratio} times its baseline"
     );
     if let Some(longest) = restarts.into_iter().reduce(f64::max) {
         text += &format!("; a restart takes up to {} s", sig3(longest));
@@ -219,8 +219,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         );
         let mut times = Vec::new();
         for (task, what) in [
-            (Task::Restart, "a follower serves again after"),
-            (Task::Join, "a new replica votes after"),
+            (Task::Restart, "a restarted follower is ready after"),
+            (Task::Join, "a new replica becomes a voter after"),
             (Task::Replace, "a replica is replaced after"),
         ] {
             if let Some(took) = measured(run, Some(task)).and_then(|measured| measured.took_s) {
@@ -233,7 +233,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         for task in [Task::Checkpoint, Task::Join, Task::Replace] {
             if let Some(measured) = measured(run, Some(task)) {
                 text += &format!(
-                    ". While {task}, sends have {} times their usual p50 and {} times their usual p99",
+                    ". While {task}, send latency is {} times its baseline at p50 and {} times at p99",
                     sig3(measured.p50_ms / usual.p50_ms),
                     sig3(measured.p99_ms / usual.p99_ms)
                 );

@@ -15,17 +15,17 @@ use crate::input::op::SEND;
 use crate::input::run::Run;
 use crate::lists::{distinct, grouped_by_fit, listed};
 use crate::number::{all_digits, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
 use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::english::place;
 use crate::report::wording::phrases;
 
 const CAPTION: &str = "\
-The *floor* is the time that network and disks take alone. It has the client's way to its replica, and the way on to the \
-leader. A send then waits for the syncs of the fastest majority, and a linearizable read for the answers of the nearest one. \
-A lease saves these answers only at the leader. A local read waits for no other replica. *Slowest replica*: the computed time \
-until the last replica has stored a send.";
+The *lower bound* counts only network and disk time, including the hops from the client to its replica and on to the leader. \
+A send then waits for fsync on the fastest majority, and a linearizable read for a round trip to the nearest majority. \
+A lease saves that round trip only at the leader. A local read waits for no other replica. *Slowest replica*: computed time \
+until all replicas have stored a send.";
 
 /// One operation of a configuration with places.
 struct Row<'c, 'a> {
@@ -104,13 +104,13 @@ impl<'c, 'a> Row<'c, 'a> {
         }
     }
 
-    /// Describes all replicas: `virginia, ohio (syncs of 50 ms), tokyo`.
-    fn replicas(&self, site_name: fn(&str) -> String) -> String {
+    /// Describes all replicas: `virginia, ohio (fsync 50 ms), tokyo`.
+    fn replicas(&self, site_name: fn(&str) -> String, disk: &str) -> String {
         let named =
             (1..=self.group.any().replicas as u64).map(|id| match self.places.slow_disk() {
                 Some((slow, time)) if slow == id => {
                     format!(
-                        "{} (syncs of {} ms)",
+                        "{} ({disk} {} ms)",
                         self.replica(id, site_name),
                         all_digits(to_ms(time))
                     )
@@ -165,7 +165,7 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
         let found = difference(worst.group, base.group, SEND, Metric::P50)?;
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
         Some(format!(
-            "With the worst far or slow minority, the median of a send is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
+            "With a distant or slow minority, median send latency in the worst case is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
             phrases::latency(found),
             phrases::limits(&[found]),
             sig3(base.p50_ms),
@@ -182,13 +182,16 @@ fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
         set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
         let from = match set[0].places.clients() {
             Some(site) => format!("in {}", place(site)),
-            None => "beside its replica".to_owned(),
+            None => "co-located with its replica".to_owned(),
         };
         let site = |row: &Row<'_, '_>| {
             let leader = row.replica(row.places.leader(), place);
             format!("with the leader in {leader}")
         };
-        format!("For a send, a client {from} waits {}.", medians(&set, site))
+        format!(
+            "For a client {from}, median send latency is {}.",
+            medians(&set, site)
+        )
     };
     let sets = compared(rows, Kind::Send, &[Setting::LeaderSite], |_, _| true);
     sets.into_iter().map(sentence).collect()
@@ -204,13 +207,13 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
             format!("the leader in {leader}")
         } else {
             format!(
-                "the follower in {}, whose leader is in {leader},",
+                "the follower in {} (leader in {leader})",
                 first.replica(first.entry, place)
             )
         };
         let waits = medians(&set, |row| format!("for a {}", row.operation()));
         Some(format!(
-            "A client in {} that asks {at} waits {waits}.",
+            "From a client in {} to {at}, median latency is {waits}.",
             place(first.places.clients()?)
         ))
     };
@@ -224,7 +227,7 @@ fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
     let above = alone.map(|row| row.p50_ms - row.floor_ms);
     let most = sig3(above.reduce(f64::max)?.max(0.0));
     Some(format!(
-        "A single client's median is at most {most} ms above the time that network and disks take alone."
+        "With 1 client, median latency is at most {most} ms above the lower bound set by network and disk."
     ))
 }
 
@@ -254,7 +257,7 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
     });
     let warning = |run: &&Run| {
         Text::plain(format!(
-            "In {}, the leader was not in its place for the whole measured time. The table leaves this configuration out.",
+            "In {}, the requested replica did not stay leader throughout the measurement, so the table omits this configuration.",
             run.name
         ))
     };
@@ -278,10 +281,10 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
         Column::text("replicas", "replicas"),
         Column::text("leader", "leader"),
         Column::text("clients", "clients"),
-        Column::text("entry", "talk to"),
-        Column::number("floor_ms", "floor", "ms"),
+        Column::text("entry", "connect to"),
+        Column::number("floor_ms", "lower bound", "ms"),
         Column::number("p50_ms", "p50", "ms"),
-        Column::number("above_ms", "above", "ms"),
+        Column::number("above_ms", "above bound", "ms"),
         Column::number("slowest_ms", "slowest replica", "ms"),
     ];
     let rows = rows(context);
@@ -296,18 +299,21 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     }));
     let mut caption = CAPTION.to_owned();
     if !pairs.is_empty() {
-        caption += &format!(" Round trips: {}.", pairs.join(", "));
+        caption += &format!(" RTTs: {}.", pairs.join(", "));
     }
     let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
+    let mut labels = Vec::new();
     for row in &rows {
+        let [id, label] = ["syncs of", "fsync"].map(|it| interned(row.replicas(site_name, it)));
+        labels.push((id, label));
         let site = row
             .places
             .clients()
             .map(|site| format!(" in {}", site_name(site)));
         table.row(vec![
             Cell::text(row.operation()),
-            Cell::text(row.replicas(site_name)),
+            Cell::text(id),
             Cell::text(row.replica(row.places.leader(), site_name)),
             Cell::text(row.group.any().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry, site_name)),
@@ -317,5 +323,6 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
             Cell::number((row.kind == Kind::Send).then(|| to_ms(row.slowest))),
         ]);
     }
+    table.columns[1].labels = labels.leak();
     table.without_empty_columns()
 }

@@ -59,22 +59,22 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         )
     });
     let plot = sweep::draw(&sweep::Sweep {
-        heading: heading("cost-replicas", "What more replicas cost"),
+        heading: heading("cost-replicas", "Cost of replication"),
         what: "Relative throughput by number of replicas".to_owned(),
         axis: "replicas".to_owned(),
         places: sizes.iter().map(usize::to_string).collect(),
         numbers: sizes.iter().map(|size| *size as f64).collect(),
         series: series.collect(),
         quantities: vec![Quantity {
-            axis: "throughput ratio".to_owned(),
+            axis: "relative throughput".to_owned(),
             points: points.collect(),
             ..Quantity::default()
         }],
         ..sweep::Sweep::default()
     });
-    let what = "Each curve is divided by the throughput of its smallest cluster.";
+    let what = "Each curve is normalized to its smallest cluster.";
     let note = Text::plain(format!(
-        " A share for each replica imitates a slow machine for each. The workload is {}.",
+        " A CPU limit emulates one slow machine per replica. The workload is {}.",
         first.any().workload
     ));
     Some(Figure::from_plot(plot, what).noting(note.then(trials::in_caption(&curves.concat()))))

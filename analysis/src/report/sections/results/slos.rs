@@ -6,6 +6,7 @@ use crate::input::run::Run;
 use crate::lists::distinct;
 use crate::report::document::{MARK, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::phrases::counted;
 
 /// The verdict on a configuration whose workload has SLOs.
 pub(crate) struct Judged<'c, 'a> {
@@ -43,10 +44,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         .into_iter()
         .partition(|it| it.misses.is_empty());
     let sentences = missed.iter().map(|it| {
-        let trials = match it.trials {
-            1 => "one trial".to_owned(),
-            trials => format!("{trials} trials"),
-        };
+        let trials = counted(it.trials, "trial");
         format!(
             "{MARK} {}: {} missed an SLO in {trials}: {}.",
             it.group.any().workload,

@@ -11,18 +11,17 @@ use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Mean times over all writes of the trials. *Queue*: from the arrival in the leader's \
-mailbox to the proposal. *Commit*: until a majority has the entry. *Apply*: until the leader has \
-applied it. *Own log write*: one append to the leader's own log, which may carry many writes; it \
-is part of the commit time. *Commit p99*: the 99th percentile in the best and the worst trial, estimated from coarse buckets. \
-The rest of the response time is spent in HTTP and waiting for a processor.";
+Means over all writes. *Queue*: from arrival in the leader's mailbox to the proposal. *Commit*: until a majority has the entry. \
+*Apply*: until the leader has applied it. *Leader's log write*: one append, which may batch many writes; it is part of the commit \
+time. *Commit p99*: range over trials, estimated from coarse buckets. The rest of the response time is spent in HTTP and \
+waiting for a CPU.";
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("queue_mean_ms", "queue", "ms"),
     Column::number("commit_mean_ms", "commit", "ms"),
-    Column::number("log_write_mean_ms", "own log write", "ms"),
+    Column::number("log_write_mean_ms", "leader's log write", "ms"),
     Column::number("apply_mean_ms", "apply", "ms"),
     Column::interval("commit_p99_ms", "commit p99", "ms"),
 ];

@@ -19,14 +19,13 @@ use crate::report::wording::phrases::{self, PER_SECOND, main_op, mix};
 use crate::report::wording::trials;
 
 const CAPTION: &str = "\
-*Synced*: whether a write is on the disks before the client is told of it. One client wrote, and the disk's flushes were \
-counted; *unknown* if the counts do not tell. *Not used here*: what these runs do without, although the system may offer it: an \
-*order* of a room's messages, that a message is there only *once* if it is sent again after an error, or *fresh reads* that see \
-every acknowledged message. A *ratio* divides the throughput by that of the row that it is *compared with*";
+*Durable*: whether a write is on disk before it is acknowledged, checked by counting disk flushes with 1 client; *unknown* if \
+the count is inconclusive. *Guarantees not used* in these runs, although the system may offer them: message *order* within a room, \
+deduplication of retries (*once*), or *fresh reads* that see every acknowledged message. *Ratio*: throughput relative to the \
+*baseline* row";
 
 /// Follows rates that have no trial in common.
-const APART: &str =
-    " The systems did not take turns, so a change of the machine may explain the difference.";
+const APART: &str = " Trials were not interleaved, so machine drift may explain the difference.";
 
 /// The fewest flushes for each write of a system that syncs first.
 pub(crate) const SYNCED: f64 = 0.9;
@@ -135,7 +134,7 @@ fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     rates.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
     rates.get(1)?;
     let clause = |(nth, (name, rate)): (usize, &(String, Number))| match nth {
-        0 => format!("{name} handles {rate}{PER_SECOND}"),
+        0 => format!("{name} reaches {rate}{PER_SECOND}"),
         _ => format!("{name} {rate}"),
     };
     let mut load = phrases::load(context, groups[0], &[]);
@@ -154,16 +153,16 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("workload", "workload"),
         Column::text("system", "system"),
-        Column::number("ops_per_s", "operations/s", ""),
-        Column::interval("ops_per_s_95", "95 % interval", ""),
+        Column::number("ops_per_s", "ops/s", ""),
+        Column::interval("ops_per_s_95", "95 % CI", ""),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
-        Column::text("synced", "synced"),
-        Column::text("not_used_here", "not used here"),
+        Column::text("synced", "durable"),
+        Column::text("not_used_here", "guarantees not used"),
         Column::number("ops_per_s_ratio", "ratio", ""),
-        Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
-        Column::text("ops_per_s_ratio_to", "compared with"),
-        Column::text("ops_per_s_ratio_from", "ratio from"),
+        Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
+        Column::text("ops_per_s_ratio_to", "baseline"),
+        Column::text("ops_per_s_ratio_from", "computed from"),
     ];
     // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
     // settings.

@@ -12,20 +12,20 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, is_socket, main_op, over_transport};
 
 const CAPTION: &str = "\
-Over HTTP, each client has a connection of its own. On a WebSocket, up to 1,024 clients share one. *Ceiling*: what the same \
-server handles without consensus and log, with the same clients and the same transport.";
+Each HTTP client has its own connection; up to 1,024 WebSocket clients share one. *Ceiling*: the throughput of the same \
+server without consensus or log, with the same clients and transport.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("transport", "transport"),
     Column::text("replicas", "replicas"),
     Column::number("ops_per_s", "throughput", "ops/s"),
-    Column::interval("ops_per_s_95", "95 % interval", "ops/s"),
+    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
     Column::number("ceiling_per_s", "ceiling", "ops/s"),
     Column::number("of_ceiling_percent", "of ceiling", "%"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
-    Column::text("of_ceiling_from", "of ceiling from").page_only(),
+    Column::text("of_ceiling_from", "computed from").page_only(),
 ];
 
 /// Returns the configuration that has the load of `usual` on a WebSocket, if it has a ceiling.

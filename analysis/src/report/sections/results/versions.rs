@@ -1,15 +1,19 @@
 //! Before and after: two versions of a user's program that took turns in one suite.
 
+use telegraft_formats::results::RunLine;
+use telegraft_formats::settings::Setting;
+
 use super::systems::beside;
 use crate::groups::group::Group;
+use crate::groups::id::in_macro;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::system::{Subject, has_system_file};
-use crate::lists::{distinct, span};
+use crate::lists::{distinct, span, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, interned};
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
@@ -19,16 +23,15 @@ use crate::report::wording::{caveats, trials};
 use crate::stats;
 
 const CAPTION: &str = "\
-The *ratio* is after divided by before. Both figures of a row come from the same trials, and response times are those of a \
-typical trial.";
+*Ratio*: after divided by before, from paired trials. Latencies are geometric means over trials.";
 
 const COLUMNS: [Column; 6] = [
     Column::text("load", "load"),
-    Column::text("measure", "measure"),
+    Column::text("measure", "metric"),
     Column::number("before", "before", ""),
     Column::number("after", "after", ""),
     Column::number("ratio", "ratio", ""),
-    Column::interval("ratio_95", "95 % interval", ""),
+    Column::interval("ratio_95", "95 % CI", ""),
 ];
 
 /// What is compared, with its name in the table and the plot, and in `values.tex`.
@@ -79,13 +82,13 @@ impl Pair<'_, '_> {
         [before, after, ratio, interval]
     }
 
-    /// Says how the throughput changed, or for a set rate the median: `new handles 2 times as many operations a second as old`.
+    /// Says how the throughput changed, or for a set rate the median: `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
         let [before, after] = self.whole.map(|it| it.any().system.as_str());
         let found = self.difference(self.after.main_metric())?;
         let change = if self.after.is_open() {
             let how = phrases::latency(found);
-            format!("from {before} to {after}, the median response time is {how}")
+            format!("from {before} to {after}, median latency is {how}")
         } else {
             let how = phrases::throughput(found, PER_SECOND, Some(before));
             format!("{after} handles {how}")
@@ -94,14 +97,14 @@ impl Pair<'_, '_> {
         let interval = interval.map(|it| {
             let [low, high] = [it.low, it.high].map(|end| Number::sig3(end).apart_from(1.0));
             let ratio = sig3(found.ratio.value);
-            format!(" (ratio {ratio}, 95 % interval {low} to {high})")
+            format!(" (ratio {ratio}, 95 % CI {low} to {high})")
         });
         Some(change + &interval.unwrap_or_else(|| phrases::limits(&[found])))
     }
 
     /// Says how the response times changed, as far as [`Pair::change`] does not.
     fn response_times(&self) -> Option<String> {
-        let named = [("median response time", Metric::P50), ("p99", Metric::P99)];
+        let named = [("median latency", Metric::P50), ("p99", Metric::P99)];
         let rest = named.iter().filter(|it| it.1 != self.after.main_metric());
         let sentences = rest.filter_map(|(name, metric)| {
             let how = phrases::latency(self.difference(*metric)?);
@@ -110,12 +113,47 @@ impl Pair<'_, '_> {
         sentences.reduce(|first, next| format!("{first} {next}"))
     }
 
-    /// For example `write-heavy (three replicas, 64 clients)`.
+    /// For example `write-heavy (3 replicas, 64 clients)`.
     fn load(&self, context: &Context<'_>) -> String {
         let mut words = vec![phrases::size(self.after.any().replicas)];
         words.extend(phrases::load(context, &self.after, &[]));
         format!("{} ({})", self.after.any().workload, words.join(", "))
     }
+
+    /// Like [`Pair::load`], but as the id of a row in CSV, JSON and write-ups. ⚠ Its spelling never changes.
+    fn id(&self, context: &Context<'_>) -> String {
+        let row = self.after.any();
+        let mut numbers = "no one two three four five six seven eight nine ten".split(' ');
+        let size = numbers
+            .nth(row.replicas)
+            .map_or(row.replicas.to_string(), str::to_owned);
+        let mut words = vec![format!("{size} replica{}", text_if(row.replicas != 1, "s"))];
+        for phrase in phrases::load(context, &self.after, &[]) {
+            let setting = Setting::further().find(|it| phrases::setting(*it, row) == phrase);
+            words.push(setting.and_then(|it| setting_id(it, row)).unwrap_or(phrase));
+        }
+        format!("{} ({})", row.workload, words.join(", "))
+    }
+}
+
+/// Spells a program's setting for [`Pair::id`]. Returns `None` if sentences spell it the same way.
+fn setting_id(setting: Setting, row: &RunLine) -> Option<String> {
+    Some(match (setting, setting.amount(row).as_str()) {
+        (Setting::Durability, "fsync") => "syncs".to_owned(),
+        (Setting::Durability, "none") => "no syncs".to_owned(),
+        (Setting::Durability, "tmpfs") => "logs in memory".to_owned(),
+        (Setting::Rtt, "none") => "no added round trips".to_owned(),
+        (Setting::SyncTime, "none") => "no added time for syncs".to_owned(),
+        (_, "" | "none" | "default") => return None,
+        (Setting::Transport, "websocket") => "WebSockets".to_owned(),
+        (Setting::Cpus, "0.1") => "a tenth of a processor for each replica".to_owned(),
+        (Setting::Cpus | Setting::Rate, _) => in_macro(setting, row),
+        (Setting::Rtt, time) => format!("round trips of {time}"),
+        (Setting::ClientRtt, time) => format!("round trips of {time} to the clients"),
+        (Setting::Jitter, time) => format!("a jitter of {time}"),
+        (Setting::Bandwidth, rate) => format!("links of {rate}"),
+        _ => return None,
+    })
 }
 
 /// The comparison of two programs. The one that the user named first is the earlier version.
@@ -181,11 +219,9 @@ impl<'c, 'a> Versions<'c, 'a> {
         found.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
         let slow = build.iter().filter(|it| it.profile != "release");
-        found.extend(slow.map(|it| format!("The load came from a slow {} build.", it.profile)));
+        found.extend(slow.map(|it| format!("The load generator was a slow {} build.", it.profile)));
         if self.is_separate() {
-            found.push(
-                "The machine's speed may differ from that in the other experiments.".to_owned(),
-            );
+            found.push("Machine performance may differ from the other experiments.".to_owned());
         }
         found
     }
@@ -199,11 +235,11 @@ impl<'c, 'a> Versions<'c, 'a> {
             Summary::new(&Context::new(&own)).consistent == Some(false)
         };
         let broken = self.names().into_iter().filter(is_broken);
-        let broken = broken.map(|it| format!(" But {it} did not keep its promises."));
+        let broken = broken.map(|it| format!(" However, {it} violated its guarantees."));
         let broken = String::from_iter(broken);
         Some(if self.is_separate() {
             format!(
-                "In a separate comparison under {load}, {change}. Its rates are not comparable with those of the other experiments.{broken}"
+                "In a separate comparison under {load}, {change}. Its throughput is not comparable with that in the other experiments.{broken}"
             )
         } else {
             format!("In {load}, {change}.{broken}")
@@ -221,7 +257,7 @@ impl<'c, 'a> Versions<'c, 'a> {
         let warmups = self.groups().into_iter().map(|it| it.any().warmup_s);
         let warmup = span(warmups, all_digits).unwrap_or_default();
         let mut found = vec![format!(
-            "The versions {before} (before) and {after} (after) took turns, trial by trial. Each trial follows a warm-up of {warmup} s."
+            "Trials of {before} (before) and {after} (after) were interleaved, each with a warm-up of {warmup} s."
         )];
         for pair in self.pairs.iter().take(MOST_TOLD) {
             let load = pair.load(self.context);
@@ -241,10 +277,17 @@ impl<'c, 'a> Versions<'c, 'a> {
         table
             .notes
             .push(Text::plain(format!("Before: {before}. After: {after}.")));
+        let label = |it: &Pair<'_, '_>| {
+            (
+                interned(it.id(self.context)),
+                interned(it.load(self.context)),
+            )
+        };
+        table.columns[0].labels = Vec::leak(self.pairs.iter().map(label).collect());
         for pair in &self.pairs {
             for (metric, name, _) in MEASURES {
                 if pair.has(metric) {
-                    let names = [pair.load(self.context), name.to_owned()].map(Cell::Text);
+                    let names = [pair.id(self.context), name.to_owned()].map(Cell::Text);
                     table.row([&names[..], &pair.cells(metric)].concat());
                 }
             }
@@ -287,15 +330,15 @@ impl<'c, 'a> Versions<'c, 'a> {
         let panels = panels.filter(|((metric, ..), _)| pair.has(*metric));
         let plot = sweep::draw(&sweep::Sweep {
             heading: heading("versions", "Before and after"),
-            what: "Throughput and response time of two versions".to_owned(),
+            what: "Throughput and latency of two versions".to_owned(),
             bars: true,
             series: vec![(String::new(), Colour::Hue(0))],
             quantities: panels.map(panel).collect(),
             ..sweep::Sweep::default()
         });
-        let load = Text::plain(format!(" The load is {}.", pair.load(self.context)));
+        let load = Text::plain(format!(" The workload is {}.", pair.load(self.context)));
         let note = load.then(trials::in_caption(&[&pair.after]));
-        Figure::from_plot(plot, "Response times are those of a typical trial.").noting(note)
+        Figure::from_plot(plot, "Latencies are geometric means over trials.").noting(note)
     }
 
     /// Returns the figures of the first load, with their names in `values.tex`.
