@@ -59,15 +59,15 @@ pub enum AnalysisError {
     #[error(transparent)]
     Results(#[from] ResultsError),
     /// The report would replace a file that is not from a report.
-    #[error("{} was not written by `telegraft report` and stays as it is", path.display())]
+    #[error("{} was not written by `telegraft report` and was not overwritten", path.display())]
     Foreign {
         /// The file.
         path: PathBuf,
     },
     /// The report would replace one with more runs, because some runs can no longer be read.
     #[error(
-        "{problem}: the report in {} stays as it is, because it has runs that can no longer be read \
-         whole: {runs}", out.display()
+        "{problem}: the report in {} was not overwritten, because some of its runs are no longer fully \
+         readable: {runs}", out.display()
     )]
     LosesRuns {
         /// The report's directory.
@@ -78,7 +78,7 @@ pub enum AnalysisError {
         problem: Problem,
     },
     /// The file has no histogram in the HdrHistogram log format.
-    #[error("{}: it holds no histogram{reason}", path.display())]
+    #[error("{}: it has no histogram{reason}", path.display())]
     NoHistogram {
         /// The file.
         path: PathBuf,

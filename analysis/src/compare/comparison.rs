@@ -155,7 +155,7 @@ impl Comparison {
             _ => "either side".to_owned(),
         };
         (!self.pairs.is_empty() && !reasons.is_empty())
-            .then(|| format!("no run of {whose} counts ({})", reasons.join(", ")))
+            .then(|| format!("no run of {whose} is valid ({})", reasons.join(", ")))
     }
 
     /// Sets the names of both sides in sentences.
@@ -236,13 +236,13 @@ impl Comparison {
                 .iter()
                 .filter(|it| it.standing == Standing::Violated);
             self.warnings.push(format!(
-                "left out for lack of figures: {all} of {side} ({} violated), which `telegraft report` shows",
+                "not compared (no metrics): {all} of {side} ({} violated); see `telegraft report`",
                 violated.count()
             ));
         }
         if data.lost_runs > 0 {
             let runs = counted(data.lost_runs, "run");
-            let text = format!("left out for lack of a readable row: {runs} of {side}");
+            let text = format!("excluded (no readable row): {runs} of {side}");
             self.warnings.push(text);
         }
         let invalid = data.runs.iter().filter(|run| !run.valid());

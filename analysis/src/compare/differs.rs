@@ -11,24 +11,23 @@ use crate::input::run::Run;
 
 /// The warning if values of a setting were measured in different directories.
 pub(super) const DIRECTORIES: &str = "some values of the setting come from different directories, \
-     which were measured at different times: a change of the machine in between looks like an \
-     effect of the setting";
+     measured at different times: machine drift can look like an effect of the setting";
 
 /// The warning if `bench` had itself as its baseline.
 pub(super) const SAME_PROGRAM: &str =
-    "the baseline is the very program that it is compared with, so the builds cannot differ";
+    "the baseline and the current build are the same binary, so the builds cannot differ";
 
 /// The warning if the sides come from different tools.
 pub(super) const OTHER_TOOL: &str = "different tools measured the sides, with different loads on \
-     different systems: a difference says that the numbers differ, but not why";
+     different systems: the cause of any difference is unknown";
 
 /// The warning if one of several sides does not say when it was measured.
-pub(super) const NO_TIMES: &str = "not all files say when they were measured, so they are in the \
-     order in which they were given";
+pub(super) const NO_TIMES: &str =
+    "some files have no timestamp, so the trend follows the argument order";
 
 /// The warning for directories that were measured one after the other.
-pub(super) const ONE_AFTER_THE_OTHER: &str = "the directories were measured at different times: a \
-     change of the machine (drift) looks like a change of the program";
+pub(super) const ONE_AFTER_THE_OTHER: &str = "the directories were measured at different times: machine \
+     drift can look like a change in the program";
 
 /// Median fdatasync times are reported if they differ by more than this factor.
 const SYNC_FACTOR: f64 = 1.2;
@@ -108,8 +107,8 @@ impl BothSides<'_> {
             && a.max(b) / a.min(b) > SYNC_FACTOR
         {
             warnings.push(format!(
-                "the disk changed its speed, too: before the runs, an fdatasync took {} ms ({one}) \
-                 and {} ms ({other})",
+                "disk latency also changed: before the runs, an fdatasync took {} ms ({one}) and {} ms \
+                 ({other})",
                 crate::number::sig3(a / 1000.0),
                 crate::number::sig3(b / 1000.0)
             ));
@@ -143,8 +142,8 @@ impl BothSides<'_> {
         (!by_turns || a_from == a_to).then(|| {
             let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
             format!(
-                "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: a \
-                 change of the machine in between (drift) looks like a change of the program"
+                "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: machine \
+                 drift can look like a change in the program"
             )
         })
     }
@@ -154,7 +153,7 @@ impl BothSides<'_> {
 pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
     let without = data.sources.iter().filter(|s| s.environment.is_none());
     let mut warnings: Vec<String> = without
-        .map(|source| format!("the machine of {} ({letter}) is not known", source.name))
+        .map(|source| format!("the machine of {} ({letter}) is unknown", source.name))
         .collect();
     let first = data.runs.first().map(|run| run.machine_and_build);
     let mut runs = data.runs.iter();
@@ -162,8 +161,7 @@ pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
         let known = data.sources.iter().all(|s| s.environment.is_some());
         let are = if known { "are" } else { "may be" };
         warnings.push(format!(
-            "the directories of {letter} {are} of different machines or builds, but count as one \
-             side"
+            "the directories of {letter} {are} from different machines or builds, but are pooled"
         ));
     }
     warnings

@@ -140,7 +140,7 @@ pub fn by(
         && let Some(other) = versions.find(|it| *it != first)
     {
         comparison.gaps.push(format!(
-            "the baseline's runs come from different programs: {first} and {other}"
+            "the baseline's runs come from different binaries: {first} and {other}"
         ));
     }
     let rows = data.runs.iter().map(Run::any);

@@ -179,7 +179,7 @@ impl Configuration {
     pub(super) fn delay_warning(&self, other: &Configuration) -> Option<String> {
         let (one, other) = (self.delay_by()?, other.delay_by()?);
         (one != other).then(|| {
-            format!("delays by {one} are compared with delays by {other}, which may explain a difference")
+            format!("network delay was injected by {one} on one side and by {other} on the other, which may explain a difference")
         })
     }
 
@@ -307,21 +307,21 @@ pub(super) fn twin_warnings<'a>(
         let lengths = (of_a != of_b).then(|| {
             format!(
                 "trials of different lengths are compared, which may explain a difference: {of_a} \
-             ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then"
+             ({a}), {of_b} ({b}); an edited workload file would go unnoticed"
             )
         });
         let tables = one.has_same_places_from_other_table(other).then(|| {
-            "the tables of round trips differ, but not for the sites in use; a changed file of a workload goes unnoticed then"
+            "the RTT matrices differ, but not for the sites in use; an edited workload file would go unnoticed"
                 .to_owned()
         });
         let connections = one.other_connections(other).map(|[of_a, of_b]| {
             format!(
-                "open loops with different connections are compared, which may explain a difference: {of_a} ({a}), {of_b} \
-                 ({b}); a changed file of a workload goes unnoticed then"
+                "open loops with different connection pool sizes are compared, which may explain a \
+                 difference: {of_a} ({a}), {of_b} ({b}); an edited workload file would go unnoticed"
             )
         });
         warnings.push(one.edited_lines(other).map(|[of_a, of_b]| {
-            format!("the system files differ: {of_a} ({a}), {of_b} ({b}); a changed file of a workload goes unnoticed then")
+            format!("the system files differ: {of_a} ({a}), {of_b} ({b}); an edited workload file would go unnoticed")
         }));
         warnings.extend([lengths, one.delay_warning(other), tables, connections]);
     }

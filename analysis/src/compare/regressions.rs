@@ -37,7 +37,7 @@ impl Comparison {
             let (rows, stalls) = self.compare(Selection::All, true);
             let with_all = self.check(&rows, &stalls, limit);
             let lines = with_all.found.iter().chain(&with_all.not_judged);
-            let marked = lines.map(|line| format!("with the runs that do not count, {line}"));
+            let marked = lines.map(|line| format!("including invalid runs, {line}"));
             found.not_judged.extend(marked);
         }
         if found.judgement() == Judgement::Passed {
@@ -87,7 +87,7 @@ impl Comparison {
             let rows = counted(blurred, "row");
             let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
-            let line = format!("{change}, which may {effect} a loss in {rows}");
+            let line = format!("{change}, which may {effect} a regression in {rows}");
             found.not_judged.insert(0, line);
         }
         found
@@ -112,10 +112,10 @@ impl Comparison {
             let (place, op, noun) = (row.configuration(), &row.op, row.measure.noun());
             let ratio = sig3(row.ratio()?.value);
             is_beyond(row, gross_loss(row.measure)).then(|| {
-                format!("{place}, {op}: the {noun} is {ratio} times the baseline's, and more trials must show whether that is chance")
+                format!("{place}, {op}: the {noun} is {ratio} times the baseline's, but this is inconclusive without more trials")
             })
         };
-        let without = |line| format!("without the trials that stalled, {line}");
+        let without = |line| format!("excluding stalled trials, {line}");
         let lines: [Vec<String>; 3] = [
             calm.iter().filter_map(hidden).map(without).collect(),
             self.rows.iter().filter_map(gross).collect(),

@@ -210,14 +210,17 @@ impl MetricRow {
         self.difference.is_some_and(|it| it.is_paired)
     }
 
-    /// If the ratio is not the quotient of the two columns, returns the figures behind it: `4.82 → 3.88 in 9 shared trials`.
+    /// If the ratio is not the quotient of the two columns, returns the figures behind it: `4.82 → 3.88 in 9 paired trials`.
     pub(super) fn own_figures(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
         let found = self
             .difference
             .filter(|it| (it.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
         let [b, a] = found.figures.map(|it| sig3(self.measure.in_shown_unit(it)));
-        Some(format!("{a} → {b} in {}", found.trials()))
+        Some(match found.ratio.trials {
+            count if found.is_typical => format!("{a} → {b} (geomean of {count} trials)"),
+            _ => format!("{a} → {b} in {}", found.trials()),
+        })
     }
 
     /// Whether the row's interval shows a difference between the sides.
@@ -239,7 +242,7 @@ impl MetricRow {
                 let beyond = beyond.filter(|(sample, _)| sample.beyond_timeout > 0);
                 let of = |(sample, letter): (&Sample, &str)| {
                     let (some, all) = (sample.beyond_timeout, sample.count());
-                    format!(">timeout in {some} of {all} of {letter}")
+                    format!(">timeout in {some} of {all} trials of {letter}")
                 };
                 beyond.map(of).collect::<Vec<String>>().join(", ")
             }

@@ -21,7 +21,11 @@ impl Side {
         match (files.as_slice(), others.as_slice()) {
             ([], _) => Ok(Side::Results(Box::new(Data::read(paths)?))),
             (files, []) => Ok(Side::Foreign(foreign::Output::read(files)?)),
-            ([file, ..], _) => Err(unreadable(file, None, "it is a file among directories")),
+            ([file, ..], _) => Err(unreadable(
+                file,
+                None,
+                "cannot compare a file with result directories",
+            )),
         }
     }
 

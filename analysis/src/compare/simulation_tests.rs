@@ -111,7 +111,7 @@ fn names_a_difference(all: &[Configuration], random: &mut Random) -> bool {
     comparison.take_pairs(all.iter().filter(of_default).map(&mut pair).collect());
     let warns = comparison.machine_change(&comparison.rows).is_some();
     let sentence = comparison.sentence();
-    let undecided = ["No difference seen", "Only more trials"];
+    let undecided = ["No significant difference", "The comparison of"];
     warns || !undecided.iter().any(|it| sentence.starts_with(it))
 }
 

@@ -86,10 +86,10 @@ impl Statistic {
     /// The name in sentences.
     pub(super) fn noun(self) -> &'static str {
         match self {
-            Statistic::OkPerS => "rate",
-            Statistic::P50 => "median",
-            Statistic::P99 => "99th percentile",
-            Statistic::Arrived => "share of deliveries",
+            Statistic::OkPerS => "throughput",
+            Statistic::P50 => "p50",
+            Statistic::P99 => "p99",
+            Statistic::Arrived => "delivery ratio",
         }
     }
 

@@ -132,7 +132,7 @@ impl Distribution {
         if missing > 0 {
             let _ = writeln!(
                 text,
-                "#[{missing} more were due and have no latency: failed, unknown or unfinished]"
+                "#[{missing} more were scheduled and have no latency: failed, unknown or unfinished]"
             );
         }
         text
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!(of.text(1000.0, 0), expected);
         let missing = of.text(1000.0, 3);
         let last = missing.strip_prefix(expected).expect("more is added");
-        assert!(last.starts_with("#[3 more were due"), "{last}");
+        assert!(last.starts_with("#[3 more were scheduled"), "{last}");
     }
 
     /// The iterator of the crate hdrhistogram is another implementation of the same steps.

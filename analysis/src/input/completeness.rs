@@ -42,7 +42,7 @@ pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
 /// Returns the missing rows of a run as a problem; none if no row is missing.
 pub(crate) fn problem(run: &Run) -> Option<Problem> {
     let (run_id, missing) = (&run.any().run_id, run.missing_rows()?);
-    let reason = format!("{run_id}: {missing}: it does not count");
+    let reason = format!("{run_id}: {missing}: the run is invalid");
     Some(Problem::of_file(RunRow::FILE, reason))
 }
 
@@ -112,7 +112,7 @@ mod tests {
             format!("invalid:errors; incomplete: {wrong}")
         );
         let reason = problem(&run).map(|problem| problem.reason.to_string());
-        let expected = format!("telegraft-3-send-t1: {wrong}: it does not count");
+        let expected = format!("telegraft-3-send-t1: {wrong}: the run is invalid");
         assert_eq!(reason, Some(expected));
     }
 }

@@ -309,7 +309,7 @@ fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> 
     {
         return Err(unknown_layout(
             &path,
-            "a time or its interval is impossible",
+            "a time or its confidence interval is invalid",
         ));
     }
     let written = fs::metadata(&path).and_then(|it| it.modified());

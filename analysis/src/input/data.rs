@@ -143,12 +143,14 @@ impl Data {
         let mut found = Vec::new();
         if self.lost_runs > 0 {
             let runs = counted(self.lost_runs, "run");
-            found.push(format!("Left out for lack of a readable row: {runs}."));
+            found.push(format!("Excluded (no readable row): {runs}."));
         }
         for of_file in grouped_by(&self.problems, |&it| file_kind(it)) {
             let damaged = of_file.iter().find(|it| it.is_spreadsheet_damage());
             found.push(match (damaged, of_file[0].to_string()) {
-                (Some(it), _) => format!("{} is damaged, so figures are missing: {it}.", it.file),
+                (Some(it), _) => {
+                    format!("{} is damaged, so some results are missing: {it}.", it.file)
+                }
                 (None, text) if text.contains(UNLIKE) => text,
                 (None, text) if of_file.len() == 1 => format!("Problem in {text}."),
                 (None, text) => format!("Several problems, the first in {text}."),
@@ -157,8 +159,8 @@ impl Data {
         let lacks = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
         if let lacking @ 1.. = self.runs.iter().filter(lacks).count() {
             found.push(format!(
-                "The histograms (latency/) are missing for {lacking} of {}. Where no trial has them, each percentile is the \
-                 median trial's, from its row.",
+                "The histograms (latency/) are missing for {lacking} of {}. Where no trial has them, \
+                 each percentile is the median over the trials in runs.csv.",
                 counted(self.runs.len(), "run")
             ));
         }
@@ -176,7 +178,7 @@ impl Data {
             };
             let machine = machines.into_iter().find(|it| it.has_shared_folder())?;
             Some(format!(
-                "The replicas of {} kept their logs in a shared folder ({}), where a sync is not that of a disk. Measure in a directory on the machine's own disk.",
+                "The replicas of {} kept their logs in a shared folder ({}), where fsync does not behave as on a disk. Use a directory on a local disk.",
                 source.name, machine.file_system
             ))
         };

@@ -138,7 +138,7 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
             if known.insert(canonical) {
                 directories.push(found);
             } else {
-                let reason = "it was given twice: it counts once";
+                let reason = "it was given twice: the duplicate is ignored";
                 problems.push(Problem::of_file(found.display(), reason));
             }
         }

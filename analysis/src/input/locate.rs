@@ -53,21 +53,18 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
     };
     if has_results(path) || has_files(path) && inside.iter().all(|it| has_only_situations(it)) {
         inside.retain(|it| !has_only_situations(it));
-        let reason = "results in a result directory: left out, give their directory by itself";
+        let reason = "nested result directory: skipped; pass it as a separate argument";
         return Ok((vec![path.to_owned()], problems(inside, reason)));
     }
     if inside.is_empty() {
         let files = FILES.join(", ");
         let reason = format!(
-            "it is not a result directory: there is none of runs.csv, {files} in it. To read your own CSV files, name the files"
+            "it is not a result directory: it has none of runs.csv, {files}. To read your own CSV files, name the files"
         );
         return Err(unreadable(path, reason));
     }
     others.retain(|it| !is_report(it));
-    Ok((
-        inside,
-        problems(others, "there is no runs.csv in it: left out"),
-    ))
+    Ok((inside, problems(others, "it has no runs.csv: skipped")))
 }
 
 /// Returns the error for an input that is refused as a whole.

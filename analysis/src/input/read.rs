@@ -159,7 +159,7 @@ impl Directory {
         self.source.later_testbeds = dir.read_later("hosts")?;
         let later = self.source.later_testbeds.iter();
         let later = later.map(|it| (same_hosts(testbed, Some(it)), it.runs.clone()));
-        let what = "hosts with other hardware, round trips or builds";
+        let what = "hosts with different hardware, RTTs or builds";
         self.problems.extend(unlike("hosts", what, later.collect()));
         Ok(())
     }
@@ -212,8 +212,7 @@ impl Directory {
                 if let Some(first) = suites.first() {
                     skipped.add(line, || {
                         format!(
-                            "its suite is {:?}, and that of the first run {first:?}: results of \
-                             several are mixed here",
+                            "its suite is {:?}, but the first run's is {first:?}: the file mixes several suites",
                             row.suite
                         )
                     });
@@ -226,11 +225,13 @@ impl Directory {
                 None => runs.push(Run::new(vec![row])),
                 Some(run) if run.row(&row.op).is_some() => skipped.add(line, || {
                     let (id, op) = (&row.run_id, &row.op);
-                    format!("{id} has a row for {op} already: the first one counts")
+                    format!("{id} has a duplicate row for {op}: the first is used")
                 }),
                 Some(run) if run.any().config_hash != row.config_hash => skipped.add(line, || {
                     let id = &row.run_id;
-                    format!("{id} has rows of another configuration already: these count")
+                    format!(
+                        "{id} already has rows of another configuration: the earlier rows are used"
+                    )
                 }),
                 Some(run) => run.rows.push(row),
             }
@@ -242,7 +243,7 @@ impl Directory {
                 }
                 if rows == 0 && problems.is_empty() {
                     self.problems
-                        .push(Problem::of_file(RunRow::FILE, "there is no row in it"));
+                        .push(Problem::of_file(RunRow::FILE, "it has no rows"));
                 }
                 self.problems.extend(problems);
             }
@@ -302,9 +303,7 @@ impl Directory {
                 // Its verdict is listed as a problem already.
                 continue;
             }
-            let reason = format!(
-                "{run_id} was begun ({place}) and has no whole row here: it is in no table"
-            );
+            let reason = format!("{run_id} was started ({place}) but has no complete row: skipped");
             self.problems.push(Problem::of_file(RunRow::FILE, reason));
             self.lost_runs.insert(run_id);
         }

@@ -50,12 +50,12 @@ pub(crate) fn merge(data: &mut Data) {
     }
     for copy in &copies {
         let reason = format!(
-            "{} is the same run as another directory's: it counts once",
+            "{} is the same run as another directory's: the duplicate is ignored",
             copy.name
         );
         add_problem(data, copy, reason);
     }
-    let note = || format!("Left out as copies: {}.", counted(copies.len(), "run"));
+    let note = || format!("Skipped as duplicates: {}.", counted(copies.len(), "run"));
     data.unused.extend((!copies.is_empty()).then(note));
 }
 
@@ -103,15 +103,15 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     for run in shares {
         let shard = run.any().shard.as_str();
         let reason = match share(&run) {
-            Some(share) if share.of != of => format!("shard {shard} is of another division"),
+            Some(share) if share.of != of => format!("shard {shard} has a different shard count"),
             Some(share) if found.contains_key(&(share.nth + 1)) => {
-                format!("shard {shard} is there twice")
+                format!("shard {shard} is duplicated")
             }
             Some(share) => {
                 found.insert(share.nth + 1, run);
                 continue;
             }
-            None => format!("shard {shard:?} is not a share, as 2/4 is"),
+            None => format!("shard {shard:?} is not of the form 2/4"),
         };
         wrong.push(reason.clone());
         unused.push((run, reason));
@@ -126,7 +126,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
         several => wrong.push(format!("shards {} of {of} are missing", several.join(", "))),
     }
     for (run, reason) in &unused {
-        add_problem(data, run, format!("{}: {reason}: left out", run.name));
+        add_problem(data, run, format!("{}: {reason}: skipped", run.name));
     }
     if found.is_empty() {
         // No share is usable: keep the first one as an incomplete run.

@@ -66,7 +66,7 @@ impl Stress {
     /// Lists why the run did not test everything that it should.
     pub(crate) fn doubts(&self) -> Vec<String> {
         let Some(verdict) = &self.verdict else {
-            return vec!["there is no verdict of it that can be read".to_owned()];
+            return vec!["it has no readable verdict".to_owned()];
         };
         let check = &verdict.check;
         let interrupted = verdict.judgement == Judgement::Interrupted;
@@ -76,24 +76,24 @@ impl Stress {
         }
         match verdict.deaths.len() {
             0 => {}
-            1 => doubts.push("a replica died by itself".to_owned()),
-            n => doubts.push(format!("replicas died by themselves, {n} times")),
+            1 => doubts.push("a replica crashed unexpectedly".to_owned()),
+            n => doubts.push(format!("replicas crashed unexpectedly {n} times")),
         }
         let failures = verdict.failures.iter();
         doubts.extend(failures.map(|failure| failure.lines().next().unwrap_or("").to_owned()));
         if verdict.heal_ms.is_none() && !interrupted {
-            doubts.push("the cluster was not seen to heal after the faults".to_owned());
+            doubts.push("no recovery was observed after the faults".to_owned());
         }
         if verdict.faults.is_empty() {
-            doubts.push("no fault was asked for".to_owned());
+            doubts.push("no fault was requested".to_owned());
         }
         let never = Vec::from_iter(missing(&verdict.faults).into_iter().map(FaultKind::name));
         if !never.is_empty() {
             let never = never.join(", ");
-            doubts.push(format!("asked for, and never with an effect: {never}"));
+            doubts.push(format!("requested faults with no observed effect: {never}"));
         }
         if check.acknowledged == 0 {
-            doubts.push("no message was acknowledged, so that none could be lost".to_owned());
+            doubts.push("no message was acknowledged, so none could be lost".to_owned());
         }
         let judged_doubtful = matches!(
             verdict.judgement,

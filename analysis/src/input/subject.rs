@@ -49,10 +49,10 @@ impl Data {
         let own = systems.iter().filter(|it| it.1 == name).count();
         let mut notes = Vec::new();
         if own < systems.len() {
-            notes.push(format!("The verdict and the answers are about {name}, the first program of your own in these results."));
+            notes.push(format!("The verdict and the findings are about {name}, the first of your programs in these results."));
         }
         if own > 1 {
-            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. Each answer comes from the first directory that has its experiment. A violation counts in any directory."));
+            notes.push(format!("The code of {name} may have changed, so its directories are not pooled. Each finding comes from the first directory that has its experiment. Violations are reported from all directories."));
         }
         self.subject = self.classified(name);
         if self.subject.is_program() && !notes.is_empty() {
@@ -129,7 +129,7 @@ impl Data {
         let (runs, situations) = (runs - self.runs.len(), all.len() - self.situations.len());
         for (count, noun) in [(runs, "run"), (situations, "situation")] {
             let repeated = counted(count, noun);
-            let note = format!("Left out of the answers as repetitions: {repeated}.");
+            let note = format!("Repeated experiments, excluded from the findings: {repeated}.");
             self.unused.extend((count > 0).then_some(note));
         }
     }

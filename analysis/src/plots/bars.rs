@@ -83,7 +83,7 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         panel.empty();
     }
     let has_intervals = bars.iter().any(|it| it.1.interval.is_some());
-    let caption = has_intervals.then(|| "Whiskers are 95 % intervals.".to_owned());
+    let caption = has_intervals.then(|| "Error bars are 95 % CIs.".to_owned());
     let alt = format!("{}: {quantity}. {}.", heading.title, described.join("; "));
     heading.plot(canvas, alt, caption.as_slice())
 }

@@ -35,17 +35,17 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     // The scale ends at the next round number above 95, which is 100 %.
     let y = Scale::linear([95.0].into_iter(), 5);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
-    let x_name = "time since the kill (ms), logarithmic";
-    panel.axes(Some(x_name), "elections that have ended (%)");
+    let x_name = "time since leader kill (ms), log scale";
+    panel.axes(Some(x_name), "completed elections (%)");
     panel.lines(&lines, &looks, |nth| &shown[nth].label, ["ms", "%"]);
     let describe = |it: &Series| format!("{}: {} of {}", it.label, it.ended_ms.len(), it.count);
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(
-        "The share of the elections that had ended, by the time since the kill. Ended in all: {}.",
+        "CDF of the election time after a leader kill. Completed: {}.",
         list(&described, MOST_SERIES)
     );
     let has_unended = shown.iter().any(|it| it.ended_ms.len() < it.count);
-    let note = "A line that stays below 100 % ends at the limit of its elections.";
+    let note = "A line that stays below 100 % ends at the time limit.";
     let caption = Vec::from_iter(has_unended.then(|| note.to_owned()));
     heading.plot(canvas, alt, &caption)
 }

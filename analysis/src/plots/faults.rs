@@ -125,7 +125,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let [most_lag, most_unapplied] = replica_lanes::most(replicas);
     if most_unapplied >= 1.0 {
         let at = (WIDTH - 2.0, upper.frame.top - 14.0);
-        stack.canvas.text(at, "entries behind", Anchor::Left);
+        stack.canvas.text(at, "lag (entries)", Anchor::Left);
     }
     for (nth, replica) in replicas.iter().enumerate() {
         let top = upper.frame.top + float(nth) * replica_lanes::HEIGHT;
@@ -136,12 +136,12 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let below = upper.frame.top + of_replicas;
     draw_lanes(&upper, below, &lanes, &leaders, &labels[replicas.len()..]);
     let what = match shown {
-        [only] => format!("successful {}s per second", only.label),
-        _ => "successful operations per second".to_owned(),
+        [only] => format!("successful {}s/s", only.label),
+        _ => "successful ops/s".to_owned(),
     };
     lower.axes(Some(SECONDS), &what);
     let label = |nth: usize| shown[nth].label.as_str();
-    lower.lines(&lines, &looks, label, ["s", "operations/s"]);
+    lower.lines(&lines, &looks, label, ["s", "ops/s"]);
 
     let caption = caption(input, length);
     let mut alt = alt(shown, &lanes, leaders.len());
@@ -160,12 +160,12 @@ fn caption(input: &Faults, length: f64) -> Vec<String> {
     let mut caption = vec![if fine { FINE } else { COARSE }.to_owned()];
     if length > 1.0 && !fine {
         caption.push(format!(
-            "A point stands for {} seconds, of which it is the mean.",
+            "Each point is the mean over {} s.",
             all_digits(length)
         ));
     }
     if input.leaders_s.iter().any(|at_s| sane(*at_s).is_some()) {
-        caption.push("◆: another leader was seen.".to_owned());
+        caption.push("◆: observed leader change.".to_owned());
     }
     let lanes = input.lanes.iter();
     let left_out = lanes.map(|lane| lane.bands_s.len().saturating_sub(MOST_BANDS));
@@ -239,7 +239,7 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
         };
         let ok = points.iter().filter_map(|point| sane(point.1));
         let rates = describe_rates(&ok.collect::<Vec<f64>>());
-        let rates = rates.as_deref().unwrap_or("no throughput known");
+        let rates = rates.as_deref().unwrap_or("no throughput data");
         format!("{}: {rates}", series.label)
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
@@ -251,13 +251,13 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
     let bands = lanes.iter().map(|(lane, bands)| {
         let seconds: f64 = bands.iter().map(|(from, to)| to - from).sum();
         let (times, seconds) = (times(bands.len()), three_digits(seconds));
-        format!("{} {times}, {seconds} s in all", lane.label)
+        format!("{} {times}, {seconds} s in total", lane.label)
     });
     let mut bands: Vec<String> = bands.collect();
     if leaders > 0 {
-        bands.push(format!("another leader {}", times(leaders)));
+        bands.push(format!("leader changed {}", times(leaders)));
     }
-    let meanwhile = format!(" Meanwhile: {}.", list(&bands, MOST_LANES));
+    let meanwhile = format!(" Events: {}.", list(&bands, MOST_LANES));
     let bands = text_if(!bands.is_empty(), meanwhile);
-    format!("Throughput over the seconds of a stress run. {described}.{bands}")
+    format!("Throughput during a stress run. {described}.{bands}")
 }

@@ -31,7 +31,7 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
     let floor = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     let mut entries = of_series(all.iter().map(|series| &*series.label), &looks);
     if !shown.is_empty() {
-        let label = "network and disk alone".to_owned();
+        let label = "lower bound (network + disk)".to_owned();
         entries.push((Symbol::Line(floor, None), label));
     }
     let legend = Legend::new(entries);
@@ -45,22 +45,20 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
         let y = Scale::log(values.into_iter());
         let frame = Frame::column(&[&y], top, bottom, left, left + WIDTH / 2.0);
         let panel = Panel::new(&canvas, frame, Scale::log(floors()), y);
-        panel.axes(Some("network and disk (ms)"), name);
+        panel.axes(Some("lower bound (ms)"), name);
         panel
     };
     let medians = points().filter_map(|point| point.p50_ms.and_then(sane));
     let times_ms = medians.chain(floors()).collect();
-    let times = panel(times_ms, 0.0, "median response time (ms)");
+    let times = panel(times_ms, 0.0, "p50 latency (ms)");
     if let Some((low, high)) = extent(floors()) {
         times.curve(&[vec![(low, low), (high, high)]], floor, 1.6);
     }
     let rates = points().filter_map(|point| point.ok_per_s.and_then(sane));
-    let throughput = panel(rates.collect(), WIDTH / 2.0, "successful operations/s");
+    let throughput = panel(rates.collect(), WIDTH / 2.0, "throughput (ops/s)");
     for (series, look) in shown.iter().zip(&looks) {
         draw_series(&times, series, *look, "ms", |point| point.p50_ms);
-        draw_series(&throughput, series, *look, "operations/s", |point| {
-            point.ok_per_s
-        });
+        draw_series(&throughput, series, *look, "ops/s", |point| point.ok_per_s);
     }
     if points().next().is_none() {
         times.empty();
@@ -88,7 +86,7 @@ fn draw_series(
 
 fn alt(shown: &[Series], more: usize) -> String {
     if shown.is_empty() {
-        return "Writes beside network and disk: no data.".to_owned();
+        return "Write latency against its lower bound: no data.".to_owned();
     }
     let describe = |series: &Series| {
         let points = series.points.iter().map(|point| {
@@ -101,7 +99,7 @@ fn alt(shown: &[Series], more: usize) -> String {
     let described: Vec<String> = shown.iter().map(describe).collect();
     let left_out = not_drawn(more);
     format!(
-        "Median response time by what network and disk alone take. {}.{left_out}",
+        "p50 latency against its lower bound from network and disk. {}.{left_out}",
         list(&described, 6)
     )
 }

@@ -119,7 +119,7 @@ pub(super) fn replicas_input() -> Sweep {
         bars: false,
         series: workloads(&["write-heavy", "read-heavy"]),
         quantities: vec![Quantity {
-            axis: "throughput (successful operations/s)".to_owned(),
+            axis: "throughput (successful ops/s)".to_owned(),
             name: String::new(),
             title: String::new(),
             across: None,
@@ -153,7 +153,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
         };
         let points = |ms: [f64; 3]| vec![point(1, ms[0]), point(3, ms[1]), point(5, ms[2])];
         Quantity {
-            axis: format!("{name} response time (ms)"),
+            axis: format!("{name} latency (ms)"),
             name: format!("{name} in ms"),
             title: String::new(),
             across: None,
@@ -212,10 +212,7 @@ fn offered_plot() -> Plot {
         series("telegraft ×3", Colour::Shade(1), 12_700.0, 1.1),
         series("telegraft ×5", Colour::Shade(2), 9_300.0, 1.5),
     ];
-    offered::draw(
-        &heading("offered", "Response time against offered load"),
-        &all,
-    )
+    offered::draw(&heading("offered", "Latency against offered load"), &all)
 }
 
 fn marks() -> Vec<Mark> {

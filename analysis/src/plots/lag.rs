@@ -95,8 +95,8 @@ pub(crate) fn draw(input: &Lag) -> Plot {
 
 fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
     let mut caption = vec![
-        "The lag counts the entries of the leader's log that a replica did not have. The staleness counts the \
-         committed entries that it had not applied."
+        "Lag: entries of the leader's log that a replica lacks. Staleness: committed entries that it \
+         has not applied."
             .to_owned(),
     ];
     if let Some(rate) = rate {
@@ -107,7 +107,7 @@ fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
     }
     if length > 1.0 {
         let length = all_digits(length);
-        caption.push(format!("A point is the worst of {length} seconds."));
+        caption.push(format!("Each point is the maximum over {length} s."));
     }
     caption.extend(marks.caption());
     caption
@@ -116,7 +116,7 @@ fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
 fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> String {
     let amount = |name: &str, values: Vec<f64>| {
         if values.is_empty() {
-            return format!("no {name} known");
+            return format!("no {name} data");
         }
         let most = greatest(&values).max(0.0);
         let ms = rate.map_or(String::new(), |rate| {
@@ -142,5 +142,5 @@ fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> Strin
         return format!("Replication lag and staleness over time: no data.{marks}");
     }
     let left_out = not_drawn(all - shown.len());
-    format!("Replication lag and staleness over the seconds of a run. {text}.{marks}{left_out}")
+    format!("Replication lag and staleness during a run. {text}.{marks}{left_out}")
 }

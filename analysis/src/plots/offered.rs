@@ -80,8 +80,8 @@ pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
     let bottom = top + 270.0;
     let canvas = legend.canvas(bottom);
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
-    let y_name = "response time (ms), logarithmic";
-    panel.axes_below(head, Some("offered load (operations/s)"), y_name);
+    let y_name = "latency (ms), log scale";
+    panel.axes_below(head, Some("offered load (ops/s)"), y_name);
 
     draw_knees(&panel, &knees, &looks, head);
     for (series, look) in shown.iter().zip(&looks) {
@@ -139,7 +139,7 @@ fn draw_percentile(
             panel
                 .canvas
                 .marker(at, look.shape, paint, !point.valid, 4.6);
-            let tip = format!("{} at {} operations/s", of(point), three_digits(offered));
+            let tip = format!("{} at {} ops/s", of(point), three_digits(offered));
             panel.canvas.tip(at, labelled(&series.label, &tip));
         }
     }
@@ -179,21 +179,18 @@ fn draw_knees(panel: &Panel, knees: &[Option<Knee>], looks: &[Look], head: f64) 
 
 fn caption(knees: &[Option<Knee>], invalid: bool, beyond: bool) -> Vec<String> {
     let mut caption = vec![format!(
-        "The knee is the last offered rate before the first one at which a valid run's p99 is \
-         above {FLAT} times its value at the lowest rate."
+        "The knee is the last offered rate before a valid run's p99 first exceeds {FLAT} times its \
+         value at the lowest rate."
     )];
     if knees.iter().flatten().any(|knee| !knee.seen) {
-        caption.push(
-            "Where none is marked, none was found among the rates that were tried.".to_owned(),
-        );
+        caption.push("Unmarked curves have no knee at the tested rates.".to_owned());
     }
     if invalid {
-        caption.push("Hollow points are of invalid runs.".to_owned());
+        caption.push("Hollow points are invalid runs.".to_owned());
     }
     if beyond {
         caption.push(
-            "△ at the upper edge: so many operations did not succeed that the percentile is \
-             beyond the timeout."
+            "△: the percentile exceeds the timeout, because too many operations did not succeed."
                 .to_owned(),
         );
     }
@@ -215,17 +212,17 @@ fn alt(shown: &[Series], knees: &[Option<Knee>], more: usize) -> String {
                 format!("the knee is at {}/s", three_digits(knee.offered_per_s))
             }
             Some(_) => "the knee was not reached".to_owned(),
-            None => "no knee is told".to_owned(),
+            None => "the knee is undetermined".to_owned(),
         };
         format!("{}: {ends}; {knee}", series.label)
     };
     let described: Vec<String> = shown.iter().zip(knees).map(describe).collect();
     if described.is_empty() {
-        return "Response time against offered load: no data.".to_owned();
+        return "Latency against offered load: no data.".to_owned();
     }
     let left_out = not_drawn(more);
     let described = list(&described, 6);
-    format!("Response time against offered load. {described}.{left_out}")
+    format!("Latency against offered load. {described}.{left_out}")
 }
 
 #[cfg(test)]

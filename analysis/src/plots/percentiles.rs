@@ -87,14 +87,17 @@ fn legend(series: &[Series]) -> Legend {
     let labels = series.iter().map(|series| &*series.label);
     let mut entries = of_series(labels, &looks_of(series));
     if series.iter().any(|series| series.beyond_timeout) {
-        entries.push((Symbol::beyond_timeout(), "from here on >timeout".to_owned()));
+        entries.push((
+            Symbol::beyond_timeout(),
+            "higher percentiles >timeout".to_owned(),
+        ));
     }
     Legend::new(entries)
 }
 
 fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
-    let y_name = "response time (ms), logarithmic";
-    panel.axes(Some("percentile of operations"), y_name);
+    let y_name = "latency (ms), log scale";
+    panel.axes(Some("percentile"), y_name);
     for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
         panel.curve(&[thin(line, panel)], look.line, 2.2);
         for (quantile, name) in MARKED {
@@ -121,8 +124,8 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
 
 fn caption(beyond: bool) -> Vec<String> {
     let mut caption = vec![
-        "A point tells within how many milliseconds that share of all due operations was answered; \
-         each nine of the horizontal axis is as wide as the one before."
+        "Percentiles cover all scheduled operations. The x axis expands the tail: p90, p99 and p99.9 \
+         are evenly spaced."
             .to_owned(),
     ];
     if beyond {
@@ -186,7 +189,7 @@ fn at_least(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
 
 fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
     if lines.iter().all(Vec::is_empty) {
-        return "Response time by percentile: no data.".to_owned();
+        return "Latency by percentile: no data.".to_owned();
     }
     let describe = |(series, line): (&&Series, &Vec<(f64, f64)>)| {
         let at = |name: &str, quantile| {
@@ -194,7 +197,7 @@ fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
         };
         let described = present([at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]);
         let described = if described.is_empty() {
-            "no percentile known".to_owned()
+            "no percentiles".to_owned()
         } else {
             described.join(", ")
         };
@@ -203,7 +206,7 @@ fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
     };
     let described: Vec<String> = shown.iter().zip(lines).map(describe).collect();
     format!(
-        "Response time by percentile, with a line for each configuration. {}.",
+        "Latency by percentile, with a line for each configuration. {}.",
         list(&described, 6)
     )
 }

@@ -72,10 +72,10 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     match replicas {
         [] => Vec::new(),
         _ => vec![
-            area(role_paint(true), "leads".to_owned()),
-            area(role_paint(false), "does not lead".to_owned()),
+            area(role_paint(true), "leader".to_owned()),
+            area(role_paint(false), "not leader".to_owned()),
             area(lag_paint(), format!("lag, up to {lag} entries")),
-            area(unapplied_paint(), format!("not applied, up to {unapplied}")),
+            area(unapplied_paint(), format!("unapplied, up to {unapplied}")),
         ],
     }
 }

@@ -45,13 +45,13 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let x = Scale::linear(points().map(|it| it.ok_per_s * HEADROOM), 6);
     let y = Scale::log(points().map(|it| it.p50_ms));
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
-    let y_name = "median response time (ms), logarithmic";
-    panel.axes(Some("successful operations/s"), y_name);
+    let y_name = "p50 latency (ms), log scale";
+    panel.axes(Some("throughput (ops/s)"), y_name);
     for (series, look) in shown.iter().zip(&looks) {
         let line = series.drawable().map(|it| (it.ok_per_s, it.p50_ms));
         panel.marked_curve(&[line.collect()], *look, |rate, p50| {
             let [rate, p50] = [rate, p50].map(three_digits);
-            labelled(&series.label, &format!("{p50} ms at {rate} operations/s"))
+            labelled(&series.label, &format!("{p50} ms at {rate} ops/s"))
         });
     }
     // If several points have the same number of clients, only the fastest gets a label.
@@ -67,7 +67,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     if points().next().is_none() {
         panel.empty();
     }
-    let caption = ["The numbers beside the points are the clients.".to_owned()];
+    let caption = ["Point labels give the number of clients.".to_owned()];
     heading.plot(canvas, alt(shown), &caption)
 }
 
@@ -82,7 +82,7 @@ fn alt(shown: &[Series]) -> String {
         format!("{}: {}", series.label, points.join(", "))
     };
     format!(
-        "Median response time against throughput, as the clients grow. {}.",
+        "p50 latency against throughput, by number of clients. {}.",
         list(&shown.iter().map(describe).collect::<Vec<_>>(), 6)
     )
 }

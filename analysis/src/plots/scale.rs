@@ -319,7 +319,7 @@ impl Scale {
     /// Returns the suffix for the axis name if it is not linear.
     pub(super) fn suffix(&self) -> &'static str {
         match self.kind {
-            Spacing::Log | Spacing::LogFromZero => ", logarithmic",
+            Spacing::Log | Spacing::LogFromZero => ", log scale",
             Spacing::Linear | Spacing::Nines => "",
         }
     }

@@ -64,20 +64,20 @@ pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
             .chain(input.limit_ms),
     );
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
-    let y_name = format!("{measure} (ms), logarithmic");
-    panel.axes_below(head, Some("offered load (operations/s)"), &y_name);
+    let y_name = format!("{measure} (ms), log scale");
+    panel.axes_below(head, Some("offered load (ops/s)"), &y_name);
 
-    let mut alt = format!("Response time of each probe against the offered load: {measure}.");
+    let mut alt = format!("Latency of each probe against the offered load: {measure}.");
     let reference = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     if let Some(ms) = input.limit_ms.and_then(sane) {
-        let label = format!("limit: {} ms", all_digits(ms));
+        let label = format!("SLO: {} ms", all_digits(ms));
         panel.level(ms, &label, reference, true);
         alt += &format!(" A line marks the {label}.");
     }
     if let Some(rate) = input.answer_per_s.and_then(sane) {
         let (x, label) = (
             panel.at(rate, 1.0).0,
-            fit(&format!("answer: {}/s", all_digits(rate)), 220.0),
+            fit(&format!("highest rate: {}/s", all_digits(rate)), 220.0),
         );
         canvas.path(&[(x, head), (x, bottom)], line(reference, 1.6));
         if x < f64::midpoint(panel.frame.left, panel.frame.right) {

@@ -8,7 +8,7 @@ use super::scale::Scale;
 use super::time::Marks;
 
 /// The name of the horizontal axis.
-pub(super) const SECONDS: &str = "seconds since counting began";
+pub(super) const SECONDS: &str = "time since measurement start (s)";
 
 /// The canvas and the layout of such a plot.
 pub(super) struct Stack<'a> {

@@ -40,11 +40,11 @@ fn fills() -> [(&'static str, Paint, Paint); 4] {
     let blue = Paint::from(Role::Data(Colour::Hue(4)));
     let pink = Paint::from(Role::Data(Colour::Hue(3)));
     [
-        ("waiting in the queue", blue.faint(0.18), blue),
+        ("queueing", blue.faint(0.18), blue),
         ("commit (proposal to commit)", blue, blue),
         ("apply", ink.faint(0.0), ink),
         (
-            "own log write (overlaps the commit)",
+            "leader's log write (overlaps the commit)",
             pink.faint(0.45),
             pink,
         ),
@@ -115,8 +115,8 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
         panel.empty();
     }
     let caption = [
-        "Queue, commit and apply follow each other; their means add up. The leader's own log \
-         write runs while the entry is replicated, and is drawn below the commit that it overlaps."
+        "Queueing, commit and apply are sequential, so their means add up. The leader's log write \
+         overlaps replication, and is drawn below the commit."
             .to_owned(),
     ];
     heading.plot(canvas, alt(shown), &caption)
@@ -194,7 +194,7 @@ fn numbers(configuration: &StageMeans) -> String {
 
 fn alt(shown: &[StageMeans]) -> String {
     let describe = |configuration: &StageMeans| {
-        let names = ["queue", "commit", "apply", "own log write"];
+        let names = ["queue", "commit", "apply", "leader's log write"];
         let stages = configuration.stages();
         let described: Vec<String> = names
             .iter()
@@ -202,7 +202,7 @@ fn alt(shown: &[StageMeans]) -> String {
             .filter_map(|(name, ms)| Some(format!("{name} {} ms", three_digits(ms?))))
             .collect();
         if described.is_empty() {
-            format!("{}: no stage is known", configuration.label)
+            format!("{}: no stage data", configuration.label)
         } else {
             format!("{}: {}", configuration.label, described.join(", "))
         }

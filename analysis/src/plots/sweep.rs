@@ -38,7 +38,7 @@ const OUTLYING: f64 = 1.5;
 pub(super) const LOGARITHMIC: f64 = 40.0;
 
 /// A sentence of the caption, if a point has no interval.
-const NO_WHISKER: &str = "Where there is no whisker, there were too few trials for an interval.";
+const NO_WHISKER: &str = "Values without an error bar have too few trials for a CI.";
 
 /// The data for the plot of a sweep.
 #[derive(Clone, Debug, Default)]
@@ -378,7 +378,7 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
             shape: Marker::Circle,
             hollow: false,
         };
-        entries.push((symbol, "single trials".to_owned()));
+        entries.push((symbol, "individual trials".to_owned()));
     }
     if input.points().any(Point::beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
@@ -407,13 +407,12 @@ fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
         ends.any(|end| !y.contains(end))
     };
     let caption = [
-        (with(true), "Whiskers are 95 % intervals."),
-        (any(&leaves), "A faint whisker goes on beyond the axis."),
+        (with(true), "Error bars are 95 % CIs."),
+        (any(&leaves), "A faint error bar extends beyond the axis."),
         (with(false), NO_WHISKER),
         (
             input.points().any(Point::beyond_timeout),
-            "△ at the upper edge: so many operations did not succeed that the percentile is \
-             beyond the timeout.",
+            "△: the percentile exceeds the timeout, because too many operations did not succeed.",
         ),
     ];
     let sentences = caption.into_iter().filter(|(there, _)| *there);
@@ -601,7 +600,7 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
     let described = series.map(|((label, _), points)| {
         let points: Vec<String> = points.iter().filter_map(text).collect();
         match points.as_slice() {
-            [] => labelled(label, "not known"),
+            [] => labelled(label, "unknown"),
             points => labelled(label, &points.join(", ")),
         }
     });
@@ -609,7 +608,7 @@ fn describe(input: &Sweep, quantity: &Quantity) -> String {
         .ceilings()
         .map(|(label, it)| format!("{label} {}", with_interval(it.value, it.interval)))
         .collect();
-    let to_compare = format!(" To compare: {}.", list(&ceilings, 6));
+    let to_compare = format!(" Reference: {}.", list(&ceilings, 6));
     let ceilings = text_if(!ceilings.is_empty(), to_compare);
     let described = format!("{}.{ceilings}", Vec::from_iter(described).join("; "));
     labelled(&quantity.title, &labelled(&quantity.name, &described))

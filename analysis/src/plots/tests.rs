@@ -170,9 +170,9 @@ fn every_series_has_a_line_and_a_label() {
 #[test]
 fn omissions_are_mentioned() {
     let plot = timeline::draw(&timeline_input(3_600));
-    assert!(plot.caption.contains("15 seconds"), "{}", plot.caption);
+    assert!(plot.caption.contains("preceding 15 s"), "{}", plot.caption);
     assert!(
-        extremes()[6].caption.contains("have no label"),
+        extremes()[6].caption.contains("no room for a label"),
         "{}",
         extremes()[6].caption
     );
@@ -216,7 +216,7 @@ fn long_runs_show_their_worst_seconds() {
     }
     let plot = timeline::draw(&input);
     check(&plot);
-    assert!(plot.alt.contains("worst p99 of a second 777 ms"));
+    assert!(plot.alt.contains("worst 1 s p99 777 ms"));
     // The axis includes the worst second, so it was not averaged.
     assert!(plot.svg.contains(">1,000</text>"));
 }
@@ -224,7 +224,7 @@ fn long_runs_show_their_worst_seconds() {
 #[test]
 fn intervals_and_trials_are_drawn_and_described() {
     let plot = sweep::draw(&replicas_input());
-    assert!(plot.caption.contains("95 % intervals") && plot.svg.contains("single trials"));
+    assert!(plot.caption.contains("95 % CIs") && plot.svg.contains("individual trials"));
     assert!(
         plot.alt.contains("25,800 [24,500, 27,100] at 1"),
         "{}",
@@ -256,7 +256,7 @@ fn an_outlying_interval_does_not_set_the_axis() {
     let faint = r#"stroke-opacity="0.35""#;
     assert!(plot.svg.contains(faint) && !sweep::draw(&replicas_input()).svg.contains(faint));
     assert!(
-        plot.caption.contains("goes on beyond the axis"),
+        plot.caption.contains("extends beyond the axis"),
         "{}",
         plot.caption
     );
@@ -402,7 +402,7 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
 fn quantities_are_side_by_side() {
     let plot = sweep::draw(&latency_replicas_input());
     for axis in ["p50", "p99"] {
-        let axis = format!(">{axis} response time (ms)</text>");
+        let axis = format!(">{axis} latency (ms)</text>");
         assert!(plot.svg.contains(&axis), "{}", plot.svg);
     }
     assert!(
@@ -412,7 +412,8 @@ fn quantities_are_side_by_side() {
         plot.alt
     );
     assert!(
-        plot.alt.contains("beyond the timeout at 5") && plot.caption.contains("beyond the timeout"),
+        plot.alt.contains("beyond the timeout at 5")
+            && plot.caption.contains("exceeds the timeout"),
         "{}",
         plot.alt
     );

@@ -77,12 +77,11 @@ pub(super) fn rate(
 }
 
 /// The caption for throughput by tenths of a second.
-pub(super) const FINE: &str =
-    "Throughput counts operations in the tenth of a second in which they succeeded.";
+pub(super) const FINE: &str = "Throughput is in 100 ms bins, by completion time.";
 
 /// The caption for throughput by seconds.
-pub(super) const COARSE: &str = "Throughput counts operations in the second in which they \
-     succeeded: an outage that is made up for within it does not show.";
+pub(super) const COARSE: &str = "Throughput is in 1 s bins, by completion time, which can hide a \
+     shorter outage.";
 
 /// The mean of one or more values.
 pub(super) fn mean(values: &[f64]) -> f64 {
@@ -98,9 +97,7 @@ pub(super) fn greatest(values: &[f64]) -> f64 {
 pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
     let least = rates.iter().copied().reduce(f64::min)?;
     let [least, most, mean] = [least, greatest(rates), mean(rates)].map(three_digits);
-    Some(format!(
-        "{least} to {most} operations per second, mean {mean}"
-    ))
+    Some(format!("{least} to {most} ops/s, mean {mean}"))
 }
 
 /// Marks with labels in rows above the first panel.
@@ -188,17 +185,17 @@ impl<'a> Marks<'a> {
         let mut caption = Vec::new();
         let of = |kind| self.marks.iter().any(|mark| mark.kind == kind);
         if of(MarkKind::Fault) {
-            caption.push("▼ and a dashed line: a fault or its end.".to_owned());
+            caption.push("▼ and a dashed line: start or end of a fault.".to_owned());
         }
         if of(MarkKind::Leader) {
-            caption.push("◆ and a dotted line: a change of leader.".to_owned());
+            caption.push("◆ and a dotted line: leader change.".to_owned());
         }
         let bare = self.labels.iter().filter(|label| label.is_none()).count();
         if bare > 0 {
-            caption.push(format!("{bare} lines have no label for want of room."));
+            caption.push(format!("{bare} lines have no room for a label."));
         }
         if self.left_out > 0 {
-            caption.push(format!("{} later marks are not drawn.", self.left_out));
+            caption.push(format!("{} later events are not drawn.", self.left_out));
         }
         caption
     }
@@ -207,7 +204,7 @@ impl<'a> Marks<'a> {
     pub(super) fn alt(&self) -> String {
         let describe = |mark: &&Mark| format!("{} at {} s", mark.label, all_digits(mark.at_s));
         let described: Vec<String> = self.marks.iter().map(describe).collect();
-        let text = format!(" Marked: {}.", super::text::list(&described, 8));
+        let text = format!(" Events: {}.", super::text::list(&described, 8));
         text_if(!described.is_empty(), text)
     }
 }

@@ -64,13 +64,13 @@ pub(crate) fn draw(input: &TimelinePlot) -> Plot {
     let stack = Stack::new(&legend, sides, [170.0, HEAD, 170.0], end_s, &input.marks);
     let panels = stack.panels(scales);
     let names = [
-        "throughput (successful operations/s)",
-        "p99 response time (ms), logarithmic",
+        "throughput (successful ops/s)",
+        "p99 latency (ms), log scale",
     ];
     stack.axes(&panels, names);
     let [upper, lower] = panels;
     let label = |nth: usize| shown[nth].label.as_str();
-    upper.lines(&ops, &looks, label, ["s", "operations/s"]);
+    upper.lines(&ops, &looks, label, ["s", "ops/s"]);
     // A panel with marks for timeouts is not empty.
     if !beyond || values(&p99).next().is_some() {
         lower.lines(&p99, &looks, label, ["s", "ms"]);
@@ -119,14 +119,13 @@ fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Ve
     let fine = shown.any(|series| !series.tenths.is_empty());
     let mut caption = vec![if length > 1.0 {
         format!(
-            "A point stands for the {} seconds before it: of throughput their mean, of p99 the worst of their \
-             seconds.",
+            "Each point covers the preceding {} s: mean throughput, and the worst 1 s p99.",
             all_digits(length)
         )
     } else if fine {
-        "A point of the p99 stands for the second before it.".to_owned()
+        "Each p99 point covers the preceding second.".to_owned()
     } else {
-        "A point stands for the second before it.".to_owned()
+        "Each point covers the preceding second.".to_owned()
     }];
     if fine {
         caption.push(FINE.to_owned());
@@ -136,8 +135,7 @@ fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Ve
     caption.extend(marks.caption());
     if beyond {
         caption.push(
-            "△ near the upper edge: so many operations did not succeed that the p99 is beyond the \
-             timeout."
+            "△: the p99 exceeds the timeout, because too many operations did not succeed."
                 .to_owned(),
         );
     }
@@ -178,11 +176,11 @@ fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {
         };
         let p99 = series.seconds.iter().filter_map(|second| second.p99.ms());
         let Some(rates) = describe_rates(&ops) else {
-            return format!("{}: no throughput known", series.label);
+            return format!("{}: no throughput data", series.label);
         };
         let worst = match p99.reduce(f64::max) {
-            Some(ms) => format!("worst p99 of a second {} ms", three_digits(ms)),
-            None => "no p99 known".to_owned(),
+            Some(ms) => format!("worst 1 s p99 {} ms", three_digits(ms)),
+            None => "no p99 data".to_owned(),
         };
         format!("{}: {rates}, {worst}", series.label)
     };
@@ -192,5 +190,5 @@ fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {
     }
     let left_out = not_drawn(all - shown.len());
     let (described, marks) = (list(&described, 6), marks.alt());
-    format!("Throughput and p99 over the seconds of a run. {described}.{marks}{left_out}")
+    format!("Throughput and p99 during a run. {described}.{marks}{left_out}")
 }

@@ -44,16 +44,13 @@ type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
 const PANELS: [([&str; 2], Changes); 2] = [
     (
         [
-            "change in operations/s (%), more is better",
-            "change in operations/s (%)",
+            "throughput change (%), higher is better",
+            "throughput change (%)",
         ],
         |series| &series.throughput_percent,
     ),
     (
-        [
-            "change of p99 response time (%), less is better",
-            "change of p99 (%)",
-        ],
+        ["p99 latency change (%), lower is better", "p99 change (%)"],
         |series| &series.p99_percent,
     ),
 ];
@@ -113,9 +110,9 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
             let x = across(&input.measurements, frame.right - frame.left);
             let panel = Panel::new(&canvas, frame, x, y.clone());
             let x_name = (nth / columns + 1 == rows).then_some(if is_small {
-                "in order of time"
+                "in time order"
             } else {
-                "measurements in order of time"
+                "measurements in time order"
             });
             panel.axes(x_name, names[usize::from(is_small)]);
             for (at, (series, look)) in part.iter().zip(&looks).enumerate() {
@@ -131,7 +128,7 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
         |is: fn(DrawnEstimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
     let mut caption = vec!["Changes are relative to the first measurement.".to_owned()];
     if any(|point| point.interval.is_some()) {
-        caption.push("Bars are 95 % intervals.".to_owned());
+        caption.push("Error bars are 95 % CIs.".to_owned());
     }
     if input.series.len() > MOST_SERIES {
         caption.push(format!(
@@ -209,11 +206,11 @@ fn alt(input: &TrendPlot, shown: &[Series]) -> String {
     };
     let describe = |series: &Series| {
         let changes = present([
-            last(&series.throughput_percent, "operations/s"),
+            last(&series.throughput_percent, "ops/s"),
             last(&series.p99_percent, "p99"),
         ]);
         if changes.is_empty() {
-            format!("{}: not known", series.label)
+            format!("{}: unknown", series.label)
         } else {
             format!("{}: {}", series.label, changes.join(", "))
         }
@@ -301,23 +298,18 @@ mod tests {
     #[test]
     fn every_input_can_be_drawn() {
         let many = draw(&input("", 12));
-        let count = |start: &str| {
-            texts(&many)
-                .iter()
-                .filter(|it| it.starts_with(start))
-                .count()
-        };
+        let count = |part: &str| texts(&many).iter().filter(|it| it.contains(part)).count();
         assert_eq!(
             [count("workload "), count("change"), count("…")],
             [12, 4, 0]
         );
-        assert!(many.alt.contains("operations/s −11.0 %"), "{}", many.alt);
+        assert!(many.alt.contains("ops/s −11.0 %"), "{}", many.alt);
         let mut open = input("", 1);
         open.series[0].throughput_percent = vec![None; 4];
         let names = |plot: &Plot| {
             let names = texts(plot)
                 .into_iter()
-                .filter(|text| text.starts_with("change"));
+                .filter(|text| text.contains("change"));
             names.collect::<Vec<String>>()
         };
         assert_eq!(names(&draw(&open)), [PANELS[1].0[0]]);

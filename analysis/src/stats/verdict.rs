@@ -46,7 +46,7 @@ impl fmt::Display for Verdict {
         f.write_str(match self {
             Verdict::Faster => "faster",
             Verdict::Slower => "slower",
-            Verdict::NoDifferenceSeen => "no difference seen",
+            Verdict::NoDifferenceSeen => "not significant",
             Verdict::WithinNoise => "within noise",
             Verdict::TooFewTrials => "too few trials",
         })

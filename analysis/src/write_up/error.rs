@@ -19,16 +19,16 @@ pub struct LineError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Problem {
     /// The file has a byte that is not UTF-8.
-    #[error("it is not text in UTF-8")]
+    #[error("it is not valid UTF-8")]
     NotUtf8,
     /// A marker does not end on its line.
     #[error("the marker has no `-->`")]
     Unclosed,
     /// An end marker has no marker before it.
-    #[error("this marker ends nothing")]
+    #[error("this closing marker has no opening marker")]
     UnmatchedEnd,
     /// A marker begins between another one and its end marker.
-    #[error("`{marker}` begins before the one of line {outer_line} ends")]
+    #[error("`{marker}` is nested in the marker of line {outer_line}")]
     Nested {
         /// The text of the inner marker.
         marker: String,
@@ -42,13 +42,13 @@ pub enum Problem {
         marker: String,
     },
     /// A marker does not say which table, figure, section or value it wants.
-    #[error("`{marker}` names nothing")]
+    #[error("`{marker}` needs a name")]
     NoName {
         /// The text of the marker.
         marker: String,
     },
     /// There are no markers of this kind.
-    #[error("there is no `telegraft:{kind}`; known are {known}")]
+    #[error("there is no `telegraft:{kind}`; expected one of {known}")]
     UnknownKind {
         /// The word after `telegraft:`.
         kind: String,
@@ -91,7 +91,7 @@ pub enum Problem {
 
 fn listed(names: &[String]) -> String {
     if names.is_empty() {
-        return "there is none at all".to_owned();
+        return "the results have none".to_owned();
     }
     let shown = &names[..names.len().min(LISTED_NAMES)];
     let more = match names.len() - shown.len() {

@@ -333,10 +333,7 @@ mod tests {
         fs::remove_dir_all(&out).expect("it can be removed");
         fs::write(&file, b"a\n\xff").expect("written");
         let error = run(false).expect_err("it is not text").to_string();
-        assert!(
-            error.ends_with("w.md:2: it is not text in UTF-8"),
-            "{error}"
-        );
+        assert!(error.ends_with("w.md:2: it is not valid UTF-8"), "{error}");
         fs::write(&file, "no marker\r\n").expect("written");
         assert_eq!(run(true).expect("it is fine"), Outcome::Same);
         replace(&file, "new").expect("it can be");

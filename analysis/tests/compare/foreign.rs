@@ -56,7 +56,7 @@ fn compares_the_output_of_other_tools() {
     assert_eq!(verdict(&comparison, "YCSB", "ok_per_s"), "faster");
     let text = words(&comparison);
     assert!(
-        text.contains("(drift)") && !text.contains("different tools"),
+        text.contains("drift") && !text.contains("different tools"),
         "{text}"
     );
     assert_eq!(
@@ -82,7 +82,7 @@ fn compares_the_output_of_other_tools() {
     let text = compare::sides(&mixed, &before, NOISE)
         .unwrap_err()
         .to_string();
-    assert!(text.contains("a file among directories"), "{text}");
+    assert!(text.contains("a file with result directories"), "{text}");
     let bad = dir.path().join("bad");
     fs::write(&bad, "\n[OVERALL], Throughput(ops/sec), x\n").unwrap();
     let text = compare::sides(&[bad], &before, NOISE)
@@ -135,8 +135,8 @@ fn copies_of_a_file_count_once() {
     assert_eq!(row["a"]["trials"], 1);
     let text = words(&comparison);
     for warning in [
-        "⚠ one.txt is given more than once: it counts once",
-        "⚠ link.txt has the same content as one.txt: they count once",
+        "⚠ one.txt is given more than once: the duplicate is ignored",
+        "⚠ link.txt has the same content as one.txt: the duplicate is ignored",
         "⚠ crlf.txt has",
         "⚠ cr.txt has",
         "⚠ marked.txt has",
@@ -145,7 +145,7 @@ fn copies_of_a_file_count_once() {
         assert!(text.contains(warning), "{warning}: {text}");
     }
     let text = words(&compared(&side[..1], &[other, one]));
-    let warning = "⚠ on both sides is the content of one.txt";
+    let warning = "⚠ both sides include the content of one.txt";
     assert!(text.contains(warning), "{text}");
 }
 
@@ -158,7 +158,7 @@ fn failures_are_reported() {
     let comparison = compared(&[good], &[file(&dir, "bad", text)]);
     for (metric, why) in [
         ("ok_per_s", "0 in B"),
-        ("response_p99_us", ">timeout in 1 of 1 of B"),
+        ("response_p99_us", ">timeout in 1 of 1 trials of B"),
     ] {
         assert_eq!(row(&comparison, "YCSB", metric)["why"], why);
     }
@@ -238,7 +238,11 @@ fn a_check_never_passes_because_a_figure_is_missing() {
         (&whole, &no_p99, "YCSB, read p99 ms: not in B"),
         (&half, &half, "it lists only 500 of its 1,001 operations"),
         (&reads(""), &reads(""), "it has no p99 of `all`"),
-        (&failing, &failing, "read p99 ms: >timeout in 3 of 3 of A"),
+        (
+            &failing,
+            &failing,
+            "read p99 ms: >timeout in 3 of 3 trials of A",
+        ),
         (&zero, &whole, "read p99 ms: 0 in a trial of A"),
     ] {
         let (judgement, lines) = check(before, after);

@@ -58,7 +58,7 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
         ok_per_s: 4_600.0,
         ..uneven
     };
-    let finding = "after handles 8 % fewer operations a second than before";
+    let finding = "after has 8 % lower throughput than before";
     assert_judged(
         std::slice::from_ref(&uneven),
         std::slice::from_ref(&lower),
@@ -71,12 +71,13 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
         ..steady()
     });
     let [before, after] = [uneven, lower].map(|first| [&[first], &others[..]].concat());
-    let caveat = "They cannot exclude a rate that is 16 % lower, a median that is";
+    let caveat = "The CIs do not rule out 16 % lower throughput, ";
+    assert_judged(&before, &after, Judgement::Passed, "% higher p50");
     assert_judged(&before, &after, Judgement::Passed, caveat);
     let text = words(&compared(&before, &after));
-    let level = "has 99.7 % confidence, so that the 15 ranges together have 95 %";
+    let level = "are 99.7 % CIs (95 % jointly: Bonferroni correction for 15 comparisons)";
     assert!(
-        text.contains(level) && text.contains("needs more trials (−16 to +"),
+        text.contains(level) && text.contains("inconclusive (−16 to +"),
         "{text}"
     );
 }
@@ -89,7 +90,7 @@ fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
         change: |row| row.ok_per_s *= [0.7, 1.0, 1.3][row.trial as usize - 1],
         ..steady()
     };
-    let gross = "send: the rate is 0.700 times the baseline's, and more trials must show";
+    let gross = "send: the throughput is 0.700 times the baseline's, but this is inconclusive";
     assert_judged(
         &[uneven(5_000.0)],
         &[uneven(3_500.0)],
@@ -100,7 +101,7 @@ fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
         &[uneven(5_000.0)],
         &[uneven(4_000.0)],
         Judgement::Passed,
-        "They cannot exclude",
+        "The CIs do not rule out",
     );
     let mut lenient = compared(&[uneven(5_000.0)], &[uneven(3_500.0)]);
     assert_eq!(lenient.find_regressions(0.4).judgement(), Judgement::Passed);
@@ -122,7 +123,7 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
     assert_eq!(precision_reached(&suite[0]), Some(f64::INFINITY));
     fs::write(suite[0].join("suite.toml"), "precision = 0.2\ntrials = 5\n").unwrap();
     let text = words(&compare::by(&suite, Setting::Mailbox, NOISE).unwrap());
-    assert!(text.contains("have a row without an interval"), "{text}");
+    assert!(text.contains("have a row without a CI"), "{text}");
 }
 
 #[test]
@@ -146,7 +147,7 @@ fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
             sides.reverse();
             words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
         };
-        assert!(!text().contains("two rules"));
+        assert!(!text().contains("computed in two ways"));
         // Only the current rule fills the column `overloaded`. It and all later columns are empty here.
         let path = current[0].join("runs.csv");
         let rows = fs::read_to_string(&path).unwrap();
@@ -155,7 +156,7 @@ fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
         let filled = rows.replace(&format!(",{later}\n"), &format!(",0{later}\n"));
         fs::write(path, filled).unwrap();
         assert_eq!(
-            [text(), text()].map(|it| it.contains("two rules")),
+            [text(), text()].map(|it| it.contains("computed in two ways")),
             [is_named; 2]
         );
     }
@@ -164,7 +165,11 @@ fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
 #[test]
 fn a_limit_below_the_noise_threshold_still_applies() {
     let mut comparison = compared(&[steady()], &[at_speed(&steady(), 0.99)]);
-    assert!(comparison.sentence().starts_with("No difference seen"));
+    assert!(
+        comparison
+            .sentence()
+            .starts_with("No significant difference")
+    );
     let judgement = comparison.find_regressions(0.0).judgement();
     assert_eq!(judgement, Judgement::Regressed);
     let row = row(&comparison, "write-heavy", "ok_per_s");
@@ -174,22 +179,27 @@ fn a_limit_below_the_noise_threshold_still_applies() {
 #[test]
 fn null_tells_a_change_of_the_machine_from_a_regression() {
     use Judgement::{Incomplete, Passed, Regressed};
-    let slower = "the machine changed: in after, null handles 40 % fewer operations a second in \
-                  write-heavy, which may explain a loss in 3 rows";
+    let slower = "machine drift: in after, null has 40 % lower throughput in write-heavy, which may \
+                  explain a regression in 3 rows";
     for (product, machine, expected, text) in [
         (0.6, 0.6, Incomplete, slower),
-        (0.3, 0.6, Regressed, "70 % fewer"),
-        (0.6, 1.0, Regressed, "40 % fewer"),
+        (0.3, 0.6, Regressed, "70 % lower throughput"),
+        (0.6, 1.0, Regressed, "40 % lower throughput"),
         (1.0, 0.6, Passed, "against before."),
-        (1.0, 1.4, Incomplete, "which may hide a loss in 3 rows"),
-        (0.8, 1.4, Regressed, "20 % fewer"),
+        (
+            1.0,
+            1.4,
+            Incomplete,
+            "which may hide a regression in 3 rows",
+        ),
+        (0.8, 1.4, Regressed, "20 % lower throughput"),
         (1.4, 1.4, Passed, "against before."),
     ] {
         let after = [at_speed(&steady(), product), at_speed(&null(), machine)];
         assert_judged(&[steady(), null()], &after, expected, text);
     }
     let slow = [at_speed(&null(), 0.5)];
-    assert_judged(&[null()], &slow, Incomplete, "nothing could be judged");
+    assert_judged(&[null()], &slow, Incomplete, "nothing could be tested");
 }
 
 #[test]
@@ -211,7 +221,7 @@ fn the_system_that_ran_first_is_the_baseline() {
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
     assert!(words(&forwards).contains("A is the baseline, system old."));
     let (_, sentence) = judged(forwards);
-    let expected = "new ×3 handles 50 % fewer operations a second than old ×3";
+    let expected = "new ×3 has 50 % lower throughput than old ×3";
     assert!(sentence.contains(expected), "{sentence}");
 
     let (judgement, sentence) = judged(by_system("backwards", &[new, old, null]));
@@ -291,9 +301,9 @@ fn deliveries_are_judged() {
     };
     let prompt = delivering(1.0, 1.0);
     assert_judged(&prompt, &prompt, Judgement::Passed, "");
-    let late = "takes 50 times as long as before until a message is seen (median)";
+    let late = "has 50× higher p50 delivery latency than before";
     assert_judged(&prompt, &delivering(50.0, 1.0), Judgement::Regressed, late);
-    let lost = "delivers 90 % fewer of the messages";
+    let lost = "has 90 % lower delivery ratio";
     assert_judged(&prompt, &delivering(1.0, 0.1), Judgement::Regressed, lost);
     let unknown = "seen p99 ms: >timeout";
     assert_judged(
@@ -330,7 +340,7 @@ fn runs_that_do_not_count_never_help_a_check_pass() {
             row.ok_per_s *= 0.5;
         }
     });
-    let with_all = "with the runs that do not count, write-heavy: telegraft ×3, send ops/s: 35 %";
+    let with_all = "including invalid runs, write-heavy: telegraft ×3, send ops/s: 35 %";
     assert_judged(&fine, &slow_ones_saturated, Judgement::Incomplete, with_all);
 
     let errors = of_ten(|row| {
@@ -416,7 +426,12 @@ fn an_unreadable_row_of_the_new_side_does_not_pass() {
 fn a_comparison_can_move_between_threads() {
     let comparison = compared(&[steady()], &[steady()]);
     let sentence = std::thread::spawn(move || comparison.sentence());
-    assert!(sentence.join().unwrap().starts_with("No difference seen"));
+    assert!(
+        sentence
+            .join()
+            .unwrap()
+            .starts_with("No significant difference")
+    );
 }
 
 /// Multiplies the p99 in the trials up to `LAST`.
@@ -429,9 +444,9 @@ fn stall<const LAST: u32>(row: &mut RunRow) {
 #[test]
 fn a_stall_in_the_baseline_hides_no_regression() {
     for (trials, expected, text) in [
-        (20, Judgement::Regressed, "times as long"),
-        (5, Judgement::Incomplete, "without the trials that stalled"),
-        (3, Judgement::Incomplete, "p99 ms: 10 times as long"),
+        (20, Judgement::Regressed, "× higher"),
+        (5, Judgement::Incomplete, "excluding stalled trials"),
+        (3, Judgement::Incomplete, "p99 ms: 10 times as high"),
     ] {
         let before = Made {
             trials,
@@ -489,7 +504,11 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
     );
 
     let mut comparison = compared(&calm, &often);
-    assert!(comparison.sentence().starts_with("Only the stalls differ"));
+    assert!(
+        comparison
+            .sentence()
+            .starts_with("Only the stall frequency differs")
+    );
     let line = "0 of 20 trials stalled in A, and 5 of 20 in B (+4.2 to +46 % of the trials)";
     assert!(words(&comparison).contains(line), "{}", words(&comparison));
     assert_eq!(
@@ -540,7 +559,7 @@ fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
         &[before],
         &[after],
         Judgement::Incomplete,
-        "p99 ms: 10 times as long",
+        "p99 ms: 10 times as high",
     );
 }
 
@@ -561,11 +580,7 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
             Judgement::Incomplete,
             "instead of ±1 %, after 12 rounds; finish it",
         ),
-        (
-            200,
-            Judgement::Passed,
-            "because the bound of 200 rounds came first",
-        ),
+        (200, Judgement::Passed, "after the maximum of 200 rounds"),
     ] {
         let lanes = Made { trials, ..steady() };
         let fifo = Made {
@@ -592,13 +607,13 @@ fn a_side_without_a_run_that_counts_names_the_reason() {
         ..steady()
     }];
     let expected =
-        "There is nothing to compare: no run of either side counts (invalid:schedule-missed).";
+        "There is nothing to compare: no run of either side is valid (invalid:schedule-missed).";
     assert_eq!(compared(&late, &late).sentence(), expected);
     assert_judged(
         &[steady()],
         &late,
         Judgement::Incomplete,
-        "no run of after counts (invalid:schedule-missed)",
+        "no run of after is valid (invalid:schedule-missed)",
     );
 }
 

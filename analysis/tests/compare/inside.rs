@@ -103,7 +103,7 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
     let text = words(&comparison);
     assert!(!text.contains("different directories"), "{text}");
-    assert!(text.contains("does not count"), "{text}");
+    assert!(text.contains("is excluded: "), "{text}");
 }
 
 #[test]

@@ -57,7 +57,7 @@ fn the_same_places_are_compared_whatever_else_their_tables_have() {
         let new = directory(&dir, table, &AFTER, &with(table));
         let mut comparison = compare::sides(&old, &new, NOISE).unwrap();
         assert_eq!(comparison.find_regressions(0.05).judgement(), expected);
-        let warns = words(&comparison).contains("the tables of round trips differ");
+        let warns = words(&comparison).contains("the RTT matrices differ");
         assert_eq!(warns, expected == Judgement::Passed);
     }
 }

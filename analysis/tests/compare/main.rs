@@ -173,7 +173,7 @@ fn failures_of_one_side_are_not_called_no_difference() {
     for (a, b) in [(&before, &after), (&after, &before)] {
         assert_eq!(
             compare::sides(a, b, 0.02).unwrap().sentence(),
-            "Only after has too many failures for a 99th percentile of sends in write-heavy."
+            "Only after has too many failures to measure p99 send latency in write-heavy."
         );
     }
 }
@@ -189,7 +189,7 @@ fn a_faster_median_does_not_hide_failures() {
     let before = directory(&dir, "before", &BEFORE, &[SENDS]);
     let after = directory(&dir, "after", &AFTER, &[failing]);
     let sentence = compare::sides(&before, &after, 0.02).unwrap().sentence();
-    let end = "; only after has too many failures for a 99th percentile of sends in write-heavy.";
+    let end = "; only after has too many failures to measure p99 send latency in write-heavy.";
     assert!(sentence.ends_with(end), "{sentence}");
 }
 
@@ -262,14 +262,14 @@ fn warns_about_different_machines_and_identical_runs() {
         text.contains("git revision 0123456789ab (A), ba9876543210 (B)"),
         "{text}"
     );
-    assert!(text.contains("(drift)"), "{text}");
+    assert!(text.contains("drift"), "{text}");
 
     let text = words(&compare::sides(&here, &here, NOISE).unwrap());
     assert!(text.contains("5 runs are on both sides"), "{text}");
 
     let both = [here.clone(), there].concat();
     let text = words(&compare::sides(&both, &here, NOISE).unwrap());
-    assert!(text.contains("of A are of different machines"), "{text}");
+    assert!(text.contains("of A are from different machines"), "{text}");
 }
 
 /// Each container has its own host name.
@@ -286,7 +286,7 @@ fn different_host_names_do_not_mean_different_machines() {
     let other = directory(&dir, "other", &other, &[SENDS]);
     let text = words(&compare::sides(&one, &other, NOISE).unwrap());
     assert!(!text.contains('⚠'), "{text}");
-    let expected = "What else differs: host bench-1 (A), 3f1c5ab7d0e2 (B).";
+    let expected = "Other differences: host bench-1 (A), 3f1c5ab7d0e2 (B).";
     assert!(text.contains(expected), "{text}");
     let both = [one.clone(), other].concat();
     let text = words(&compare::sides(&both, &one, NOISE).unwrap());
@@ -355,7 +355,7 @@ fn missing_directories_are_errors_and_malformed_rows_are_reported() {
     let text = words(&compare::sides(&there, &there, NOISE).unwrap());
     assert!(text.contains("runs.csv:2: "), "{text}");
     assert!(
-        text.contains("the machine of there (A) is not known"),
+        text.contains("the machine of there (A) is unknown"),
         "{text}"
     );
 }

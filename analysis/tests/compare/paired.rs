@@ -147,7 +147,7 @@ fn pairs_cancel_the_drift_of_the_machine() {
         "{text}"
     );
     assert!(
-        text.contains("10 % slower") && text.contains("in 4 shared trials"),
+        text.contains("10 % slower") && text.contains("in 4 paired trials"),
         "{text}"
     );
 }
@@ -200,13 +200,9 @@ fn disturbed_trials_count_and_get_one_warning() {
         );
         let text = words(&comparison);
         for side in expected {
-            let warning = format!("{side} the virtual machine's host took up to 30 %");
+            let warning = format!("{side} CPU steal reached up to 30 %");
             assert!(text.contains(&warning), "{text}");
         }
-        assert_eq!(
-            text.matches("virtual machine").count(),
-            expected.len(),
-            "{text}"
-        );
+        assert_eq!(text.matches("CPU steal").count(), expected.len(), "{text}");
     }
 }

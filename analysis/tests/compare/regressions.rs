@@ -100,7 +100,7 @@ fn what_the_first_side_has_must_be_judged() {
         ),
         (
             vec![steady(), timed_out],
-            "chat: telegraft ×3, send p99 ms: >timeout in 1 of 5 of B",
+            "chat: telegraft ×3, send p99 ms: >timeout in 1 of 5 trials of B",
         ),
         (
             vec![steady(), invalid],

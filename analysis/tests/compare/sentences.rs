@@ -52,40 +52,39 @@ fn the_sentence_names_the_largest_difference() {
         (
             vec![writes.clone(), reads.clone()],
             vec![faster(&writes, 1.5), reads.clone()],
-            "after is 1.5 times as fast as before in write-heavy; no difference seen in read-heavy (rate −1 to +1.1 %).",
+            "after has 1.5× higher throughput than before in write-heavy; no significant difference in read-heavy (throughput −1 to +1.1 %).",
         ),
         (
             vec![writes.clone(), reads.clone()],
             vec![faster(&writes, 1.08), faster(&reads, 1.04)],
-            "after handles 8 % more operations a second than before in write-heavy; read-heavy is \
-             faster, too.",
+            "after has 8 % higher throughput than before in write-heavy; read-heavy is faster, too.",
         ),
         (
             vec![writes.clone(), reads.clone()],
             vec![faster(&writes, 1.08), faster(&reads, 0.8)],
-            "after handles 20 % fewer operations a second than before in read-heavy, but handles \
-             8 % more operations a second in write-heavy.",
+            "after has 20 % lower throughput than before in read-heavy, but has 8 % higher throughput \
+             in write-heavy.",
         ),
         (
             vec![chat.clone()],
             vec![slow(1.1)],
-            "after takes 10 % longer than before to answer sends (median) in chat.",
+            "after has 10 % higher p50 send latency than before in chat.",
         ),
         (
             vec![chat.clone()],
             vec![slow(2.04)],
-            "after takes 2 times as long as before to answer sends (median) in chat.",
+            "after has 2× higher p50 send latency than before in chat.",
         ),
         (
             three.to_vec(),
             vec![faster(&three[0], 1.3), three[1].clone(), three[2].clone()],
-            "after handles 30 % more operations a second than before in write-heavy; no \
-             difference seen in 2 other workloads (rate −1.1 to +1.1 %).",
+            "after has 30 % higher throughput than before in write-heavy; no significant difference in \
+             2 other workloads (throughput −1.1 to +1.1 %).",
         ),
         (
             three.to_vec(),
             three.to_vec(),
-            "No difference seen between before and after (rate −1.1 to +1.1 %).",
+            "No significant difference between before and after (throughput −1.1 to +1.1 %).",
         ),
     ] {
         assert_eq!(sentence(&before, &after), expected);
@@ -105,11 +104,14 @@ fn changes_of_null_are_not_the_answer() {
         &[cluster.clone(), null.clone()],
         &[faster(&cluster, 1.2), faster(&null, 2.0)],
     );
-    let expected = "after handles 20 % more operations a second than before in write-heavy; null changed too, \
-                    so the machine may be the cause.";
+    let expected = "after has 20 % higher throughput than before in write-heavy; the control (null) \
+                    changed too, so this may be machine drift.";
     assert_eq!(found, expected);
     let alone = sentence(std::slice::from_ref(&null), &[faster(&null, 2.0)]);
-    assert_eq!(alone, "after is 2 times as fast as before in write-heavy.");
+    assert_eq!(
+        alone,
+        "after has 2× higher throughput than before in write-heavy."
+    );
 }
 
 #[test]
@@ -123,19 +125,18 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
         (
             vec![writes.clone()],
             vec![faster(&two("write-heavy"), 2.0)],
-            "after has too few trials to tell a difference from noise: run with --trials 3 or more.",
+            "after has too few trials for a significance test: run with --trials 3 or more.",
         ),
         (
             vec![two("write-heavy")],
             vec![two("write-heavy")],
-            "before and after have too few trials to tell a difference from noise: run with \
-             --trials 3 or more.",
+            "before and after have too few trials for a significance test: run with --trials 3 or more.",
         ),
         (
             vec![writes.clone(), two("chat")],
             vec![writes.clone(), two("chat")],
-            "No difference seen between before and after (rate −0.9 to +0.9 %); chat has too few trials (run with \
-             --trials 3 or more).",
+            "No significant difference between before and after (throughput −0.9 to +0.9 %); chat has \
+             too few trials (run with --trials 3 or more).",
         ),
         (
             vec![writes.clone()],
@@ -163,8 +164,9 @@ fn an_uncertain_row_is_named_and_does_not_widen_the_range_of_the_others() {
     );
     let [before, after] = ["before", "after"].map(|name| directory(&dir, name, &BEFORE, &sides));
     let text = compare::sides(&before, &after, NOISE).unwrap().terminal();
-    let start = "Only more trials can settle whether before and after differ. 1 uncertain row could hide a factor of 2; the other intervals are \
-                 narrower (rate −1 to +1.1 %). - uneven: telegraft ×3 (rate −";
+    let start = "The comparison of before and after is inconclusive. In 1 row, the CI includes a 2× \
+                 difference; the other CIs are narrower (throughput −1 to +1.1 %). - uneven: telegraft \
+                 ×3 (throughput −";
     assert!(text.replace('\n', " ").starts_with(start), "{text}");
 }
 
@@ -192,13 +194,11 @@ fn settings_and_halves_have_a_sentence_too() {
     for (setting, expected) in [
         (
             Setting::Mailbox,
-            "telegraft ×3 handles 10 % fewer operations a second with one queue than with lanes \
-             in write-heavy.",
+            "telegraft ×3 has 10 % lower throughput with a FIFO mailbox than with a priority mailbox in write-heavy.",
         ),
         (
             Setting::Replicas,
-            "telegraft (mailbox lanes) handles 50 % fewer operations a second with 5 replicas than \
-             with 3 in write-heavy.",
+            "telegraft (mailbox lanes) has 50 % lower throughput with 5 replicas than with 3 in write-heavy.",
         ),
         (
             Setting::Durability,
@@ -210,19 +210,19 @@ fn settings_and_halves_have_a_sentence_too() {
     }
     let systems = compare::by(&suite, Setting::System, NOISE).unwrap();
     let found = systems.sentence();
-    let expected = "null is 4.8 times as fast as telegraft ×5 in write-heavy; faster in 2 other \
+    let expected = "null has 4.8× higher throughput than telegraft ×5 in write-heavy; faster in 2 other \
                     comparisons.";
     assert_eq!(found, expected);
 
     let halves = compare::halves(&suite, NOISE).unwrap().sentence();
-    let expected = "These results have too few trials to tell a difference from noise: run with \
-                    --trials 6 or more.";
+    let expected =
+        "These results have too few trials for a significance test: run with --trials 6 or more.";
     assert_eq!(halves, expected);
     let six = Made { trials: 6, ..SENDS };
     let suite = directory(&dir, "six", &BEFORE, &[six]);
     let halves = compare::halves(&suite, NOISE).unwrap().sentence();
-    let expected = "Odd and even trials of the same configuration do not differ in any of 3 rows, as \
-                    it should be (rate −1.5 to +0.3 %).";
+    let expected = "A/A test: as expected, odd and even trials show no significant difference in 3 rows \
+                    (throughput −1.5 to +0.3 %).";
     assert_eq!(halves, expected);
 }
 
@@ -235,9 +235,13 @@ fn names_are_text_in_every_format() {
     let after = directory(&dir, name, &AFTER, &[faster(&SENDS, 2.0)]);
     let comparison = compare::sides(&before, &after, NOISE).unwrap();
     assert!(!comparison.terminal().contains('\u{1b}'));
-    assert!(comparison.terminal().starts_with("*new* [31m is 2 times"));
+    assert!(
+        comparison
+            .terminal()
+            .starts_with("*new* [31m has 2× higher")
+    );
     let page = dir.path().join("page.md");
     comparison.write(&page).unwrap();
     let page = fs::read_to_string(page).unwrap();
-    assert!(page.contains("\n\\*new\\* \\[31m is 2 times"), "{page}");
+    assert!(page.contains("\n\\*new\\* \\[31m has 2× higher"), "{page}");
 }

@@ -63,8 +63,8 @@ fn four_days(dir: &TempDir) -> Vec<Vec<PathBuf>> {
 fn shows_the_trend_in_order_of_time() {
     let dir = tempfile::tempdir().unwrap();
     let comparison = compare::trend(&four_days(&dir), NOISE).unwrap();
-    let sentence = "thursday handles 12 % fewer operations a second than monday in write-heavy, \
-                    since wednesday; no difference seen in chat (median −1 to +1 %).";
+    let sentence = "thursday has 12 % lower throughput than monday in write-heavy, since wednesday; no \
+                    significant difference in chat (p50 −1 to +1 %).";
     assert_eq!(comparison.sentence(), sentence);
     check("trend.txt", &comparison.terminal());
     check("trend.md", &comparison.markdown());
@@ -111,8 +111,8 @@ fn a_change_that_went_away_again_is_named() {
         day(&dir, 2, "c", &[reads(9_000.0)]),
     ];
     let comparison = compare::trend(&days, NOISE).unwrap();
-    let expected = "No difference seen between a and c (median −0.8 to +0.8 %), but in between, b takes 33 % longer than a to \
-                    answer sends (median) in chat.";
+    let expected = "No significant difference between a and c (p50 −0.8 to +0.8 %), but in between, b \
+                    has 33 % higher p50 send latency than a in chat.";
     assert_eq!(comparison.sentence(), expected);
 }
 

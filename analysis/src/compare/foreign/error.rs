@@ -27,26 +27,25 @@ pub(super) enum Reason {
     UnknownTotal(String),
     #[error("this is output of {found}, but the results before it are from {expected}")]
     OtherTool { found: Tool, expected: Tool },
-    #[error("this line has no line break, so it may be cut off: add one if it is complete")]
+    #[error("this line has no line break, so it may be truncated: add one if it is complete")]
     CutOffLine,
-    #[error("this summary of {0} has no status codes: it is cut off")]
+    #[error("this summary of {0} has no status codes: it is truncated")]
     NoStatusCodes(Tool),
     #[error(
-        "the rate and the time of this summary amount to {} requests, but it lists {} responses \
-         and errors: it is cut off or edited",
+        "the rate and the time of this summary amount to {} requests, but it lists {} responses and \
+         errors: it is truncated or edited",
         all_digits(stated.round()), all_digits(*listed)
     )]
     WrongCount { stated: f64, listed: f64 },
     #[error(
-        "the success rate of this summary does not match its responses and errors: it is cut off \
-         or edited"
+        "the success rate of this summary does not match its responses and errors: it is truncated or edited"
     )]
     WrongSuccessRate,
-    #[error("this figure appears twice in one run: outputs are mixed, or a run's start is missing")]
+    #[error("this metric appears twice in one run: outputs are mixed, or a run's start is missing")]
     Repeated,
     #[error(
-        "this run has another mix of operations than the one in line {0}, so they are not trials \
-         of one workload: save each workload in a file of its own"
+        "this run has a different operation mix than the one in line {0}, so they are not trials of one \
+         workload: save each workload in a file of its own"
     )]
     OtherWorkload(u64),
     #[error("a file may have at most {most} {of}")]

@@ -40,9 +40,8 @@ use crate::AnalysisError;
 use crate::input::op::ALL;
 
 /// The warning if both sides come from one tool.
-pub(super) const SAME_TOOL: &str = "the tool's output does not say when and with which options it \
-     ran: other options, or a change of the machine in between (drift), look like a change of the \
-     system";
+pub(super) const SAME_TOOL: &str = "the tool's output does not say when and with which options it ran: \
+     different options or machine drift can look like a change in the system";
 
 /// The output of one tool. Each run in it is a trial.
 #[derive(Default)]
@@ -99,9 +98,9 @@ impl Output {
     fn add_trial(&mut self, name: String, run: ToolRun) {
         if let Some(same) = self.name_of(&run) {
             let warning = if same == name {
-                format!("{name} is given more than once: it counts once")
+                format!("{name} is given more than once: the duplicate is ignored")
             } else {
-                format!("{name} has the same content as {same}: they count once")
+                format!("{name} has the same content as {same}: the duplicate is ignored")
             };
             if !self.warnings.contains(&warning) {
                 self.warnings.push(warning);
@@ -164,7 +163,7 @@ impl Output {
         let shared: Vec<&str> = on_both.map(|(name, _)| name.as_str()).collect();
         (!shared.is_empty()).then(|| {
             format!(
-                "on both sides is the content of {}: what is compared with itself does not differ",
+                "both sides include the content of {}, which is compared with itself",
                 shared.join(", ")
             )
         })

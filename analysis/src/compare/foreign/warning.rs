@@ -7,8 +7,8 @@ use crate::stats::NOISE;
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub(super) enum Warning {
     #[error(
-        "{} % of the operations ({op}) failed; they are not in ok/s, and count as slower than \
-         every other",
+        "{} % of the operations ({op}) failed; they are excluded from throughput, and rank slowest in \
+         percentiles",
         sig3(share * 100.0)
     )]
     Failures { op: String, share: f64 },
@@ -18,7 +18,7 @@ pub(super) enum Warning {
         all_digits(.0.round())
     )]
     FirstMillion(f64),
-    #[error("its {0} runs count as trials, which is right only if they had the same options")]
+    #[error("its {0} runs are treated as trials, which assumes that they had the same options")]
     SeveralRuns(usize),
     #[error("load phases are compared only if each run has its own, so they are left out")]
     LoadsLeftOut,
@@ -46,9 +46,9 @@ pub(super) enum Gap {
     Operation(String),
     #[error("it lists only {} of its {} operations", all_digits(*listed), all_digits(stated.round()))]
     Unlisted { stated: f64, listed: f64 },
-    #[error("line {0} has a figure that belongs to no run that could be read")]
+    #[error("line {0} has a metric outside any readable run")]
     StrayFigure(u64),
-    #[error("the run that begins in line {0} has no result: it crashed, or the file is cut off")]
+    #[error("the run that begins in line {0} has no result: it crashed, or the file is truncated")]
     Unfinished(u64),
 }
 

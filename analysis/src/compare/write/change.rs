@@ -7,7 +7,7 @@ use crate::number::{TIMES, all_digits, change_in_words, percent_off, times};
 use crate::stats::{Interval, Verdict};
 
 /// The result of a row whose interval allows both no difference and a large one.
-pub(super) const UNSETTLED: &str = "needs more trials";
+pub(super) const UNSETTLED: &str = "inconclusive";
 
 /// Returns the result of a row, for example `12 % slower (6 to 18 %)`. `letters` are those of its
 /// sides.
@@ -40,7 +40,7 @@ fn change(row: &MetricRow) -> String {
     };
     let words = match row.measure {
         Statistic::OkPerS => ["slower", "faster", "fast"],
-        Statistic::P50 | Statistic::P99 => ["shorter", "longer", "long"],
+        Statistic::P50 | Statistic::P99 => ["lower", "higher", "high"],
         Statistic::Arrived => ["fewer", "more", "many"],
     };
     let text = change_in_words(ratio.value, words);
@@ -54,7 +54,7 @@ fn change(row: &MetricRow) -> String {
     }
 }
 
-/// Names a row that differs, and its change: `chat: telegraft ×3, send p99 ms: 12 % longer (6 to 18 %)`.
+/// Names a row that differs, and its change: `chat: telegraft ×3, send p99 ms: 12 % higher (6 to 18 %)`.
 pub(crate) fn described(row: &MetricRow) -> String {
     let (place, measure) = (row.configuration(), row.measure.shown());
     format!("{place}, {} {measure}: {}", row.op, change(row))

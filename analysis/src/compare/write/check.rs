@@ -34,7 +34,7 @@ impl Comparison {
             }
             Judgement::Incomplete => {
                 let why = match found.not_judged.as_slice() {
-                    [] => "nothing could be judged".to_owned(),
+                    [] => "nothing could be tested".to_owned(),
                     [only] => only.clone(),
                     [first, others @ ..] => format!("{first}; and {} more", others.len()),
                 };
@@ -45,7 +45,7 @@ impl Comparison {
                 self.possible_losses_text(),
                 match found.without_baseline {
                     0 => String::new(),
-                    rows => format!(" The baseline has no figure to judge in {rows} of the rows."),
+                    rows => format!(" The baseline has no value in {rows} of the rows."),
                 }
             ),
         }
@@ -81,27 +81,27 @@ impl Comparison {
     /// Says how large a loss the intervals allow.
     fn possible_losses_text(&self) -> String {
         let losses = self.possible_losses().map(|(measure, worst)| {
-            let how = if worst < 1.0 { "lower" } else { "longer" };
+            let how = if worst < 1.0 { "lower" } else { "higher" };
             let (noun, percent) = (measure.noun(), percent_off(worst));
-            format!("a {noun} that is {percent} % {how}")
+            format!("{percent} % {how} {noun}")
         });
         let rises = self.stalls.iter().filter_map(|it| it.rise().interval);
         let highs = rises.map(|it| it.high).filter(|it| *it > 0.0);
         let most = highs.reduce(f64::max).map(|it| percent_off(1.0 + it));
         let stalls = most.map(|most| format!("stalls in another {most} % of the trials"));
         match losses.chain(stalls).collect::<Vec<_>>().as_slice() {
-            [] => "They exclude any loss".to_owned(),
-            losses => format!("They cannot exclude {}", listed(losses, "or")),
+            [] => "The CIs rule out any slowdown".to_owned(),
+            losses => format!("The CIs do not rule out {}", listed(losses, "or")),
         }
     }
 
-    /// Describes a change of `null`: `the machine changed: in after, null handles 40 % fewer operations a second in chat`.
+    /// Describes a change of `null`: `machine drift: in after, null has 40 % lower throughput in chat`.
     pub(in crate::compare) fn machine_changed(&self, change: MachineChange<'_>) -> String {
         let row = change.row;
         let (system, verb) = (&row.system, super::sentence::predicate(row.into(), None));
         let [_, second] = &self.short;
         format!(
-            "the machine changed: in {second}, {system} {verb} in {}",
+            "machine drift: in {second}, {system} {verb} in {}",
             row.workload
         )
     }

@@ -49,7 +49,7 @@ pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
     let length = seconds.map_or(String::new(), |seconds| format!(" of {seconds} s"));
     match sample.count() {
         1 => format!("1 trial{length}"),
-        count if is_paired => format!("{count} pairs of trials{length}"),
+        count if is_paired => format!("{count} paired trials{length}"),
         count => format!("{count} trials{length}"),
     }
 }
@@ -98,7 +98,7 @@ impl Comparison {
         let Some(trend) = &self.trend else {
             return match self.what {
                 Compared::Setting(_) => vec![format!(
-                    "A is the baseline, {}. An arrow leads from A to B.",
+                    "A is the baseline, {}. Headings read A → B.",
                     self.baseline
                 )],
                 _ => vec![format!("A: {a} (baseline)"), format!("B: {b}")],
@@ -126,7 +126,7 @@ impl Comparison {
         let notes = [
             (
                 any(|row| row.measure.is_percentile() && row.own_figures().is_some()),
-                "The columns have all trials together. Percentiles are compared by those of a typical trial.",
+                "The columns pool all trials. Percentiles are compared by their geometric mean over trials.",
             ),
             (
                 any(|row| row.sides.iter().any(Sample::is_mean_of_percentiles)),
@@ -134,14 +134,14 @@ impl Comparison {
             ),
             (
                 any(|row| row.op == SEEN),
-                "seen: the time from a send until a member has the message, and the share that ever arrived.",
+                "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.",
             ),
         ];
         let mut lines = Vec::from_iter(self.confidence_note());
         lines.extend(notes.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
         lines.extend(self.stalls.iter().map(|it| self.stalls_described(it) + "."));
         let differs = self.differs.join("; ");
-        lines.extend((!differs.is_empty()).then(|| format!("What else differs: {differs}.")));
+        lines.extend((!differs.is_empty()).then(|| format!("Other differences: {differs}.")));
         lines
     }
 
@@ -157,19 +157,19 @@ impl Comparison {
             };
             all_digits(number.apart_from(100.0).rounded())
         };
-        let each = format!(
-            "The range of a change has {} % confidence",
-            percent(confidence(tests))
-        );
+        let each = format!("Ranges are {} % CIs", percent(confidence(tests)));
         let has_null = tested().any(MetricRow::is_control);
-        let apart = text_if(has_null, " The main rows of null are corrected apart.");
+        let apart = text_if(
+            has_null,
+            " The main rows of the control (null) are corrected separately.",
+        );
         Some(if tests > 1.0 {
             format!(
-                "{each}, so that the {tests} ranges together have {} %.{apart}",
+                "{each} ({} % jointly: Bonferroni correction for {tests} comparisons).{apart}",
                 percent(CONFIDENCE)
             )
         } else if tested().any(|row| row.pair > 0) {
-            format!("{each}. Each stands alone, so one of many may differ by chance.")
+            format!("{each}, not corrected for multiple comparisons.")
         } else {
             each + "."
         })

@@ -60,7 +60,7 @@ impl Comparison {
                     let setting = setting.name();
                     format!("no other configuration differs in {setting} alone")
                 }
-                Compared::Halves => "no odd and even trials that count".to_owned(),
+                Compared::Halves => "no valid odd and even trials".to_owned(),
             };
             let names = of_side.iter().map(|one| one.configuration.clone());
             let mut names: Vec<String> = names.take(most_names).collect();
@@ -79,8 +79,7 @@ impl Comparison {
             lines.append(&mut alike);
         };
         for alike in grouped_by(&self.invalid, |&it| (it.side, it.verdict.as_str())) {
-            let line =
-                |it: &Invalid| format!("{}{} does not count: {}", it.run, of(it.side), it.why);
+            let line = |it: &Invalid| format!("{}{} is excluded: {}", it.run, of(it.side), it.why);
             add(alike.into_iter().map(line).collect());
         }
         for alike in grouped_by(&self.problems, |&(side, it)| (side, file_kind(it))) {

@@ -68,7 +68,7 @@ impl Comparison {
         lead.blocks
             .extend((!self.is_empty()).then(|| Block::Table(self.table())));
         let title = match self.what {
-            Compared::Sides => "Comparison of two sides".to_owned(),
+            Compared::Sides => "Comparison with the baseline".to_owned(),
             Compared::Trend => "Trend over several measurements".to_owned(),
             Compared::Setting(setting) => format!("Comparison by {}", setting.name()),
             Compared::Halves => "Comparison of odd with even trials (A/A)".to_owned(),
@@ -82,14 +82,14 @@ impl Comparison {
         if let Some(regressions) = &self.regressions {
             let mut lines = regressions.found.clone();
             let not_judged = regressions.not_judged.iter();
-            lines.extend(not_judged.map(|line| format!("not judged: {line}")));
+            lines.extend(not_judged.map(|line| format!("not tested: {line}")));
             if lines.is_empty() {
                 lines.push("none".to_owned());
             }
             let limit = all_digits(regressions.limit * 100.0);
             add(&format!("Regressions of more than {limit} %"), lines);
         }
-        add("What is not in the table", self.left_out(usize::MAX));
+        add("Excluded from the table", self.left_out(usize::MAX));
         page(&document, "", "")
     }
 
@@ -97,18 +97,19 @@ impl Comparison {
     fn table(&self) -> Table {
         // The columns get no keys, because with keys the table would leave out single operations, as a report does.
         let text = |head| Column::text("", head);
-        let mut columns = ["workload", "system", "op", "measure", "trials"]
+        let mut columns = ["workload", "system", "op", "metric", "trials"]
             .map(text)
             .to_vec();
         let number = |head| Column::number("", head, "");
         columns.extend(self.all_letters().into_iter().map(number));
-        columns.extend(["Δ (%)", "range", "p"].map(number));
-        columns.extend(["verdict", "steps", "Δ from"].map(text));
+        columns.extend(["Δ (%)", "CI", "p"].map(number));
+        columns.extend(["verdict", "change points", "Δ from"].map(text));
         let [a, b] = self.letters;
         let caption = format!(
-            "A figure covers all trials that count. Δ is the change from {a} to {b}, in the trials that both share. A difference \
-             is seen if its range excludes 0 and does not lie wholly within {} %. The range excludes 0 exactly if p is below {ALPHA}. \
-             A range needs {MIN_TRIALS} trials on each side. Rates are compared only for closed loops.",
+            "Values pool all valid trials. Δ is the change from {a} to {b}, in the trials that both \
+             share. It is significant if its confidence interval (CI) excludes 0 (p below {ALPHA}) and \
+             does not lie wholly within {} %. A CI needs {MIN_TRIALS} trials on each side. Throughput \
+             is compared only for closed loops.",
             all_digits(self.noise * 100.0),
         );
         let mut table = Table::new("comparison", Text::plain(caption), &columns);

@@ -13,7 +13,7 @@ use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
 use crate::lists::{listed, text_if};
-use crate::number::{TIMES, change_in_words, percent_off, than_or_as, times};
+use crate::number::{TIMES, percent_off, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
 /// Most readers ask for throughput first. So a latency is named instead only if it changed more than
@@ -82,9 +82,9 @@ impl Comparison {
             (None, None) if self.stalls.iter().any(|it| it.difference.is_seen()) => {
                 let range = range(groups.iter());
                 let start = if is_unsettled(groups.iter()) {
-                    "The stalls differ, and the rest needs more trials"
+                    "The stall frequency differs, and the rest is inconclusive"
                 } else {
-                    "Only the stalls differ"
+                    "Only the stall frequency differs significantly"
                 };
                 format!("{start}{range}{}", self.step_text())
             }
@@ -120,7 +120,7 @@ impl Comparison {
         }
         let names_product = first.is_some_and(|row| row.subject == Subject::Product);
         if names_product && self.machine_change(&self.rows).is_some() {
-            text += "; null changed too, so the machine may be the cause";
+            text += "; the control (null) changed too, so this may be machine drift";
         }
         text + "." + &uncertain_text(&groups)
     }
@@ -158,7 +158,7 @@ impl Comparison {
             Compared::Setting(Setting::Part) => "no part repeats a configuration".to_owned(),
             Compared::Setting(it) => format!("no two configurations differ in {} alone", it.name()),
             Compared::Halves => {
-                "no configuration has an odd and an even trial that count".to_owned()
+                "no configuration has both a valid odd and a valid even trial".to_owned()
             }
         }
     }
@@ -181,7 +181,7 @@ impl Comparison {
             _ => "These results have".to_owned(),
         };
         format!(
-            "{who} too few trials to tell a difference from noise: {}.",
+            "{who} too few trials for a significance test: {}.",
             self.advice()
         )
     }
@@ -211,31 +211,29 @@ impl Comparison {
         let rows = counted(tested, "row");
         if alarms.is_empty() {
             format!(
-                "Odd and even trials of the same configuration do not differ in any of \
-                 {rows}, as it should be{}.{}",
+                "A/A test: as expected, odd and even trials show no significant difference in {rows}{}.{}",
                 range(self.groups().iter()),
                 uncertain_text(&self.groups())
             )
         } else {
             format!(
-                "Odd and even trials of the same configuration differ in {} of {rows}, so \
-                 changes of up to {} % may be noise here.",
+                "A/A test: odd and even trials differ significantly in {} of {rows}, so changes of up \
+                 to {} % may be noise here.",
                 alarms.len(),
                 percent_off(1.0 + largest)
             )
         }
     }
 
-    /// Returns a clause such as `after has too many failures for a median of sends in chat`, where `after` is a side.
+    /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`, where `after` is a side.
     fn one_side_fails(&self, (row, side): (&MetricRow, usize)) -> String {
         let whose = match self.what {
             Compared::Setting(_) => self.letters[side],
             _ => &self.short[side],
         };
         format!(
-            "{whose} has too many failures for a {} of {}{}",
-            row.measure.noun(),
-            plural(&row.op),
+            "{whose} has too many failures to measure {}{}",
+            metric(row.into()),
             self.place(row)
         )
     }
@@ -246,9 +244,9 @@ impl Comparison {
             (_, [a, b]) => format!("{a} and {b}"),
         };
         if is_unsettled(groups.iter()) {
-            format!("Only more trials can settle whether {sides} differ")
+            format!("The comparison of {sides} is inconclusive")
         } else {
-            format!("No difference seen between {sides}")
+            format!("No significant difference between {sides}")
         }
     }
 
@@ -288,7 +286,7 @@ impl Comparison {
         )
     }
 
-    /// Describes a row's change: `after handles 5 % more operations a second than before`, with the names of the sides.
+    /// Describes a row's change: `after has 5 % higher throughput than before`, with the names of the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
         let names = row.names.clone().unwrap_or_else(|| Names::of_sides(a, b));
@@ -349,7 +347,7 @@ impl Comparison {
     }
 
     /// Sums up the configurations that the sentence has not named, for example `; faster in 2 other
-    /// workloads and no difference seen in 3`.
+    /// workloads and no significant difference in 3`.
     fn others(&self, others: &[&ConfigurationRows<'_>]) -> String {
         let inside = matches!(self.what, Compared::Setting(_));
         if let ([only], false) = (others, inside) {
@@ -366,9 +364,9 @@ impl Comparison {
         for (state, how) in [
             (State::Faster, "faster"),
             (State::Slower, "slower"),
-            (State::Both, "faster and slower"),
+            (State::Both, "mixed results"),
             (State::Failures, "too many failures"),
-            (State::NoDifferenceSeen, "no difference seen"),
+            (State::NoDifferenceSeen, "no significant difference"),
             (State::Unknown, "too few trials"),
         ] {
             let groups = others.iter().copied();
@@ -378,7 +376,7 @@ impl Comparison {
                 continue;
             }
             let is_open = state == State::NoDifferenceSeen && is_unsettled(groups.clone());
-            let how = if is_open { "more trials needed" } else { how };
+            let how = if is_open { UNSETTLED } else { how };
             let mut part = match parts[..] {
                 [] => format!("{how} in {}", counted(count, &format!("other {noun}"))),
                 _ => format!("{how} in {count}"),
@@ -401,16 +399,19 @@ impl Comparison {
         let name = self.name(row).unwrap_or_else(|| row.workload.clone());
         match group.state() {
             State::NoDifferenceSeen if is_unsettled([group].into_iter()) => {
-                format!("{name} {UNSETTLED}{}", range([group].into_iter()))
+                format!("{name} is {UNSETTLED}{}", range([group].into_iter()))
             }
             State::NoDifferenceSeen => {
-                format!("no difference seen{place}{}", range([group].into_iter()))
+                format!(
+                    "no significant difference{place}{}",
+                    range([group].into_iter())
+                )
             }
             State::Failures => format!("{name} has too many failures on one side"),
             State::Unknown => format!("{name} has too few trials ({})", self.advice()),
             State::Faster => format!("{name} is faster, too"),
             State::Slower => format!("{name} is slower, too"),
-            State::Both => format!("{name} is both faster and slower"),
+            State::Both => format!("{name} has mixed results"),
         }
     }
 
@@ -489,7 +490,7 @@ fn is_uncertain(row: &&MetricRow) -> bool {
     largest_factor(row) >= UNCERTAIN
 }
 
-/// Gives the range of the rows' intervals for each measure: ` (rate −9 to +10 %)`.
+/// Gives the range of the rows' intervals for each measure: ` (throughput −9 to +10 %)`.
 fn intervals(rows: &[&MetricRow]) -> String {
     let each = ranges(rows.iter().copied()).into_iter();
     let each = each.map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()));
@@ -524,10 +525,10 @@ fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
     }
     let others = match intervals(&others) {
         none if none.is_empty() => none,
-        range => format!("; the other intervals are narrower{range}"),
+        range => format!("; the other CIs are narrower{range}"),
     };
-    let rows = counted(uncertain.len(), "uncertain row");
-    format!(" {rows} could hide a factor of {UNCERTAIN}{others}.")
+    let rows = counted(uncertain.len(), "row");
+    format!(" In {rows}, the CI includes a {UNCERTAIN}× difference{others}.")
 }
 
 pub(super) fn weight_of(row: &MetricRow) -> f64 {
@@ -564,44 +565,32 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
     }
 }
 
-/// Returns the predicate of the sentence, for example `takes 10 % longer than before to answer sends (median)`. Without
+/// Returns the predicate of the sentence, for example `has 10 % higher p50 send latency than before`. Without
 /// `names`, the part with `than` is left out.
 pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
-    let word = than_or_as(changed.ratio);
     let than = match names {
-        Some(names) if names.condition.is_empty() => format!(" {word} {}", names.other),
-        Some(names) => format!(" {} {word} {}", names.condition, names.other),
+        Some(names) if names.condition.is_empty() => format!(" than {}", names.other),
+        Some(names) => format!(" {} than {}", names.condition, names.other),
         None => String::new(),
     };
-    let many = change_in_words(changed.ratio, ["fewer", "more", "many"]);
-    let long = change_in_words(changed.ratio, ["less time", "longer", "long"]);
-    let percentile = changed.measure.noun();
-    let answer = match changed.op {
-        SEEN => format!("until a message is seen ({percentile})"),
-        ELECTION => format!("to elect a leader ({percentile})"),
-        FIRST_WRITE => format!("until the first write after a kill of the leader ({percentile})"),
-        op => format!("to answer {} ({percentile})", plural(op)),
+    let change = match changed.ratio {
+        TIMES.. => format!("{}× higher", times(changed.ratio)),
+        1.0.. => format!("{} % higher", percent_off(changed.ratio)),
+        _ => format!("{} % lower", percent_off(changed.ratio)),
     };
-    match changed.measure {
-        Statistic::OkPerS if changed.is_total && changed.ratio >= TIMES => {
-            format!("is {} times as fast{than}", times(changed.ratio))
-        }
-        Statistic::OkPerS if changed.is_total => {
-            format!("handles {many} operations a second{than}")
-        }
-        Statistic::OkPerS => format!("handles {many} {} a second{than}", plural(changed.op)),
-        Statistic::Arrived => format!("delivers {many} of the messages{than}"),
-        Statistic::P50 | Statistic::P99 => format!("takes {long}{than} {answer}"),
-    }
+    format!("has {change} {}{than}", metric(changed))
 }
 
-/// Returns the name of an operation for a sentence.
-fn plural(op: &str) -> String {
-    match op {
-        "all" => "requests".to_owned(),
-        "send" | "read" | "join" => format!("{op}s"),
-        "inbox" => "inbox reads".to_owned(),
-        ELECTION => "elections".to_owned(),
-        other => format!("{other} operations"),
+/// Names what changed: `throughput`, `p99 send latency`.
+fn metric(changed: Changed<'_>) -> String {
+    let noun = changed.measure.noun();
+    match (changed.measure, changed.op) {
+        (Statistic::OkPerS, op) if !changed.is_total => format!("{op} {noun}"),
+        (Statistic::OkPerS | Statistic::Arrived, _) => noun.to_owned(),
+        (_, SEEN) => format!("{noun} delivery latency"),
+        (_, ELECTION) => format!("{noun} election time"),
+        (_, FIRST_WRITE) => format!("{noun} time from leader kill to first write"),
+        (_, "all") => format!("{noun} latency"),
+        (_, op) => format!("{noun} {op} latency"),
     }
 }

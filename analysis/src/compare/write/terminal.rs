@@ -41,11 +41,13 @@ impl Comparison {
             let (lines, mut explanations) = (self.lines(), self.explanations());
             if lines.iter().any(|line| !line.is_listed) {
                 let why = match self.regressions {
-                    Some(_) => "the check quotes them, or if they",
+                    Some(_) => "the regression check cites them, or if they",
                     None => "they regress, or",
                 };
-                explanations.push(format!("Single operations are listed only if {why} differ while their total does not; --out \
-                     FILE.md has all rows."));
+                explanations.push(format!(
+                    "Per-operation rows are shown only if {why} differ while \
+                     their total does not; --out FILE.md has all rows."
+                ));
             }
             text.extend(self.legend().iter().flat_map(|it| wrap(it, "   ")));
             text.push(String::new());

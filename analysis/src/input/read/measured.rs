@@ -169,10 +169,7 @@ impl<'a> Seconds<'a> {
                 Some(run) if !self.done.insert(run) => {
                     self.run = None;
                     self.skipped.add(line, || {
-                        format!(
-                            "there are rows of {id} farther above already: those from here on \
-                             are left out"
-                        )
+                        format!("the rows of {id} are not contiguous: the later ones are skipped")
                     });
                 }
                 _ => {}
@@ -190,7 +187,7 @@ impl<'a> Seconds<'a> {
             if self.others.len() < MAX_UNRECORDED && self.others.insert(row.op.clone()) {
                 self.skipped.add(line, || {
                     let (op, id) = (&row.op, &row.run_id);
-                    format!("{} has no row of {op} for {id}: left out", RunRow::FILE)
+                    format!("{} has no row of {op} for {id}: skipped", RunRow::FILE)
                 });
             }
             return;
@@ -198,7 +195,7 @@ impl<'a> Seconds<'a> {
         if !self.seen.insert((row.second, op)) {
             return self.skipped.add(line, || {
                 format!(
-                    "second {} of {} of {} is there already: the first one counts",
+                    "second {} of {} of {} is duplicated: the first is used",
                     row.second, row.op, row.run_id
                 )
             });
@@ -226,7 +223,7 @@ impl<'a> Seconds<'a> {
         for twice in finished.twice {
             self.skipped.add(twice.line, || {
                 format!(
-                    "second {} of replica {} of {} is there already: the first one counts",
+                    "second {} of replica {} of {} is duplicated: the first is used",
                     twice.second, twice.replica, self.id
                 )
             });
@@ -328,7 +325,7 @@ impl Decoded {
             let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
             let known = op == *ALL || run.row(&op).is_some();
             if !known {
-                add_problem(format!("{} has no row of {op}: left out", RunRow::FILE));
+                add_problem(format!("{} has no row of {op}: skipped", RunRow::FILE));
                 lacking.insert(op);
             }
             known
@@ -347,7 +344,7 @@ impl Decoded {
                     continue;
                 }
                 add_problem(format!(
-                    "it has {} latencies of {tag}, and {ok} succeeded by {}: left out",
+                    "it has {} latencies of {tag}, but {ok} successes according to {}: skipped",
                     held.unwrap_or(0),
                     RunRow::FILE
                 ));

@@ -32,8 +32,8 @@ pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());
             let reason = format!(
-                "{id} has a verdict ({VERDICTS}/{id}.json) and no row here: its rates and \
-                     latencies are in no table"
+                "{id} has a verdict ({VERDICTS}/{id}.json) but no row here: its throughput and latency \
+                     are not reported"
             );
             data.problems.push(Problem::of_file("runs.csv", reason));
         }
@@ -121,7 +121,7 @@ fn pictures(
             let is_one = nth > 0 && svg.contains("<svg");
             is_one
                 .then_some(svg)
-                .ok_or_else(|| Problem::of_file(&file, "it is not a picture of a violation"))
+                .ok_or_else(|| Problem::of_file(&file, "it is not a violation diagram"))
         });
         match picture {
             Ok(svg) => pictures.push(ViolationPicture {
@@ -142,7 +142,7 @@ fn text(directory: &Path, file: &str, max_bytes: u64) -> Result<String, Problem>
         ErrorKind::NotFound | ErrorKind::NotADirectory => {
             Problem::of_file(file, "there is no such file")
         }
-        ErrorKind::InvalidData => Problem::of_file(file, "it is not text in UTF-8"),
+        ErrorKind::InvalidData => Problem::of_file(file, "it is not valid UTF-8"),
         _ => Problem::of_file(file, format!("cannot read it: {error}")),
     })
 }

@@ -50,7 +50,7 @@ fn write_block(block: &Block, plots: &str) -> String {
         Block::Filed(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plots),
         Block::Picture(picture) => {
-            let text = Text::parse("As a picture: ").then(Text::code(&picture.file));
+            let text = Text::parse("Diagram: ").then(Text::code(&picture.file));
             format!("{}\n", text.markdown())
         }
         // Markdown inside of an HTML element needs empty lines around it.

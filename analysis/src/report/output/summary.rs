@@ -241,9 +241,9 @@ fn results(rows: &[Row]) -> Vec<TextColumn> {
     let mut columns = Vec::new();
     if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
         let seen = |row: &Row| latency(row.seen_p50).shown();
-        columns.push(TextColumn::figures("seen p50 ms", rows, seen));
+        columns.push(TextColumn::figures("delivery p50 ms", rows, seen));
     }
-    columns.push(TextColumn::figures("operations/s", rows, rate));
+    columns.push(TextColumn::figures("ops/s", rows, rate));
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
         columns.push(TextColumn::figures("ceiling", rows, |row| {
             let share = row.of_ceiling;

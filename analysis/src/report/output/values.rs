@@ -23,11 +23,13 @@ use crate::report::wording::cells::{estimate, latency, measurement, percent_of_c
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::main_op;
 
-const HEAD: &str = "\
-% Needs \\usepackage{siunitx} (siunitx 3).
-% The main numbers. Write {} after a name if a space follows: \\Name{} operations.
-% Throughput: operations per second. Interval: the 95 % interval of the throughput.
-% Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response times in ms.
+const HEAD: &str = "% Needs \\usepackage{siunitx} (siunitx 3).
+% The main numbers. Write {} after a \
+name if a space follows: \\Name{} operations.
+% Throughput: operations per second. Interval: the 95 % \
+CI of the throughput.
+% Share: the throughput in percent of the ceiling. PFifty, PNinetyNine: response \
+times in ms.
 ";
 
 /// Returns the content of `values.tex`; empty if there are no numbers.

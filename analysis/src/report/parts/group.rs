@@ -212,8 +212,8 @@ impl Group<'_> {
         }
         columns.push(Column::number("change_percent", "change", "%"));
         // A dash between signed numbers is hard to read.
-        columns.push(Column::text("change_95", "95 % interval"));
-        columns.push(Column::interval("change_95_percent", "95 % interval", "").data_only());
+        columns.push(Column::text("change_95", "95 % CI"));
+        columns.push(Column::interval("change_95_percent", "95 % CI", "").data_only());
         let has_changes = self.benchmarks.iter().any(|it| ratio(it).is_some());
         let caption = format!("{CAPTION}{}", if has_changes { CHANGE } else { "" });
         let mut table = Table::new(self.file, Text::plain(caption), &columns);

@@ -166,17 +166,20 @@ fn errors_name_the_line_and_the_known_names() {
         ),
         (
             "<!-- telegraft:plot x --><!-- /telegraft -->",
-            "1: there is no `telegraft:plot`; known are table, figure, findings, value",
+            "1: there is no `telegraft:plot`; expected one of table, figure, findings, value",
         ),
         (
             "<!-- telegraft:table --><!-- /telegraft -->",
-            "1: `telegraft:table` names nothing",
+            "1: `telegraft:table` needs a name",
         ),
         (
             "a\n\n<!-- telegraft:table latency -->\n",
             "3: `telegraft:table latency` has no `<!-- /telegraft -->`",
         ),
-        ("a <!-- /telegraft -->", "1: this marker ends nothing"),
+        (
+            "a <!-- /telegraft -->",
+            "1: this closing marker has no opening marker",
+        ),
         ("<!-- telegraft:table latency", "1: the marker has no `-->`"),
         (
             "a\n<!-- telegraft:table latency\n\nold\n\n<!-- /telegraft -->\nb\n\
@@ -194,7 +197,7 @@ fn errors_name_the_line_and_the_known_names() {
         ),
         (
             "<!-- telegraft:table latency -->\n<!-- telegraft:table latency -->\n<!-- /telegraft -->",
-            "2: `telegraft:table latency` begins before the one of line 1 ends",
+            "2: `telegraft:table latency` is nested in the marker of line 1",
         ),
     ] {
         assert_eq!(error(source), expected);

@@ -154,7 +154,7 @@ fn unsupported_output_is_named() {
     }
     let found = warnings(&format!("{wrk}{}", summary::HEY));
     assert!(
-        found.contains("line 3 has a figure that belongs to no run"),
+        found.contains("line 3 has a metric outside any readable run"),
         "{found}"
     );
     assert!(

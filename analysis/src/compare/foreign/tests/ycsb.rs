@@ -144,12 +144,12 @@ fn runs_of_different_workloads_are_no_trials() {
     let first = run(500, "UPDATE");
     let text = first.clone() + &run(520, "UPDATE");
     assert_eq!(trials(&text).len(), 2);
-    assert!(warnings(&text).starts_with("its 2 runs count as trials"));
+    assert!(warnings(&text).starts_with("its 2 runs are treated as trials"));
     for second in [run(950, "UPDATE"), run(500, "INSERT")] {
         let (line, why) = refused(&(first.clone() + &second));
         assert_eq!(line, Some(9));
         assert!(
-            why.contains("another mix of operations than the one in line 1"),
+            why.contains("a different operation mix than the one in line 1"),
             "{why}"
         );
     }
@@ -272,5 +272,5 @@ fn counts_are_checked_against_the_throughput() {
         );
     }
     let prefixed = format!("{YCSB}client-2 | [READ], Return=ERROR, 7\n");
-    assert!(warnings(&prefixed).starts_with("line 14 has a figure"));
+    assert!(warnings(&prefixed).starts_with("line 14 has a metric"));
 }

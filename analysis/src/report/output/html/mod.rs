@@ -74,7 +74,7 @@ fn body(document: &Document) -> String {
         None => format!("<h1>{title}</h1>"),
     };
     let mut body = format!(
-        "<body>\n<a class=\"skip\" href=\"#report\">Skip the contents</a>\n\
+        "<body>\n<a class=\"skip\" href=\"#report\">Skip to the report</a>\n\
          <header>\n{header}\n</header>\n"
     );
     let sections: Vec<&Section> = with_content(&document.sections).collect();

@@ -54,7 +54,7 @@ pub(super) fn table(table: &Table) -> String {
          <div class=\"scroll\" role=\"group\" tabindex=\"0\" aria-labelledby=\"{id}-caption\">\n\
          <table{}{noted}>\n<caption id=\"{id}-caption\"><span>{caption} {}</span></caption>\n\
          <thead>\n<tr>\n{heads}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
-         <p class=\"hint\" aria-hidden=\"true\">Scroll sideways to see all of it.</p>\n\
+         <p class=\"hint\" aria-hidden=\"true\">Scroll sideways for more columns.</p>\n\
          {notes}</div>\n",
         classes(table),
         text_if(sortable(table), " class=\"sortable\""),

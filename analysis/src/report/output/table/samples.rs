@@ -20,16 +20,15 @@ pub(crate) fn throughput() -> Table {
         Column::text("system", "system"),
         Column::number("pooled_per_s", "pooled", "ops/s"),
         Column::number("typical_per_s", "typical trial", "ops/s"),
-        Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
+        Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
         Column::number("of_null", "of null", ""),
-        Column::interval("of_null_95", "95 % interval", ""),
+        Column::interval("of_null_95", "95 % CI", ""),
         Column::text("trials", "trials"),
     ];
     let caption = Text::parse(
-        "Successful operations per second: *pooled* over the valid trials, and those of the \
-         *typical trial*, the geometric mean with its 95 % interval (Student's t on the \
-         logarithm). `of null`: the share of what the `null` system reaches. 64 clients, \
-         128 B, `fsync`.",
+        "Successful operations per second: *pooled* over the valid trials, and those of the *typical \
+         trial*, the geometric mean with its 95 % CI (Student's t on the logarithm). `of null`: the \
+         share of what the `null` system reaches. 64 clients, 128 B, `fsync`.",
     );
     let mut table = Table::new("throughput", caption, &columns);
     let systems = [
@@ -211,7 +210,7 @@ pub(crate) fn hostile() -> Table {
         Column::text("run", "run"),
         Column::text("audit", "audit"),
         Column::number("failover_ms", "fail-over", "ms"),
-        Column::interval("failover_95_ms", "95 % interval", "ms"),
+        Column::interval("failover_95_ms", "95 % CI", "ms"),
     ];
     let caption = Text::parse("Signs: # $ % & ~ _ ^ \\ { } < > – × µ \" | and `--code_{#$%^&}`")
         .then(Text::plain(" \\input{/etc/passwd} $x^2$ ⚠ 中文"));
@@ -261,7 +260,7 @@ pub(crate) fn wide() -> Table {
         Column::number("written_mib_per_s", "written", "MiB/s"),
         Column::number("message_bytes", "a message", "B"),
         Column::number("change_percent", "change", "%"),
-        Column::interval("change_95_percent", "95 % interval", "%"),
+        Column::interval("change_95_percent", "95 % CI", "%"),
         Column::number("sync_us", "fdatasync", "µs"),
         Column::number("per_sync", "messages per fdatasync", "messages"),
     ];

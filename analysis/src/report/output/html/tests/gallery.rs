@@ -38,7 +38,7 @@ fn runs(name: &'static str, rows: u32) -> Table {
         Column::text("verdict", "verdict"),
         Column::text("audit", "audit"),
         Column::number("ops_per_s", "ops", "1/s"),
-        Column::interval("interval_per_s", "95 % interval", "1/s"),
+        Column::interval("interval_per_s", "95 % CI", "1/s"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::number("p999_ms", "p99.9", "ms"),
@@ -133,8 +133,8 @@ fn small_table() -> Table {
         Column::interval("interval", "95 %", "1/s"),
     ];
     let caption = Text::parse(
-        "Sends per second by number of replicas: geometric mean over three trials, and a 95 % \
-         interval. Closed loop with 64 clients.",
+        "Sends per second by number of replicas: geometric mean over three trials, and a 95 % CI. \
+         Closed loop with 64 clients.",
     );
     let mut table = Table::new("throughput", caption, &columns);
     for (system, replicas, value) in [

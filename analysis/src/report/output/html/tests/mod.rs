@@ -220,10 +220,7 @@ fn a_question_without_an_answer_takes_one_line() {
     };
     let brief = page(&question);
     assert!(brief.contains("<section id=\"goals\" class=\"brief\""));
-    let title = format!(
-        "<summary>Table: Service levels (1 row) {}</summary>",
-        mark()
-    );
+    let title = format!("<summary>Table: SLOs (1 row) {}</summary>", mark());
     assert!(brief.contains(&title), "{brief}");
 
     // The first finding stands in for the answer, and one with a mark stays open.

@@ -12,7 +12,7 @@ const WIDE: usize = 14;
 const LONG: f64 = 100.0;
 
 /// The head of columns with the intervals of the numbers before them.
-pub(crate) const CONFIDENCE: &str = "95 % interval";
+pub(crate) const CONFIDENCE: &str = "95 % CI";
 
 /// How many times larger than the other part one part of an interval may be, if only one is shown.
 const SYMMETRIC: f64 = 1.5;

@@ -28,10 +28,10 @@ const ROWS_WITH_SPACE: usize = 6;
 const FLOATS: usize = 10;
 
 /// The explanation of intervals if the notes have none.
-const MARGIN_NOTE: &str = "±: 95 % interval.";
+const MARGIN_NOTE: &str = "±: 95 % CI.";
 
 /// The explanation of the mark if the notes have none.
-const MARK_NOTE: &str = "⚠ marks a failure or what does not count; the report says why.";
+const MARK_NOTE: &str = "⚠ marks a failure or an invalid result; the report says why.";
 
 impl Table {
     /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
@@ -178,7 +178,7 @@ impl Written<'_> {
                 let _ = write!(
                     text,
                     "\\begingroup\n\
-                     % The table is turned if the page is too narrow.\n\
+                     % The table is rotated if the page is too narrow.\n\
                      \\def\\TableFloat{{table*}}\n\
                      \\ifdim\\textwidth<{line}pt \\def\\TableFloat{{sidewaystable*}}\\fi\n"
                 );

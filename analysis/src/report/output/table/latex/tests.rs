@@ -60,7 +60,7 @@ fn a_long_table_becomes_several_floats() {
 #[test]
 fn authors_can_replace_caption_and_explanation() {
     let text = table(&["write-heavy"], 1).latex();
-    assert!(text.contains("\\providecommand{\\ReadModesCaption}{Freshness of reads}"));
+    assert!(text.contains("\\providecommand{\\ReadModesCaption}{Read consistency modes}"));
     let note = "{\\ReadModesNote}{Rates by \\texttt{system}. Conditions: 64 clients.}";
     assert!(text.contains(note), "{text}");
     // The explanation of a mark stays.
