@@ -1,8 +1,8 @@
-//! Names the right command when a user types one that does not exist, or an option of another one.
+//! Improves clap's errors for an unknown command, an option of another command, and a list where one value belongs.
 
 use std::ffi::OsStr;
 
-use clap::error::{ContextKind, ContextValue};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _};
 use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
 
@@ -32,10 +32,10 @@ fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
     let slo = |at: &str| {
         vec![
             format!(
-                "`telegraft find-max write-heavy --slo-{at} 20ms` finds the highest rate that meets this goal"
+                "`telegraft find-max write-heavy --slo-{at} 20ms` finds the highest rate that meets this SLO"
             ),
             format!(
-                "{command} checks the goals in a workload's file: put `response_{at} = \"20ms\"` under `[slo.all]`"
+                "{command} checks the SLOs in a workload file: put `response_{at} = \"20ms\"` under `[slo.all]`"
             ),
         ]
     };
@@ -49,9 +49,47 @@ fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
     }
 }
 
-/// Improves the error if the program's `first` argument is an unknown command, or one that lacks an option. A hidden command
-/// is never suggested.
+/// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or `1,000,000`.
+fn has_only_numeric_commas(value: &str) -> bool {
+    let is_digits = |text: &str| text.parse::<u64>().is_ok();
+    let numbers = value.split(|c| !matches!(c, '0'..='9' | ',' | '.'));
+    let mut with_comma = numbers.filter_map(|number| number.split_once(','));
+    with_comma.all(|(first, rest)| {
+        let whole = rest.split_once('.').map_or(rest, |(whole, _)| whole);
+        is_digits(first) && (is_digits(rest) || whole.split(',').all(|group| group.len() == 3))
+    })
+}
+
+/// Says that an option takes no list, if it has rejected what looks like one.
+fn explain_list(error: &mut clap::Error) {
+    let context = [ContextKind::InvalidArg, ContextKind::InvalidValue].map(|kind| error.get(kind));
+    let [
+        Some(ContextValue::String(usage)),
+        Some(ContextValue::String(value)),
+    ] = context
+    else {
+        return;
+    };
+    // `--columns <MEANING=NAME,…>` and `--where <SETTING=VALUE>` split their own lists. A flag takes no value at all.
+    let takes_one = usage.contains(['<', '[']) && !usage.contains(['…', '=']);
+    if !takes_one || !value.trim_matches(',').contains(',') {
+        return;
+    }
+    let option = usage.split(' ').next().unwrap_or(usage);
+    let rule = format!("{option} takes one value, not a list");
+    if error.kind() == ErrorKind::ValueValidation && !has_only_numeric_commas(value) {
+        let message = format!("invalid value '{value}' for '{usage}': {rule}\n");
+        *error = clap::Error::raw(error.kind(), message).with_cmd(&Cli::command());
+    } else {
+        // The error still helps: it lists the possible values, or `8,64` was meant as one number.
+        let tips = ContextValue::StyledStrs(vec![rule.into()]);
+        error.insert(ContextKind::Suggested, tips);
+    }
+}
+
+/// Adds the hints to an error. `first` is the program's first argument. A hidden command is never suggested.
 pub(crate) fn add(error: &mut clap::Error, first: Option<&OsStr>) {
+    explain_list(error);
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
         && let Some(tips) = first.and_then(|it| tips_for_option(it.to_str()?, option))
     {
@@ -131,6 +169,46 @@ mod tests {
         }
         assert!(refusal(&["bench", "--slo-p95", "5ms"]).contains("response_p95 = "));
         assert!(!refusal(&["report", "--target"]).contains("telegraft load"));
+    }
+
+    #[test]
+    fn a_single_valued_option_rejects_a_list() {
+        for [command, option, value] in [
+            ["bench", "--jitter", "1ms,5ms"],
+            ["bench", "--duration", "1s, 2s"],
+            ["bench", "--bandwidth", "1MB,10MB"],
+            ["bench", "--targets", "leader,any"],
+            ["load", "--clients", "1,8,64"],
+            ["load", "--rate", "0.5,1.5"],
+            ["cluster", "--rtt", "1ms,5ms"],
+            ["stress", "--replicas", "3,5"],
+        ] {
+            let text = refusal(&[command, option, value]);
+            let rule = format!("{option} takes one value, not a list");
+            assert!(text.contains(&rule) && !text.contains("1500"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_comma_inside_a_number_keeps_its_hint() {
+        for value in ["1,5ms", "1,500us", "1,000,000ns", "1,000.5us"] {
+            let text = refusal(&["bench", "--jitter", value]);
+            assert!(text.contains("write 1.5 or 1500"), "{text}");
+        }
+    }
+
+    #[test]
+    fn other_errors_with_commas_do_not_blame_a_list() {
+        for arguments in [
+            ["bench", "--rtt=1ms,soon"],
+            ["bench", "--columns=time,room"],
+            ["bench", "--quick=a,b"],
+            ["table", "--where=a,b"],
+            ["report", "--decimal=,"],
+        ] {
+            let text = refusal(&arguments);
+            assert!(!text.contains("not a list"), "{text}");
+        }
     }
 
     #[test]
