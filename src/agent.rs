@@ -20,8 +20,8 @@ Examples:
 
 /// Run replicas for a command on another machine.
 ///
-/// The option --hosts starts it, and talks to it over standard input and output. When that command is gone, the agent kills
-/// its replicas and removes their data.
+/// --hosts starts the agent, and controls it over stdin and stdout. When that command exits, the agent kills its replicas and
+/// removes their data.
 #[derive(Debug, clap::Args)]
 #[command(hide = true, after_long_help = EXAMPLE)]
 pub(crate) struct Args {
@@ -54,12 +54,12 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
 pub(crate) struct HostArgs {
     /// Run the replicas on other machines: h1,h2,h3 for ssh, or a TOML file.
     ///
-    /// Telegraft copies itself there, and uses TLS. It also copies the program of --system-file, which needs --insecure. It needs
-    /// no root. A file can name a host for the load, other addresses, and
-    /// srun or kubectl in the place of ssh: see docs/hosts.md.
+    /// Telegraft copies its binary there, and uses TLS. It also copies the program of --system-file, which needs --insecure. It
+    /// needs no root. A file can specify a host for the load generator, other addresses, and srun or kubectl instead of ssh:
+    /// see docs/hosts.md.
     #[arg(long, value_name = "NAMES|FILE")]
     hosts: Option<String>,
-    /// Use no TLS on the hosts. Anyone who reaches them can then use the cluster.
+    /// Disable TLS on the hosts. Anyone who can reach them can then use the cluster.
     #[arg(long, requires = "hosts")]
     insecure: bool,
 }

@@ -26,7 +26,7 @@ use crate::options::{self, ArrivalOptions, ClientNetworkOptions, RequestOptions,
 pub(crate) struct PercentileArgs {
     /// Percentiles to show, such as 50,95,99.9.
     ///
-    /// They replace those of the summary and of the tables of latency, in all formats. The list adds no runs.
+    /// They replace the defaults in the summary and the latency tables, in all formats. The list adds no runs.
     #[arg(long, value_name = "P,…", value_delimiter = ',', help_heading = heading::OUTPUT)]
     pub(crate) percentiles: Vec<Percentile>,
 }
@@ -38,7 +38,7 @@ pub(crate) struct RunArgs {
     /// Measured time of each run, such as 30s or 2m.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub(crate) duration: Option<Duration>,
-    /// Time under load before the measurement begins.
+    /// Warm-up time before the measurement.
     ///
     /// Without it, pilot runs lengthen the default times for a slow or cold system.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
@@ -81,7 +81,7 @@ pub(crate) struct LoadArgs {
     arrival: ArrivalOptions,
     /// Write each operation to samples/RUN.csv.
     ///
-    /// A row has the due time, the kind, the replica, the outcome and the latencies. docs/files.md describes the file.
+    /// Each row has the scheduled time, operation, replica, outcome and latencies; see docs/files.md.
     #[arg(long, help_heading = heading::OUTPUT)]
     samples: bool,
     #[command(flatten)]
@@ -91,22 +91,22 @@ pub(crate) struct LoadArgs {
     pub(crate) record: Option<PathBuf>,
     /// Replay a recording or a chat export instead of a workload.
     ///
-    /// The file comes from --record, or is a table with a time, a user and a room for each message.
-    /// --explain shows how it is understood.
+    /// The file comes from --record, or is a table with a time, a user and a room for each message. --explain shows how it is
+    /// parsed.
     #[arg(long, value_name = "FILE.csv")]
     replay: Option<PathBuf>,
     /// Columns of the replayed file, such as time=created,room=room_id.
     ///
-    /// The meanings are time, date, offset, user, room, operation, size and text. Columns with usual
-    /// names are found without this option. An empty name, as in size=, leaves a column out.
+    /// MEANING is time, date, offset, user, room, operation, size or text. Common column names are detected automatically. An
+    /// empty name, as in size=, ignores a column.
     #[arg(long, value_name = "MEANING=NAME,…")]
     columns: Option<Columns>,
     /// Order of day, month and year in the replayed file: dmy, mdy or ymd.
     ///
-    /// It is needed only if the dates of the file do not show it.
+    /// Needed only if the dates are ambiguous.
     #[arg(long, value_name = "ORDER", value_parser = date_order)]
     date_order: Option<DateOrder>,
-    /// Replay only the busiest stretch of this length, such as 10m.
+    /// Replay only the busiest window of this length, such as 10m.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     busiest: Option<Duration>,
     /// Speed of the replay: 2 is twice as fast as recorded.
@@ -156,7 +156,7 @@ pub(crate) fn replicas(text: &str) -> Result<usize, String> {
 
 /// The path of this program, which also runs the replicas.
 pub(crate) fn binary() -> Result<PathBuf, Failure> {
-    local::this_program().map_err(Failure::io("find the file of this program"))
+    local::this_program().map_err(Failure::io("locate the telegraft binary"))
 }
 
 /// Reads a system file.
@@ -204,9 +204,9 @@ pub(crate) fn durability() -> impl TypedValueParser<Value = Durability> {
 /// How results are printed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// For people.
+    /// Human-readable text.
     #[default]
     Text,
-    /// For programs: one JSON object per line.
+    /// One JSON object per line.
     Json,
 }

@@ -46,22 +46,22 @@ Examples:
   Compare 3 and 5 replicas under one workload:
     telegraft bench --workload write-heavy --replicas 3,5
 
-  See what replicas cost if none takes a processor from another:
+  Measure the cost of replication without CPU contention between replicas:
     telegraft bench write-heavy --replicas 1,3,5 --cpus 0.1 --trials 3
 
-  Sweep a setting, and see the curve:
+  Sweep the number of clients:
     telegraft bench --workload send-only --replicas 3 --clients 1,8,64
 
   Compare HTTP with a shared WebSocket:
     telegraft bench send-only --transport http,websocket --clients 64,1024
 
-  See what replicas in several data centres with slower disks would reach:
+  Emulate several data centres and slower disks:
     telegraft bench --network region --sync-time 5ms
 
   Run the replicas on three machines that ssh can reach:
     telegraft bench --hosts h1,h2,h3
 
-  Measure what TLS costs:
+  Measure the overhead of TLS:
     telegraft bench write-heavy --replicas 3 --tls off,on
 
   Compare this build with an earlier one, and fail if it is slower:
@@ -93,17 +93,16 @@ Examples:
   Also repeat the runs that could not be audited:
     telegraft bench --resume results/mine --repeat-unaudited";
 
-/// Start clusters, load them, and report.
+/// Start clusters, benchmark them, and write a report.
 ///
-/// A suite lists systems, numbers of replicas, workloads and trials. For each combination, telegraft
-/// starts a new cluster, here or on --hosts, loads it, checks that every replica has every acknowledged
-/// message, and stops it. Then it prints a summary and writes the report into the result directory.
+/// A suite lists systems, cluster sizes, workloads and trials. For each combination, telegraft starts a new cluster, locally or
+/// on --hosts, runs the workload, and checks that every replica has every acknowledged message (the audit). Then it prints a
+/// summary and writes the report into the result directory.
 ///
-/// Options with ",…" take a list, and the suite runs each value. Several lists multiply.
+/// Options with ",…" take a list of values to sweep. With several lists, every combination runs.
 ///
-/// A suite can list further runs in its `also` tables. They are left out if you choose your own with
-/// --systems, --replicas, --workload, --replay or a list. With --system-file, your program takes
-/// Telegraft's place in them.
+/// A suite's `also` tables add further runs. They are skipped if you choose your own with --systems, --replicas, --workload,
+/// --replay or a list. With --system-file, they run your program instead of Telegraft.
 ///
 /// Most built-in suites run closed loops in many short trials. With --duration or --warmup, all
 /// workloads get a few trials of that length.
@@ -128,7 +127,7 @@ pub(crate) struct Args {
     /// List the runs and how long they take, without running them.
     #[arg(long, help_heading = heading::RUNS, conflicts_with = "ReportArgs")]
     explain: bool,
-    /// Run what is missing in an interrupted result directory.
+    /// Resume an interrupted benchmark from its result directory.
     #[arg(
         long,
         value_name = "DIR",
@@ -139,7 +138,7 @@ pub(crate) struct Args {
         ]
     )]
     resume: Option<PathBuf>,
-    /// With --resume, also repeat the runs whose audit was not possible.
+    /// With --resume, also repeat the runs that could not be audited.
     ///
     /// The report still names the earlier attempts. A run that found a violation, or that was only slow, is never repeated.
     #[arg(long, requires = "resume", help_heading = heading::RUNS)]
@@ -178,23 +177,23 @@ struct SuiteArgs {
     /// Systems to measure.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = args::all_systems())]
     systems: Option<Vec<System>>,
-    /// Numbers of replicas, such as 1,3,5.
+    /// Cluster sizes, such as 1,3,5.
     #[arg(long, value_name = "N,…", value_delimiter = ',', value_parser = args::replicas)]
     replicas: Option<Vec<usize>>,
     /// Names of workloads, or TOML files.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     workload: Option<Vec<String>>,
-    /// Number of times that everything is run.
+    /// Number of trials per configuration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     trials: Option<u32>,
     /// Add trials until the ratios are this precise, such as 5%.
     ///
-    /// After the planned trials, and at least 10, everything runs again and again until the 95 % intervals of the ratios
-    /// are within ± this much. These are the ratios of rates, or in open loops of medians. A configuration that is compared
-    /// with no other counts with its own rate or median. After 200 rounds it stops anyway.
+    /// After the planned trials, and at least 10, trials are added until the 95 % confidence intervals of the ratios are within
+    /// ± this much, for at most 200 rounds. The ratios compare throughput, or p50 latency in open loops. A configuration
+    /// without a comparison uses its own throughput or p50.
     #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with = "record")]
     precision: Option<Percent>,
-    /// Make a draft, with one trial of everything.
+    /// Make a draft: 1 trial per configuration.
     ///
     /// A run has at most 5 elections, and a stress run lasts at most 30 s. The report and the paper say that they are drafts.
     #[arg(long, conflicts_with = "precision")]
@@ -212,15 +211,15 @@ struct ProgramArgs {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["mailbox", "tls"])]
     #[arg(help_heading = heading::RUNS)]
     system_file: Vec<PathBuf>,
-    /// Also measure the replicas of this other build of telegraft, in turn.
+    /// Also benchmark this other telegraft binary, in interleaved trials.
     ///
-    /// This program makes the load for both. --resume needs the option again. docs/compare.md has a recipe for CI.
+    /// The current binary generates the load for both. --resume needs the option again. docs/compare.md has a recipe for CI.
     #[arg(long, value_name = "FILE")]
     baseline_bin: Option<PathBuf>,
-    /// Program of etcd. By default, it is looked up in PATH.
+    /// Path of the etcd binary [default: from PATH].
     #[arg(long, value_name = "FILE")]
     etcd_bin: Option<PathBuf>,
-    /// Program of NATS, nats-server. By default, it is looked up in PATH.
+    /// Path of the nats-server binary [default: from PATH].
     #[arg(long, value_name = "FILE")]
     nats_bin: Option<PathBuf>,
 }

@@ -23,20 +23,20 @@ Examples:
     telegraft certs certs --host chat.example.org --host 10.0.0.7
 
 Files:
-  ca.pem       the authority that replicas and clients trust
+  ca.pem       the CA certificate that replicas and clients trust
   replica.pem  the certificate of all replicas
   replica.key  its key; only replicas need it
   token        lets a client use the chat, and read status and metrics
-  admin-token  also lets it change the members and the leader";
+  admin-token  also lets it change the membership and transfer leadership";
 
-/// Make the certificates and tokens that secure a cluster.
+/// Generate TLS certificates and tokens for a cluster.
 ///
-/// Give the directory to replicas and clients with --certs. Clients need only ca.pem and a token. docs/tls.md says how to
-/// renew them, and how to use files from your own authority.
+/// Pass the directory to replicas and clients with --certs. Clients need only ca.pem and a token. docs/tls.md explains renewal,
+/// and how to use your own CA.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
-    /// Directory for the files. It must not have any of them yet.
+    /// Output directory. None of the files may exist yet.
     #[arg(value_name = "DIR")]
     directory: PathBuf,
     /// Name or address by which curl and browsers reach a replica; repeat it for several.
@@ -46,7 +46,7 @@ pub(crate) struct Args {
     host: Vec<String>,
     /// Days until the certificate expires.
     ///
-    /// Safari refuses a certificate of more than 825 days, and this one begins a week ago.
+    /// Safari rejects certificates that are valid for over 825 days, and this one is backdated by a week.
     #[arg(long, value_name = "N", default_value_t = CertFiles::DEFAULT_DAYS)]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     days: u16,
@@ -62,7 +62,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     }
     if args.days > MOST_DAYS_FOR_SAFARI {
         say!(
-            "warning: Safari refuses this certificate. It accepts up to --days {MOST_DAYS_FOR_SAFARI}."
+            "warning: Safari rejects this certificate. It accepts up to --days {MOST_DAYS_FOR_SAFARI}."
         );
     }
     let lines = paths.iter().map(|path| format!("{}\n", path.display()));

@@ -36,32 +36,32 @@ Examples:
 
 A history may have 8 GiB. The check takes about half as much memory.
 
-An export grows with the square of the history, because each read repeats its
+An export grows quadratically with the history, because each read repeats its
 whole room. Its reads may take 4 GiB, which is about three minutes of a stress
 run, and its history 1 GiB.
 
 Exit codes:
-  0    the cluster kept every promise
-  1    a history cannot be read, or has no operation that succeeded
-  2    wrong arguments
-  3    the cluster broke a promise
+  0    no violation found
+  1    a history cannot be read, or has no successful operation
+  2    invalid arguments
+  3    a guarantee was violated
   105  interrupted";
 
 /// Progress is shown for files of at least this size, which take a second or more to read.
 const PROGRESS_BYTES: u64 = 64 << 20;
 
-/// Check a recorded history again.
+/// Check a recorded history for consistency violations.
 ///
-/// `telegraft stress` records every operation of its clients. The check finds acknowledged messages that
-/// are missing, doubled or in another order, and reads that returned wrong messages. An operation
-/// without an answer may have happened or not; the check allows both.
+/// `telegraft stress` records every client operation. The check finds acknowledged messages that are lost, duplicated or
+/// reordered, and reads that returned wrong messages. An operation without a response may or may not have taken effect; the
+/// check allows both.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
     /// History file, or a result directory with histories.
     #[arg(value_name = "HISTORY")]
     history: PathBuf,
-    /// How the verdict is printed.
+    /// Output format.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value_t = Format::Text)]
     format: Format,
     /// Draw each explained violation into this directory (SVG).
@@ -78,7 +78,7 @@ pub(crate) struct Args {
     #[arg(long, help_heading = heading::OUTPUT, value_enum, value_name = "FORMAT")]
     #[arg(conflicts_with_all = ["format", "timeline", "explain"])]
     export: Option<ExportFormat>,
-    /// Print nothing. The exit code tells the verdict.
+    /// Print nothing; the exit code gives the verdict.
     #[arg(long, help_heading = heading::OUTPUT)]
     quiet: bool,
 }
@@ -86,7 +86,7 @@ pub(crate) struct Args {
 /// How the verdict is printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Format {
-    /// For people.
+    /// Human-readable text.
     Text,
     /// One document with the verdict of each history.
     Json,
@@ -95,7 +95,7 @@ enum Format {
 /// What other checkers read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum ExportFormat {
-    /// For elle-cli and adya: transactions that append to lists and read them, as a JSON array.
+    /// For elle-cli and adya: list-append transactions, as a JSON array.
     Elle,
 }
 

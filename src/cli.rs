@@ -8,7 +8,7 @@ use crate::{
     load, man, node, null, plot, recover, report, stress, table,
 };
 
-/// Measure a replicated chat on Raft, and check that it keeps its promises.
+/// A benchmark and load-generation toolkit with a Raft chat cluster.
 ///
 /// A workload describes what the clients of the chat do. A suite runs workloads on several clusters.
 #[derive(Debug, Parser)]
@@ -38,23 +38,22 @@ Examples:
   Load that cluster from another terminal:
     telegraft load chat --target 127.0.0.1:8351,127.0.0.1:8352,127.0.0.1:8353
 
-  Watch Raft in a browser, and split the cluster:
+  Watch Raft in a browser, and partition the network:
     telegraft cluster --page --replicas 5
 
-  Measure all questions of a report, and write a paper in LaTeX:
+  Run the experiments for a paper, and write it in LaTeX:
     telegraft bench exam --out results/my-exam
     telegraft report results/my-exam --paper paper
 
-  Kill replicas and cut their links for a minute, and check every answer:
+  Inject crashes and network partitions for a minute, and check consistency:
     telegraft stress";
 
-const REGRESSED: &str =
-    "`telegraft compare --fail-on-regression` ends with 4 if a result got worse.";
+const REGRESSED: &str = "`telegraft compare --fail-on-regression` exits with 4 on a regression.";
 
 const ENVIRONMENT: &str = "\
 Environment:
   TELEGRAFT_LOG=debug                    print more log messages
-  TELEGRAFT_LOG=telegraft_cluster=trace  print all log messages of one part
+  TELEGRAFT_LOG=telegraft_cluster=trace  print all log messages of one crate
   NO_COLOR=1                             print without colours";
 
 #[derive(Debug, Subcommand)]

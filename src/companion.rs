@@ -11,13 +11,13 @@ Example:
   End etcd together with process 4711, which must start this command:
     telegraft companion --of 4711 -- etcd --data-dir /tmp/etcd";
 
-/// Run another program, and end it with the process that started this one.
+/// Run a program that exits when its parent process does.
 ///
 /// `telegraft bench` starts other systems this way, so that none is left behind.
 #[derive(Debug, clap::Args)]
 #[command(hide = true, after_long_help = EXAMPLE)]
 pub(crate) struct Args {
-    /// Id of the process that starts this one.
+    /// PID of the parent process.
     #[arg(long, value_name = "PID")]
     of: u32,
     /// Program with its arguments.

@@ -20,37 +20,35 @@ Examples:
   telegraft compare results/DIR --by mailbox
   telegraft compare results/BEFORE ycsb-1.txt,ycsb-2.txt,ycsb-3.txt
 
-The first sentence of the output is the answer. The table compares operations
-per second (ops/s), and the response times that half (p50) and 99 % (p99) of the
-operations do not exceed. A difference is seen if the range in brackets excludes
-0 and is not wholly within --noise. \"No difference seen\" does not prove that
-there is none: the range shows how large it may be.
+The output begins with the main result. The table compares throughput (ops/s)
+and latency (p50, p99). A difference is significant if its confidence interval
+(CI, in brackets) excludes 0 and is not wholly within --noise. Otherwise there
+may still be a difference: the CI shows how large it could be.
 
 A test needs 3 trials on each side: run `telegraft bench` with --trials 3 or
-more, or with --precision 5%. Differences between directories include changes of
-the machine between their runs. Settings of one suite (--by) are compared in
-pairs of trials that ran side by side.
+more, or with --precision 5%. Differences between directories include machine
+drift. Settings of one suite (--by) are compared in paired, interleaved trials.
 
 Exit codes:
   0  compared, whatever the result
   1  failed, or there was nothing to compare; with --fail-on-regression also
-     if something could not be judged, or a change of the machine is in the way
-  2  wrong arguments
+     if something could not be tested, or machine drift confounds the result
+  2  invalid arguments
   4  --fail-on-regression found a regression
 
-docs/compare.md explains the columns, the tests, the JSON and the use in CI.";
+docs/compare.md explains the columns, the tests, the JSON and build checks.";
 
-/// Say which differences between results are more than noise.
+/// Compare results, and test the differences for significance.
 ///
-/// Two directories: compares the second with the first. Three or more: shows the trend in order of
-/// time. Only equal configurations are compared; the output names all others.
+/// Two directories: compares the second with the first. Three or more: shows the trend over time. Only matching configurations
+/// are compared; the output lists the others.
 ///
 /// Instead of a directory, you can give files with the text output of YCSB, hey, oha or etcd's
 /// benchmark. Each run in them is a trial; see docs/other-tools.md.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLE, max_term_width = 80)]
 pub(crate) struct Args {
-    /// Result directories. Join directories with commas if they belong together: A1,A2 B1,B2.
+    /// Result directories. Join them with commas to pool their trials: A1,A2 B1,B2.
     #[arg(value_name = "DIR", required = true)]
     directories: Vec<PathBuf>,
     /// Compare the values of this setting within the directories.
@@ -62,7 +60,7 @@ pub(crate) struct Args {
         help_heading = "What to compare"
     )]
     by: Option<Setting>,
-    /// Compare odd with even trials, to see how much equal runs differ.
+    /// Compare odd with even trials, to show run-to-run noise (an A/A test).
     #[arg(long, help_heading = "What to compare")]
     halves: bool,
     /// Ignore changes up to this size.
@@ -71,18 +69,18 @@ pub(crate) struct Args {
         value_name = "PERCENT",
         default_value_t = Percent(NOISE),
         value_parser = percent,
-        help_heading = "What counts"
+        help_heading = "Thresholds"
     )]
     noise: Percent,
-    /// Exit with code 4 if a loss is seen and is larger than this, such as 5%.
+    /// Exit with 4 on a significant regression larger than this, such as 5%.
     #[arg(
         long,
         value_name = "PERCENT",
         value_parser = percent,
-        help_heading = "What counts"
+        help_heading = "Thresholds"
     )]
     fail_on_regression: Option<Percent>,
-    /// Print text for people, or JSON for programs.
+    /// Output format.
     #[arg(long, value_enum, default_value_t, help_heading = "Output")]
     format: Format,
     /// Also write a Markdown page with all details. The plot of a trend goes next to it.
@@ -142,11 +140,11 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
         say!("Regression: {line}");
     }
     for line in &regressions.not_judged {
-        say!("Not judged: {line}");
+        say!("Not tested: {line}");
     }
     if regressions.without_baseline > 0 {
         let count = counted(regressions.without_baseline, "row");
-        say!("Not judged: {count} without a value in the baseline");
+        say!("Not tested: {count} without a value in the baseline");
     }
     let limit = Percent(regressions.limit);
     let found = regressions.found.len();
@@ -154,19 +152,19 @@ fn judge(regressions: &Regressions) -> Result<Exit, Failure> {
     match regressions.judgement() {
         Judgement::Passed => {
             say!(
-                "No regression of more than {limit} in {judged}. The intervals show how large a loss may have been missed."
+                "No regression of more than {limit} in {judged}. The confidence intervals show how large an undetected one could be."
             );
             Ok(Exit::Done)
         }
         Judgement::Regressed => {
-            say!("telegraft: {found} of {judged} got worse by more than {limit}");
+            say!("telegraft: {found} of {judged} regressed by more than {limit}");
             Ok(Exit::Regressed)
         }
         Judgement::Incomplete if regressions.judged == 0 => Err(Failure::failed(
-            "the check for regressions failed, because nothing could be judged",
+            "the regression check failed, because nothing could be tested",
         )),
         Judgement::Incomplete => Err(Failure::failed(format!(
-            "the check for regressions failed, because not everything could be judged; it judged {judged}, \
+            "the regression check failed, because not everything could be tested; it tested {judged}, \
              and found no regression of more than {limit} there"
         ))),
     }

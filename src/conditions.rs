@@ -16,7 +16,7 @@ use crate::options::ConditionOptions;
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = heading::CONDITIONS)]
 pub(crate) struct ConditionArgs<const HAS_PLACES: bool> {
-    /// Distance between the replicas. --rtt, --jitter and --bandwidth change parts of this network.
+    /// Emulated network between replicas. --rtt, --jitter and --bandwidth override its values.
     #[arg(long, value_name = "DISTANCE", value_parser = network(HAS_PLACES))]
     network: Option<NamedNetwork>,
     #[command(flatten)]
@@ -48,7 +48,7 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
         ))
     });
     let world = PossibleValue::new(WORLD).help(format!(
-        "The sites virginia, frankfurt, tokyo, ohio and oregon, 11ms to 244ms apart: {WORLD_SOURCE}"
+        "The sites virginia, frankfurt, tokyo, ohio and oregon, with RTTs of 11ms to 244ms: {WORLD_SOURCE}"
     ));
     let names = PossibleValuesParser::new(distances.into_iter().chain(has_places.then_some(world)));
     names.map(|name| name.parse().map_or(NamedNetwork::World, NamedNetwork::Even))

@@ -28,7 +28,7 @@ Examples:
   Search with the SLO of the workload `chat`:
     telegraft find-max chat
 
-  Search with your own limit for response times:
+  Search with your own latency SLO:
     telegraft find-max write-heavy --slo-p99 20ms --replicas 5
 
   Compare the capacity of three cluster sizes:
@@ -42,28 +42,26 @@ Examples:
 Exit codes:
   0    a rate is found
   1    failed
-  2    wrong arguments
-  3    the cluster broke a promise, such as losing an acknowledged message
+  2    invalid arguments
+  3    a guarantee was violated: for example, an acknowledged message was lost
   99   even the lowest rate misses the SLO
   105  interrupted; the finished probes are kept";
 
 /// Find the highest rate that still meets the workload's SLO.
 ///
-/// An SLO sets limits, for example that 99 % of the sends take at most 100 ms. The search doubles the
-/// rate until a limit is exceeded, and then tries rates in between. It is repeated, and the answer is
-/// the median.
+/// An SLO sets limits, such as a p99 of 100 ms for sends. The search doubles the rate until the SLO is missed, and then
+/// bisects. The result is the median of several searches.
 ///
-/// Each probe loads a new cluster at one rate, for 5 seconds after a warm-up of one second, and
-/// checks its messages. Shorter probes give too high a rate, because a cluster can fall behind for a moment. The
-/// workload's own rates and the `ok_per_s` of its SLO are ignored. Users who
-/// poll for new messages add to the rate.
+/// Each probe runs one rate on a new cluster, for 5 s after a 1 s warm-up, and audits the messages. Shorter probes overestimate
+/// the rate, because queues absorb a brief overload. The workload's own rates and the `ok_per_s` of its SLO are ignored. Users
+/// who poll for new messages add to the rate.
 #[derive(Debug, clap::Args)]
 #[command(
     after_help = help::workload_names(),
     after_long_help = format!("{EXAMPLES}\n\n{}", help::workloads())
 )]
 pub(crate) struct Args {
-    /// Name of a workload, or a TOML file with one.
+    /// Workload: a name or a TOML file.
     workload: String,
     #[command(flatten)]
     search: SearchArgs,
@@ -71,7 +69,7 @@ pub(crate) struct Args {
     run: RunArgs,
     /// Replicas in each new cluster.
     ///
-    /// Several sizes take turns, with one search each. Each size gets a result directory inside --out, and the report has a table
+    /// Searches of several sizes are interleaved. Each size gets a result directory inside --out, and the report has a table
     /// and a plot of their highest rates.
     #[arg(long, value_name = "N,…", help_heading = heading::CLUSTER, value_delimiter = ',')]
     #[arg(default_value = "3", value_parser = args::replicas)]
@@ -84,11 +82,11 @@ pub(crate) struct Args {
     conditions: ConditionArgs<false>,
     #[command(flatten)]
     hosts: HostArgs,
-    /// System to load.
+    /// System under test.
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     #[arg(default_value = "telegraft", value_parser = args::system())]
     system: System,
-    /// Load a program of your own, which this TOML file describes.
+    /// Measure your own program, described in TOML.
     ///
     /// docs/your-system.md describes the file and the three HTTP routes.
     #[arg(long, value_name = "FILE", help_heading = heading::CLUSTER)]
@@ -101,7 +99,7 @@ pub(crate) struct Args {
     #[arg(conflicts_with_all = ReplicaOptions::ids().chain(ConditionOptions::ids()))]
     #[arg(conflicts_with_all = TuningOptions::ids())]
     target: Vec<String>,
-    /// Use TLS and the token in this directory, which `telegraft certs` has made.
+    /// Use TLS and the token in this directory, from `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, requires = "target")]
     certs: Option<PathBuf>,
     #[command(flatten)]
@@ -114,26 +112,26 @@ pub(crate) struct Args {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Search")]
 struct SearchArgs {
-    /// Longest response time for 99 % of each operation except seen, such as 20ms.
+    /// SLO for the p99 response time of each operation except `seen`, such as 20ms.
     ///
     /// A workload without an SLO needs this or --slo-p95.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     slo_p99: Option<Duration>,
-    /// The same for 95 %.
+    /// Like --slo-p99, for p95.
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     slo_p95: Option<Duration>,
-    /// Operations per second in the first probe.
+    /// Rate of the first probe, in ops/s.
     ///
     /// The default is the workload's highest rate, or 500.
     #[arg(long, value_name = "RATE", value_parser = args::rate)]
     start_rate: Option<f64>,
-    /// Highest rate to try, in operations per second.
+    /// Highest rate to try, in ops/s.
     #[arg(long, value_name = "RATE", value_parser = args::rate)]
     max_rate: Option<f64>,
-    /// Number of searches. The answer is their median.
+    /// Number of searches. The result is their median.
     #[arg(long, value_name = "N", default_value_t = 3)]
     repeats: usize,
-    /// How close the answer must be, such as 5% or 0.05.
+    /// Precision of the search, such as 5% or 0.05.
     ///
     /// The search stops when the lowest failing rate is within this fraction of the highest passing rate.
     #[arg(long, value_name = "FRACTION", default_value_t = 0.02)]

@@ -12,7 +12,7 @@ pub(crate) mod heading {
     pub(crate) const RUNS: &str = "What to run";
     pub(crate) const LOAD: &str = "Load";
     pub(crate) const CLUSTER: &str = "Cluster";
-    pub(crate) const CONDITIONS: &str = "Conditions";
+    pub(crate) const CONDITIONS: &str = "Network and disk emulation";
     pub(crate) const NETWORK: &str = "Network";
     pub(crate) const OUTPUT: &str = "Output";
 }
@@ -22,9 +22,9 @@ pub(crate) const EXIT_CODES: &str = "\
 Exit codes:
   0    done
   1    failed
-  2    wrong arguments
-  3    the cluster broke a promise, such as losing an acknowledged message
-  99   a workload missed its SLO, such as a limit for response times
+  2    invalid arguments
+  3    a guarantee was violated: for example, an acknowledged message was lost
+  99   a workload missed its SLO
   105  interrupted; the results so far are kept";
 
 /// Leaves an argument to `--help`, unless its id is one of the words of `ids`.

@@ -27,7 +27,7 @@ Examples:
     telegraft load chat --seed 1 \\
       --target 127.0.0.1:8351,127.0.0.1:8352,127.0.0.1:8353
 
-  Send 2000 operations per second for a minute, and record them:
+  Send 2000 ops/s for a minute, and record the operations:
     telegraft load write-heavy --seed 1 --rate 2000 --duration 1m \\
       --record day.csv --target 127.0.0.1:8351
 
@@ -46,10 +46,10 @@ Examples:
       --start-at $START --shard 2/2 --out results/half-2
     telegraft report results/half-1 results/half-2 --out results/whole";
 
-/// Load a running cluster, and report.
+/// Benchmark a running cluster, and write a report.
 ///
-/// Afterwards, telegraft reads all messages from the replicas and checks that every acknowledged one is
-/// there. Then it prints a summary and writes the report into the result directory.
+/// After the run, telegraft checks that the replicas have every acknowledged message (the audit). Then it prints a summary and
+/// writes the report into the result directory.
 #[derive(Debug, clap::Args)]
 #[command(
     override_usage = "telegraft load [OPTIONS] --target <URL,…> <WORKLOAD>\n       \
@@ -58,12 +58,12 @@ Examples:
     after_long_help = format!("{EXAMPLES}\n\n{}\n\n{}", help::workloads(), help::EXIT_CODES)
 )]
 pub(crate) struct Args {
-    /// Name of a workload, or a TOML file with one.
+    /// Workload: a name or a TOML file.
     #[arg(required_unless_present = "replay", conflicts_with = "replay")]
     workload: Option<String>,
     /// Addresses of all replicas, such as 10.0.0.7:8351.
     ///
-    /// Name all of them, because only these are checked after the run.
+    /// List all of them, because only these are audited.
     #[arg(
         long,
         value_name = "URL,…",
@@ -73,28 +73,28 @@ pub(crate) struct Args {
         required_unless_present = "explain"
     )]
     target: Vec<String>,
-    /// Use TLS and the token in this directory, which `telegraft certs` has made.
+    /// Use TLS and the token in this directory, from `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
     certs: Option<PathBuf>,
     /// System at these addresses.
     #[arg(long, value_name = "NAME", help_heading = heading::CLUSTER)]
     #[arg(default_value = "telegraft", value_parser = args::system())]
     system: System,
-    /// Do not check the messages after the run.
+    /// Skip the audit after the run.
     #[arg(long, help_heading = heading::CLUSTER)]
     no_audit: bool,
     #[command(flatten)]
     load: LoadArgs,
-    /// Describe what the workload does, without loading anything.
+    /// Describe the workload, without running it.
     #[arg(long, help_heading = heading::LOAD, conflicts_with = "ReportArgs")]
     explain: bool,
     /// Time when the load begins, such as 2026-03-01T12:00:00Z.
     ///
-    /// The time is in UTC, or in seconds since 1970. The warm-up begins then. Shards go by the cluster's clock, if theirs
-    /// differs from it by less than a minute.
+    /// Start of the warm-up, in UTC or as Unix time in seconds. Shards use the cluster's clock if the clock skew is under a
+    /// minute.
     #[arg(long, value_name = "TIME", help_heading = GENERATORS, value_parser = time)]
     start_at: Option<SystemTime>,
-    /// This generator's share of the load: 2/4 is the second of four.
+    /// This load generator's shard: 2/4 is the second of four.
     #[arg(long, value_name = "K/N", help_heading = GENERATORS, value_parser = shard)]
     #[arg(requires = "start_at")]
     shard: Option<Share>,
@@ -105,7 +105,7 @@ pub(crate) struct Args {
 }
 
 /// The heading of the options for generators that share a load.
-const GENERATORS: &str = "Several generators";
+const GENERATORS: &str = "Distributed load generation";
 
 pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;

@@ -58,14 +58,13 @@ Ctrl-C or SIGTERM stops a replica cleanly.";
                       --data-dir <DIR> <--peers <ID=ADDRESS,…>|--join <URL,…>> [OPTIONS]"
 )]
 pub(crate) struct Args {
-    /// Number of this replica, from 1.
+    /// ID of this replica, from 1.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     id: u64,
-    /// First members of the cluster, with this one.
+    /// Initial members and their peer addresses, including this replica.
     ///
-    /// Each has the address where it listens for its peers. A new replica writes them into its log. Later
-    /// the log has the members, and `telegraft admin` changes them. If this option then has another address for a member,
-    /// the replica tries both. So all replicas can move at once.
+    /// A new replica writes them into its log. From then on, the log defines the membership, and `telegraft admin` changes it.
+    /// If this option has a different address for a member, the replica tries both, so all replicas can move at once.
     #[arg(
         long,
         value_name = "ID=ADDRESS,…",
@@ -77,19 +76,19 @@ pub(crate) struct Args {
     peers: Vec<(u64, String)>,
     /// Join the cluster of these replicas, if the data directory is empty.
     ///
-    /// The new replica gets the cluster's messages once `telegraft admin add` has made it a member. It needs a number that
-    /// no replica of the cluster has had.
+    /// Replication starts once `telegraft admin add` has made the new replica a member. It needs an ID that the cluster has
+    /// never used.
     #[arg(long, value_name = "URL,…", help_heading = heading::CLUSTER, value_delimiter = ',')]
     #[arg(value_parser = parse_target, conflicts_with_all = ["bootstrap", "peers", "cluster_id"])]
     join: Vec<String>,
-    /// Longest time to wait until a replica of --join answers.
+    /// Maximum time to wait for a response from a replica in --join.
     #[arg(long, value_name = "TIME", help_heading = heading::CLUSTER)]
     #[arg(value_parser = parse_duration, default_value = "2m")]
     join_timeout: Duration,
     /// Create the replica if its data directory is empty.
     ///
-    /// Leave this out after the first start. Otherwise a replica that has lost its directory begins a second cluster, and
-    /// serves until a peer reaches it.
+    /// Omit this after the first start. Otherwise a replica that has lost its directory bootstraps a second cluster, and serves
+    /// until a peer reaches it.
     #[arg(long, help_heading = heading::CLUSTER)]
     bootstrap: bool,
     /// Name of the cluster [default: that of the data directory, or a hash of --peers].
@@ -101,15 +100,15 @@ pub(crate) struct Args {
     #[arg(long, value_name = "ORDER", help_heading = heading::CLUSTER)]
     #[arg(value_parser = args::mailbox(), default_value_t)]
     mailbox: Mailbox,
-    /// Most messages that an actor takes at a wake-up.
+    /// Maximum messages that an actor handles per batch.
     ///
-    /// With 1, each entry of the log has a sync of its own. This is for experiments: the default is far faster.
+    /// With 1, each log entry gets its own fsync. This is for experiments: the default is far faster.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = options::count(Setting::Batch), default_value_t = node::MAX_BATCH)]
     batch: usize,
-    /// Most requests that wait in the replica's mailbox.
+    /// Maximum requests queued in the replica's mailbox.
     ///
-    /// The replica refuses further ones with 503.
+    /// Further requests are rejected with 503 (load shedding).
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = options::count(Setting::MailboxSize))]
     #[arg(default_value_t = node::DEFAULT_MAILBOX_SIZE)]
@@ -120,46 +119,44 @@ pub(crate) struct Args {
     /// Address to listen on for the other replicas.
     #[arg(long, value_name = "ADDRESS", help_heading = heading::NETWORK)]
     peer_listen: SocketAddr,
-    /// URL that clients are told to use [default: --listen].
+    /// URL advertised to clients [default: --listen].
     ///
-    /// If --listen is 0.0.0.0, which means every address of the machine, the default has the host from
-    /// --peers and the port from --listen. A URL without a port means 80, or 443 with https. Other
-    /// replicas forward writes to it, which needs a URL without a path.
+    /// If --listen is 0.0.0.0, the default takes the host from --peers and the port from --listen. A URL without a port means
+    /// 80, or 443 with https. Other replicas forward writes to it, which needs a URL without a path.
     #[arg(long, value_name = "URL", help_heading = heading::NETWORK)]
     advertise_url: Option<String>,
-    /// Web pages that may write or open a WebSocket, as `http://localhost:8000`.
+    /// Origins that may write or open a WebSocket, such as `http://localhost:8000`.
     ///
-    /// The replica refuses other pages, except those at its own address. A page behind a reverse proxy needs an entry.
-    /// Programs that send no `Origin` need none.
+    /// The replica rejects all other origins except its own. A page behind a reverse proxy needs an entry; clients that send no
+    /// `Origin` header do not.
     #[arg(long, value_name = "ORIGIN,…", help_heading = heading::NETWORK, value_delimiter = ',')]
     allow_origin: Vec<Origin>,
-    /// Threads that only serve clients [default: by the number of cores].
+    /// Dedicated HTTP threads [default: depends on the core count].
     ///
-    /// With 0, the replica serves its clients on the thread that also orders their messages. This is best if it has fewer
-    /// than two cores to itself.
+    /// With 0, the replica serves HTTP on its consensus thread. This is best if it has fewer than 2 cores to itself.
     #[arg(long, value_name = "N", help_heading = heading::NETWORK)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=64))]
     http_threads: Option<u8>,
     #[command(flatten)]
     conditions: ConditionArgs<false>,
-    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    /// Require TLS and a client token, using the files from `telegraft certs`.
     ///
-    /// The replica may then listen for other machines. All replicas of a cluster need the option, or none.
+    /// The replica may then listen beyond loopback. Set this on all replicas of a cluster, or on none.
     #[arg(long, value_name = "DIR", help_heading = heading::NETWORK)]
     certs: Option<PathBuf>,
     /// Accept connections from other machines, without encryption or tokens.
     #[arg(long, help_heading = heading::NETWORK, conflicts_with = "certs")]
     insecure: bool,
-    /// Directory for the data.
+    /// Data directory.
     #[arg(long, value_name = "DIR", help_heading = "Storage")]
     data_dir: PathBuf,
-    /// Whether the replica syncs a write to disk before it acknowledges it.
+    /// Whether the replica fsyncs a write before acknowledging it.
     #[arg(long, value_name = "MODE", help_heading = "Storage")]
     #[arg(value_parser = args::durability(), default_value_t)]
     durability: Durability,
-    /// Size of a file of the log.
+    /// Size of a log segment.
     ///
-    /// The next file is allocated in advance, so a replica needs disk space for two.
+    /// The next segment is preallocated, so a replica needs disk space for two.
     #[arg(long, value_name = "BYTES", help_heading = "Storage")]
     #[arg(default_value_t = node::DEFAULT_SEGMENT_BYTES)]
     segment_bytes: u64,
@@ -225,7 +222,7 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         let shutdown = async move { interrupts.next().await };
         replica.run(shutdown).await.map_err(|error| match error {
             NodeError::Log(LogError::Corrupt { .. }) => Failure::failed(format!(
-                "{error}. The other replicas must go on without this one: `telegraft admin replace {id}` gives them a new one"
+                "{error}. The other replicas must continue without this one: `telegraft admin replace {id}` gives them a new one"
             )),
             other => other.into(),
         })
@@ -264,7 +261,7 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
     let (id, votes) = (args.id, members.contains_key(&args.id));
     if votes || full.details.used_ids.contains(&id) {
         let has = if votes {
-            format!("has a replica {id} that votes")
+            format!("already has a voter {id}")
         } else {
             format!("knows a replica {id} by another data directory")
         };

@@ -21,19 +21,18 @@ Example:
 
 /// Run the HTTP server with no cluster behind it.
 ///
-/// It shows the highest rate that a cluster could reach. `telegraft bench --systems null` starts it by
-/// itself.
+/// It shows the ceiling: an upper bound on a cluster's throughput. `telegraft bench --systems null` starts it automatically.
 #[derive(Debug, clap::Args)]
 #[command(hide = true, after_long_help = EXAMPLES)]
 pub(crate) struct Args {
     /// Address to listen on for clients.
     #[arg(long, value_name = "ADDRESS")]
     listen: SocketAddr,
-    /// Threads that serve clients, besides the one that accepts their connections. With 0, that one serves them.
+    /// Dedicated HTTP threads. With 0, the accepting thread serves the clients.
     #[arg(long, value_name = "N", default_value_t = 0)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=64))]
     http_threads: u8,
-    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    /// Require TLS and a client token, using the files from `telegraft certs`.
     #[arg(long, value_name = "DIR")]
     certs: Option<PathBuf>,
     /// Accept connections from other machines, without encryption or tokens.

@@ -22,21 +22,21 @@ Examples:
     telegraft plot results/a --x rtt --y p50,p99 --where replicas=3 \\
       --x-label 'Verzögerung (ms)' --y-label 'Latenz (ms)' --size 8.5x6cm
 
-Latency distributions and runs over time are in the report's plots/.
+Latency distributions and time series are in the report's plots/.
 `telegraft report DIR --png` writes them as PNG too.";
 
 const APPEARANCE: &str = "Appearance";
 
 /// Draw a plot with your choice of axes and series, as SVG, PDF or PNG.
 ///
-/// Whiskers are the report's 95 % confidence intervals. Different configurations are never averaged: a setting that still varies
-/// gets further series.
+/// Error bars are the report's 95 % confidence intervals. Different configurations are never averaged: any other setting that
+/// varies adds series.
 #[derive(Debug, clap::Args)]
 #[command(after_help = NAMES, after_long_help = format!("{NAMES}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
     /// Setting or metric on the x axis.
     ///
-    /// Numbers get lines, and names get bars. With a metric, each line runs along clients or rate.
+    /// Numeric values are drawn as lines, and categories as bars. With a metric, each line follows a sweep of clients or rate.
     #[arg(long, short, value_name = "NAME", required_unless_present = "list", help_heading = LAYOUT)]
     x: Option<String>,
     /// Metrics on the y axis [default: throughput].
@@ -55,7 +55,7 @@ pub(crate) struct Args {
     log: Vec<Log>,
     /// Title above the plot.
     ///
-    /// PDF and PNG have the letters of Western European languages, and transliterate others. SVG has all.
+    /// PDF and PNG support Western European characters, and transliterate others. SVG supports all.
     #[arg(long, value_name = "TEXT", help_heading = APPEARANCE)]
     title: Option<String>,
     /// Label of the x axis.
@@ -69,7 +69,7 @@ pub(crate) struct Args {
     legend: Vec<String>,
     /// Size, such as 8.5x6cm, 5x3in or 1600x900px [default: 12.2 cm wide].
     ///
-    /// With cm and in, the text has 8.6 points at any size. By default, long names on the x axis widen the plot.
+    /// With cm and in, the font size is always 8.6 pt. By default, long labels on the x axis widen the plot.
     #[arg(long, value_name = "WxH", help_heading = APPEARANCE)]
     size: Option<Size>,
     /// File to write: .svg, .pdf or .png.

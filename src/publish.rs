@@ -19,9 +19,9 @@ pub(crate) struct ReportArgs {
     /// Print the main tables and all findings instead of a summary.
     #[arg(long)]
     pub(crate) details: bool,
-    /// How the report is printed.
+    /// Output format.
     ///
-    /// As JSON, it always has everything. docs/json.md describes the document.
+    /// JSON always contains the full report; see docs/json.md.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: Format,
 }

@@ -45,7 +45,7 @@ pub(crate) struct QueryArgs {
     /// Operations to show, such as send or send,read [default: all together].
     #[arg(long, value_name = "OP,…", value_parser = |ops: &str| format!("op={ops}").parse::<Filter>())]
     op: Option<Filter>,
-    /// Divide by the configuration that differs only in this, such as replicas=1.
+    /// Normalize to the configuration that differs only in this, such as replicas=1.
     #[arg(long, value_name = "SETTING=VALUE")]
     relative_to: Option<Filter>,
     /// Leave out the 95 % confidence intervals.

@@ -10,15 +10,15 @@ use crate::{output, tracing_setup};
 
 const EXAMPLES: &str = "\
 Examples:
-  See what a replica has, without changing it:
+  Inspect a replica's log (a dry run):
     telegraft recover --data-dir data/node-1
 
-  Let it go on alone:
+  Make it the only member of its cluster:
     telegraft recover --data-dir data/node-1 --yes
 
 Then start the replica as before, and add new ones with `telegraft admin add`.";
 
-/// Let one replica go on alone, after most of them are lost for good.
+/// Recover from a permanent loss of quorum, using one surviving replica.
 ///
 /// ⚠ This can lose acknowledged messages. If a majority of the replicas can still start, start them instead: then nothing is
 /// lost, and `telegraft admin replace` replaces the others.
@@ -57,16 +57,16 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     if !args.yes {
         output::print(&format!(
             "
-If replica {id} goes on alone:
-- ⚠ Messages that were acknowledged are lost if this replica does not have them.
-- Messages that nobody acknowledged may appear.
-- The cluster gets a new id, which locks the other replicas out. ⚠ Stop them for good: most of them together would
+If you recover from replica {id}:
+- ⚠ Acknowledged messages are lost if this replica does not have them.
+- Unacknowledged messages may appear.
+- The cluster gets a new id, which locks the other replicas out. ⚠ Stop them permanently: a majority of them would
   still serve as the old cluster.
 
-Run this command for each replica that is left. The one whose log ends with the latest term has the most
-messages. If the terms are equal, it is the one with the highest entry.
+Run this command for each surviving replica. The most up-to-date log is the one with the highest last term or,
+if the terms are equal, the highest last index.
 
-Nothing was changed. To let replica {id} go on alone:
+Nothing was changed. To recover from replica {id}:
   telegraft recover --data-dir {directory} --yes
 "
         ))?;

@@ -20,14 +20,14 @@ use crate::user_table::UserTableArgs;
 
 const EXAMPLES: &str = "\
 Examples:
-  Measure something, and write its report again:
+  Run a benchmark, and regenerate its report:
     telegraft bench chat --out results/chat
     telegraft report results/chat
 
   Write one report about all results in a directory:
     telegraft report results --out all
 
-  Measure all five questions, and make a PDF of them:
+  Run the experiments for a paper, and build its PDF:
     telegraft bench exam --out results/my-exam
     telegraft report results/my-exam --paper paper
     cd paper && pdflatex main && pdflatex main && pdflatex main
@@ -43,12 +43,12 @@ Examples:
   Draw percentiles with the plotter of HdrHistogram:
     telegraft report results/chat --export hdr-percentiles
 
-  Update the numbers in a text of yours, or check that they are up to date:
+  Update the numbers in your write-up, or check that they are up to date:
     telegraft report results/chat --write-up thesis.md
     telegraft report results/chat --write-up thesis.md --check
 
-A text for --write-up is a Markdown file with markers. Telegraft replaces what
-is between two markers:
+The input of --write-up is a Markdown file with markers. Telegraft replaces the
+text between two markers:
   <!-- telegraft:table NAME --> … <!-- /telegraft -->
   <!-- telegraft:figure NAME --> … <!-- /telegraft -->
   <!-- telegraft:findings SECTION --> … <!-- /telegraft -->
@@ -58,13 +58,12 @@ A marker must be on one line. A line must not begin with the marker of a value,
 because Markdown takes such a line for HTML. The figures are files in `plots/`,
 which `telegraft report DIR` writes.
 <!-- telegraft:table NAME from ../results/DIR --> takes the table from other
-results. Their path is relative to the text.";
+results. Their path is relative to the Markdown file.";
 
-/// Write the report of results again.
+/// Generate a report from stored results.
 ///
-/// The report needs only the files in the result directories. Several directories give one report. If
-/// several generators shared a load (`telegraft load --shard`), their results are merged exactly, and a
-/// missing share is reported.
+/// The report needs only the files in the result directories. Several directories give one report. Results of several load
+/// generators (`telegraft load --shard`) are merged exactly, and a missing shard is reported.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -93,22 +92,22 @@ pub(crate) struct Args {
     report: ReportArgs,
     #[command(flatten)]
     shown: PercentileArgs,
-    /// Write the numbers for other tools.
+    /// Export the results for other tools.
     #[arg(long, value_name = "FORMAT", help_heading = INSTEAD)]
     #[arg(conflicts_with_all = ["write_up", "ReportArgs"])]
     export: Option<Export>,
-    /// Write a LaTeX project with the answers to the five questions.
+    /// Write a paper about the results, as a LaTeX project.
     ///
     /// `main.tex` is written once and is then yours. The next time, only the files in `generated/` change.
     #[arg(long, value_name = "OUT", help_heading = INSTEAD)]
     #[arg(conflicts_with_all = ["out", "export", "write_up", "ReportArgs"])]
     paper: Option<PathBuf>,
-    /// Update the tables, figures and numbers in this text.
+    /// Update the tables, figures and numbers in this Markdown file.
     ///
     /// No report is written. Figures are linked from `plots/` in the directory of --out.
     #[arg(long, value_name = "FILE.md", help_heading = INSTEAD, conflicts_with = "ReportArgs")]
     write_up: Option<PathBuf>,
-    /// Only check whether --write-up would change the text.
+    /// Only check whether --write-up would change the file.
     ///
     /// The exit code is 1 if it would.
     #[arg(long, help_heading = INSTEAD, requires = "write_up")]
@@ -127,7 +126,7 @@ const INSTEAD: &str = "Instead of a report";
 /// What others read.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Export {
-    /// Latencies by percentile, as text files of HdrHistogram (in ms; from a log in its own unit).
+    /// Latency percentiles in HdrHistogram's text format (in ms; a log keeps its own unit).
     HdrPercentiles,
     /// Everything in the report, as one JSON document.
     Json,
@@ -272,7 +271,7 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
     paper.left_out.iter().for_each(|it| say!("note: {it}"));
     if !paper.unanswered.is_empty() {
         say!(
-            "warning: these results have no answer on: {}. The suite `exam` measures them.",
+            "warning: these results do not cover: {}. The suite `exam` measures them.",
             paper.unanswered.join(", ")
         );
     }
@@ -309,12 +308,12 @@ fn refresh_write_up(args: &Args, out: &Path, file: &Path) -> Result<Exit, Failur
     let state = match (outcome, args.check) {
         (Outcome::Changed, true) => {
             return Err(Failure::failed(format!(
-                "{} is not what the results say: --write-up without --check refreshes it",
+                "{} is out of date: --write-up without --check refreshes it",
                 file.display()
             )));
         }
         (Outcome::Changed, false) => "is refreshed",
-        (Outcome::Same, _) => "says what the results say",
+        (Outcome::Same, _) => "is up to date",
     };
     if !args.quiet {
         say!("{} {state}", file.display());

@@ -5,16 +5,16 @@ use telegraft_formats::workload::units::{ValueError, parse_count, parse_size};
 
 /// How many messages a cluster keeps.
 #[derive(Clone, Copy, Debug, clap::Args)]
-#[command(next_help_heading = "Old messages")]
+#[command(next_help_heading = "Retention")]
 pub(crate) struct RetentionArgs {
     /// Drop old messages, and keep at least N of the newest ones [default: keep all].
     ///
-    /// The setting of the current leader counts for all replicas.
+    /// The current leader's setting applies to all replicas.
     #[arg(long, value_name = "N", value_parser = messages)]
     retain_messages: Option<u64>,
-    /// Drop old messages, and keep at least so many bytes of the log [default: keep all].
+    /// Drop old messages, and keep at least this many bytes of the log [default: keep all].
     ///
-    /// A replica removes whole files of its log, so it needs disk space for two more of them (see --segment-bytes).
+    /// A replica deletes whole log segments, so it needs disk space for two more (see --segment-bytes).
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     retain_bytes: Option<u64>,
 }

@@ -39,10 +39,10 @@ Examples:
   Test your own program, first as a single replica:
     telegraft stress --system-file my-raft.toml --replicas 1
 
-  Look for the mistakes inside Raft, in one situation after the other:
+  Look for Raft bugs with scripted fault scenarios:
     telegraft stress --system-file my-raft.toml --situations all
 
-  See when which fault will happen:
+  Print the fault schedule:
     telegraft stress --seed 7 --explain
 
   Check the recorded history of a run again:
@@ -53,22 +53,22 @@ Ctrl-C ends the load early, and what was recorded is checked. A second Ctrl-C
 ends everything at once, and the history is kept.
 
 Exit codes:
-  0    the cluster kept every promise
+  0    no violation found
   1    failed or inconclusive: for example, the cluster did not recover, no
        send succeeded after the first fault, a kind of fault never had an
        effect, or one of --situations was not reached
-  2    wrong arguments
-  3    the cluster broke a promise
+  2    invalid arguments
+  3    a guarantee was violated
   105  interrupted";
 
-/// Inject faults into a cluster, and check every answer.
+/// Inject faults into a cluster, and check consistency.
 ///
-/// While clients write and read, telegraft kills, pauses and restarts replicas, cuts and disturbs the links
-/// between them, fills their disks, and changes the members of the cluster. Then it repairs everything, reads every room from every
-/// replica, and checks all recorded answers: for example, no acknowledged message may be missing.
+/// While clients write and read, telegraft kills, pauses and restarts replicas, partitions and degrades the network, fills
+/// disks, and changes the membership. Then it heals all faults, reads every room from every replica, and checks the recorded
+/// history: for example, no acknowledged message may be lost.
 ///
-/// A run begins with five fixed situations: the leader is cut off, paused and killed, a follower lags and then leads, and all
-/// replicas are killed. Random faults fill the rest.
+/// A run begins with 5 situations (scripted fault scenarios): the leader is isolated, paused and killed, a lagging follower
+/// becomes leader, and all replicas are killed. Random faults follow.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -87,19 +87,19 @@ pub(crate) struct Args {
     #[arg(long, value_name = "KIND,…", help_heading = heading::RUNS)]
     #[arg(value_delimiter = ',', value_parser = fault_kind())]
     faults: Option<Vec<FaultKind>>,
-    /// Run these situations instead of load and random faults, or all.
+    /// Run these scripted fault scenarios, or `all`, instead of load and random faults.
     ///
-    /// Each is a short script that exposes certain mistakes inside Raft. It runs alone, on a fresh cluster of three or five
-    /// replicas, and is skipped if it needs more than --replicas. With --explain, telegraft lists them with their mistakes.
+    /// Each targets specific Raft bugs, which --explain lists. It runs alone, on a fresh cluster of 3 or 5 replicas, and is
+    /// skipped if it needs more than --replicas.
     #[arg(long, value_name = "NAME,…", help_heading = heading::RUNS, hide_possible_values = true)]
     #[arg(value_delimiter = ',', value_parser = PossibleValuesParser::new(situations::names()))]
     #[arg(conflicts_with_all = ["duration", "seed", "faults", "clients", "rooms"])]
     #[arg(conflicts_with_all = ["retain_messages", "netns", "hosts"])]
     situations: Option<Vec<String>>,
-    /// Print the schedule of the faults, without running it.
+    /// Print the fault schedule, without running it.
     #[arg(long, help_heading = heading::RUNS)]
     explain: bool,
-    /// Clients, each with one operation at a time; at most 10000.
+    /// Number of closed-loop clients; at most 10000.
     #[arg(long, value_name = "N", help_heading = heading::LOAD)]
     #[arg(default_value = "30", value_parser = args::count)]
     clients: usize,
@@ -111,9 +111,9 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(default_value = "5", value_parser = args::replicas)]
     replicas: usize,
-    /// Test a program of your own, which this TOML file describes.
+    /// Test your own program, described in TOML.
     ///
-    /// It can get the faults kill, pause, restart, partition, delay and throttle. docs/your-system.md describes the file and
+    /// The supported faults are kill, pause, restart, partition, delay and throttle. docs/your-system.md describes the file and
     /// the three HTTP routes.
     #[arg(long, value_name = "FILE", help_heading = heading::CLUSTER)]
     #[arg(conflicts_with_all = ["mailbox", "retain_messages"])]
@@ -127,21 +127,20 @@ pub(crate) struct Args {
     tuning: TuningOptions,
     /// Drop old messages, and keep at least N of the newest ones [default: keep all].
     ///
-    /// With a few hundred, a replica that was away may need a checkpoint from its leader. A message
-    /// that is dropped too early counts as lost.
+    /// With a few hundred, a lagging replica may need a checkpoint (snapshot) from its leader. A message that is dropped too
+    /// early counts as lost.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = crate::retention::recorded_messages)]
     retain_messages: Option<u64>,
-    /// Cut links in the kernel instead of in proxies (as root).
+    /// Partition the network in the kernel instead of in proxies (needs root).
     ///
-    /// Each replica runs in its own network namespace. The links between them can be cut, but not
-    /// disturbed in other ways. nftables cuts them and counts the packets that it drops. Without
-    /// nftables, a run with partitions is inconclusive.
+    /// Each replica runs in its own network namespace, and partitions are the only network fault. nftables drops the packets
+    /// and counts them. Without nftables, a run with partitions is inconclusive.
     #[arg(long, help_heading = heading::CLUSTER, conflicts_with = "hosts")]
     netns: bool,
     #[command(flatten)]
     hosts: HostArgs,
-    /// How the verdict is printed.
+    /// Output format.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value = "text")]
     format: Format,
     #[command(flatten)]
@@ -153,15 +152,15 @@ fn fault_kind() -> impl TypedValueParser<Value = FaultKind> {
     let names = PossibleValuesParser::new(FaultKind::ALL.map(|kind| {
         PossibleValue::new(kind.name()).help(match kind {
             FaultKind::Kill => "Kill replicas (SIGKILL), and start them later",
-            FaultKind::Pause => "Pause replicas (SIGSTOP) until another one could lead",
+            FaultKind::Pause => "Pause replicas (SIGSTOP) long enough for an election",
             FaultKind::Restart => "Stop replicas cleanly, and start them at once",
-            FaultKind::Partition => "Cut links between replicas",
+            FaultKind::Partition => "Partition the network between replicas",
             FaultKind::Delay => "Delay messages between replicas",
             FaultKind::Throttle => "Limit the bandwidth of links",
-            FaultKind::Loss => "Lose messages between replicas",
+            FaultKind::Loss => "Drop messages between replicas",
             FaultKind::Duplicate => "Deliver messages between replicas twice",
             FaultKind::Reorder => "Deliver messages between replicas out of order",
-            FaultKind::DiskFull => "Fill the disks of replicas (needs the right to mount a tmpfs)",
+            FaultKind::DiskFull => "Fill the disks of replicas (needs permission to mount a tmpfs)",
             FaultKind::Members => "Remove replicas from the cluster, and let them join again",
         })
     }));

@@ -10,7 +10,7 @@ use crate::query::{LAYOUT, NAMES, QueryArgs, extension};
 
 const EXAMPLES: &str = "\
 Examples:
-  Show every configuration, and then what can be chosen:
+  Show every configuration, and then the available settings and metrics:
     telegraft table results/a
     telegraft table results/a --list
 
@@ -29,8 +29,8 @@ const FORMATS: &str = "choose text, csv, markdown, latex or json";
 
 /// Make a table with your choice of rows, columns and metrics.
 ///
-/// Values and confidence intervals are those of the report. Different configurations are never averaged: a setting that still
-/// varies gets further rows.
+/// Values and confidence intervals are those of the report. Different configurations are never averaged: any other setting that
+/// varies adds rows.
 #[derive(Debug, clap::Args)]
 #[command(after_help = NAMES, after_long_help = format!("{NAMES}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
@@ -40,7 +40,7 @@ pub(crate) struct Args {
     /// Settings whose values get their own columns.
     #[arg(long, value_name = "SETTING,…", value_delimiter = ',', help_heading = LAYOUT)]
     cols: Vec<String>,
-    /// What the cells show [default: throughput,p50,p99].
+    /// Metrics to show [default: throughput,p50,p99].
     #[arg(long, alias = "metrics", value_name = "METRIC,…", value_delimiter = ',', help_heading = LAYOUT)]
     metric: Vec<String>,
     /// The table's title, which is its caption in LaTeX.

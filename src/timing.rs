@@ -16,11 +16,11 @@ use crate::help::heading;
 pub(crate) struct TimingArgs {
     /// Time without a leader before a replica starts an election.
     ///
-    /// A replica draws each wait from a range such as 150ms-300ms. One value means from that to twice as much. A short timeout
-    /// replaces a failed leader sooner, but a delay can then depose a healthy one. Replicas may have different timeouts.
+    /// The timeout is randomized within a range such as 150ms-300ms. A single value T means T to 2T. A short timeout speeds up
+    /// failover, but a delay can then depose a healthy leader. Replicas may have different timeouts.
     #[arg(long, value_name = "RANGE", help_heading = heading::CLUSTER, default_value_t)]
     election_timeout: ElectionTimeout,
-    /// Time between a leader's heartbeats [default: a sixth of the shortest election timeout, at most 200ms].
+    /// Heartbeat interval [default: 1/6 of the minimum election timeout, at most 200ms].
     #[arg(long, value_name = "TIME", help_heading = heading::CLUSTER, value_parser = parse_duration)]
     heartbeat: Option<Duration>,
 }

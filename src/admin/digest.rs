@@ -71,7 +71,7 @@ impl Comparison {
             }
         }
         Err(Failure::failed(
-            "there is nothing to compare: no replica that answers has applied an entry",
+            "there is nothing to compare: no reachable replica has applied an entry",
         ))
     }
 

@@ -21,12 +21,12 @@ const PRINT_AFTER: Duration = Duration::from_secs(2);
 /// Where a new replica is, and how long to wait for it.
 #[derive(Debug, clap::Args)]
 pub(crate) struct NewReplica {
-    /// Address where the new replica listens for the other ones.
+    /// Peer address of the new replica.
     ///
-    /// Without it, `telegraft cluster` starts the replica, if the cluster runs with that.
+    /// Omit it with `telegraft cluster`, which then starts the replica itself.
     #[arg(long, value_name = "ADDRESS")]
     peer: Option<String>,
-    /// Longest time to wait until the new replica has caught up.
+    /// Maximum time to wait for the new replica to catch up.
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "20m")]
     timeout: Duration,
 }
@@ -47,8 +47,7 @@ impl NewReplica {
             .filter(|all| all.iter().all(|it| it.ip().is_loopback()));
         let Some(local) = local else {
             return Err(Failure::usage(
-                "--peer is missing: start the new replica with `telegraft node --join`, and give the address where it \
-                 listens for the others",
+                "--peer is missing: start the new replica with `telegraft node --join`, and give its peer address",
             ));
         };
         let highest = local.iter().map(SocketAddr::port).max().unwrap_or(0);
@@ -71,16 +70,16 @@ pub(crate) fn check_new(
     for member in &status.members {
         let other = member.id;
         let mistake = if other == id && member.voter {
-            format!("replica {id} votes already: a new replica needs a new number")
+            format!("replica {id} is already a voter: a new replica needs a new ID")
         } else if other == id && member.peer != peer {
             format!(
-                "replica {id} is a learner at {}: a new replica needs a new number. To correct the address of this one: \
+                "replica {id} is a learner at {}: a new replica needs a new ID. To correct the address of this one: \
                  telegraft admin move {id} --peer {peer}",
                 member.peer
             )
         } else if other != id && member.peer == peer && replaced != Some(other) {
             format!(
-                "replica {other} has this address. If replica {id} takes its place: telegraft admin replace {other} \
+                "replica {other} has this address. If replica {id} replaces it: telegraft admin replace {other} \
                  --with {id} --peer {peer}"
             )
         } else {
@@ -127,8 +126,7 @@ pub(crate) async fn add(
     let is_new = super::member(status, id).is_err();
     let hint = if is_new && before.details.used_ids.contains(&id) {
         format!(
-            "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a \
-             new number."
+            "\nThe cluster has had a replica {id} before. Only that one's data directory is accepted: a new replica needs a new ID."
         )
     } else if is_new && new.peer.is_none() {
         "\nWithout --peer, only `telegraft cluster` can start the new replica.".to_owned()
@@ -141,8 +139,8 @@ pub(crate) async fn add(
         reason => reason,
     };
     let later = match replaced {
-        Some(old) => format!("To go on later: telegraft admin replace {old} --with {id}"),
-        None => format!("To let it vote later: telegraft admin promote {id}"),
+        Some(old) => format!("To continue later: telegraft admin replace {old} --with {id}"),
+        None => format!("To promote it later: telegraft admin promote {id}"),
     };
     let stays =
         format!("Replica {id} stays a learner. {later}. To remove it: telegraft admin remove {id}");
@@ -152,9 +150,9 @@ pub(crate) async fn add(
         promoted = promote(remote, &promotion, id, new.timeout, explained) => promoted,
     };
     match (promoted, replaced) {
-        (Ok(()), None) => Ok(format!("Replica {id} votes.")),
+        (Ok(()), None) => Ok(format!("Replica {id} is a voter.")),
         (Ok(()), Some(old)) => Ok(format!(
-            "Replica {id} votes in the place of replica {old}, which is removed."
+            "Replica {id} is a voter and replaces replica {old}, which is removed."
         )),
         (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
         (Err(reason), _) => {
@@ -164,7 +162,7 @@ pub(crate) async fn add(
                 && make(remote, Change::Remove { id }).await.is_ok();
             let left = if is_undone {
                 format!(
-                    "The members are as before. Check that {peer} is the new replica, and not one of another cluster \
+                    "The membership is unchanged. Check that {peer} is the new replica, and not one of another cluster \
                      with the same id."
                 )
             } else {

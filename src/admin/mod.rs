@@ -48,74 +48,74 @@ Examples:
     telegraft admin replace 3 --with 4 --peer 127.0.0.1:9354 \\
       --target 127.0.0.1:8351
 
-  Tell the cluster that replica 2 listens for its peers at another address now:
+  Tell the cluster that replica 2 has a new peer address:
     telegraft admin move 2 --peer 127.0.0.1:9452
 
-Any replica can be the target: it passes a change on to the leader.";
+Any replica can be the target: it forwards changes to the leader.";
 
-/// Show or change the replicas of a running cluster.
+/// Show a running cluster's status, or change its membership.
 ///
-/// A change is either made as a whole, or not at all. Clients can go on meanwhile. The cluster refuses a change
-/// after which no majority of its voters would work.
+/// Changes are atomic, and the cluster keeps serving clients. It rejects a change that would leave it without a working
+/// majority.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
     #[command(subcommand)]
     command: Command,
-    /// Replicas to ask. One member that knows the leader is enough.
+    /// Replicas to contact. One member that knows the leader is enough.
     #[arg(long, value_name = "URL,…", global = true, help_heading = heading::CLUSTER)]
     #[arg(value_delimiter = ',', value_parser = parse_target, default_value = "127.0.0.1:8351")]
     target: Vec<String>,
-    /// Use TLS and admin-token in this directory, which `telegraft certs` has made.
+    /// Use TLS and the admin-token in this directory, from `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER, global = true)]
     certs: Option<PathBuf>,
-    /// How the answer is printed.
+    /// Output format.
     #[arg(long, global = true, help_heading = heading::OUTPUT, value_enum, default_value_t)]
     format: Format,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show all replicas, and what is wrong with them.
+    /// Show the status and errors of all replicas.
     Status,
-    /// Compare the states of all replicas.
+    /// Compare the state digests of all replicas.
     ///
-    /// Ends with 3 if they differ. Replicas that do not answer or are too far behind are left out.
+    /// Exits with 3 if they differ. Skips replicas that do not respond or lag too far behind.
     Digest,
-    /// Add a replica, and let it vote once it has caught up.
+    /// Add a replica, and promote it to voter once it has caught up.
     ///
     /// `telegraft cluster` starts it by itself. In other clusters, start it with `telegraft node --join`.
     Add {
-        /// Number of the new replica, which must not have been used before [default: the next one].
+        /// ID of the new replica, never used before [default: the next one].
         #[arg(value_name = "ID", value_parser = id())]
         id: Option<u64>,
         #[command(flatten)]
         new: join::NewReplica,
     },
-    /// Put a new replica in the place of another one.
+    /// Replace a replica with a new one.
     ///
-    /// Use this when a replica's disk is lost or its log is damaged. The old one is removed in the same step in which the
-    /// new one begins to vote.
+    /// Use this when a replica's disk is lost or its log is corrupt. One membership change removes the old replica and promotes
+    /// the new one.
     Replace {
         /// Replica to remove.
         #[arg(value_name = "OLD", value_parser = id())]
         old: u64,
-        /// Number of the new replica, which must not have been used before [default: the next one].
+        /// ID of the new replica, never used before [default: the next one].
         #[arg(long, value_name = "NEW", value_parser = id())]
         with: Option<u64>,
         #[command(flatten)]
         new: join::NewReplica,
     },
-    /// Add a replica that gets all messages and does not vote.
+    /// Add a learner (a non-voting replica).
     AddLearner {
-        /// Number of the replica. It must not have been used before.
+        /// ID of the new replica, never used before.
         #[arg(value_name = "ID", value_parser = id())]
         id: u64,
-        /// Address where it listens for the other replicas.
+        /// Peer address of the new replica.
         #[arg(long, value_name = "ADDRESS")]
         peer: String,
     },
-    /// Let a learner vote. It must have caught up.
+    /// Promote a learner that has caught up to voter.
     Promote {
         /// The learner.
         #[arg(value_name = "ID", value_parser = id())]
@@ -127,7 +127,7 @@ enum Command {
         #[arg(value_name = "ID", value_parser = id())]
         id: u64,
     },
-    /// Change the address at which the other replicas reach one.
+    /// Change a replica's peer address.
     ///
     /// Start the replica at its new address first. To move all replicas at once, start each with the new addresses in
     /// --peers, and then run this command for each.
@@ -135,11 +135,11 @@ enum Command {
         /// The replica.
         #[arg(value_name = "ID", value_parser = id())]
         id: u64,
-        /// Address where it listens for the other replicas now.
+        /// New peer address.
         #[arg(long, value_name = "ADDRESS")]
         peer: String,
     },
-    /// Let another replica lead.
+    /// Transfer leadership to another replica.
     Transfer {
         /// The next leader.
         #[arg(value_name = "ID", value_parser = id())]
@@ -203,7 +203,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         }
         Command::Promote { id } => {
             put(remote, id, member(status, id)?.peer.clone(), true).await?;
-            format!("Replica {id} votes.")
+            format!("Replica {id} is a voter.")
         }
         Command::Move { id, peer } => {
             put(remote, id, peer.clone(), member(status, id)?.voter).await?;
@@ -216,7 +216,7 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
         }
         Command::Transfer { id } => {
             make(remote, Change::Lead { id }).await?;
-            format!("Replica {id} leads.")
+            format!("Replica {id} is the leader.")
         }
     };
     match format {

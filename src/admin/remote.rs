@@ -16,21 +16,20 @@ pub(super) const NO_WAY_TO_LEADER: [&str; 4] =
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RequestError {
     /// No replica could be reached.
-    #[error("no replica answers:{0}")]
+    #[error("no replica responds:{0}")]
     Unreachable(String),
     /// A replica has refused the request.
     #[error("{}", .0.detail)]
     Refused(Box<Problem>),
     /// The answer is not that of a replica.
-    #[error("{0} answers, but not as a telegraft replica")]
+    #[error("{0} responds, but not as a telegraft replica")]
     NotReplica(String),
     /// The connection broke after the request was sent.
-    #[error("{url} did not answer ({reason})")]
+    #[error("{url} did not respond ({reason})")]
     Unknown { url: String, reason: String },
     /// The cluster may have begun a change, and has not confirmed it. This is the error of the last try.
     #[error(
-        "the cluster has not confirmed the change: {0}\nIt may still take effect. Repeat the command once most replicas \
-         are up."
+        "the cluster has not confirmed the change: {0}\nIt may still take effect. Repeat the command once a majority is up."
     )]
     Unconfirmed(Box<RequestError>),
 }

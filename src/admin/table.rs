@@ -87,7 +87,7 @@ impl Members {
                 text,
                 "{:<7}  {:<9}  {:<5}  {:<10}  {:<10}  {:<url_width$}  {:<21}  {}",
                 member.id,
-                member.role.as_deref().unwrap_or("no answer"),
+                member.role.as_deref().unwrap_or("no reply"),
                 if member.voter { "yes" } else { "no" },
                 number(member.applied_index),
                 number(member.behind),
@@ -98,7 +98,7 @@ impl Members {
         }
         for member in &self.members {
             if let Some(error) = &member.error {
-                let silent = member.role.as_ref().map_or(" does not answer", |_| "");
+                let silent = member.role.as_ref().map_or(" does not respond", |_| "");
                 let _ = writeln!(text, "\nReplica {}{silent}: {error}", member.id);
             }
             if let Some(warning) = &member.certificate_warning {
@@ -111,8 +111,8 @@ impl Members {
             let (up, down): (Vec<_>, Vec<_>) = voters.partition(|member| member.role.is_some());
             if up.len() <= down.len() {
                 text.push_str(
-                    "No majority of the voters answers. Start them, unless `telegraft recover` has replaced this cluster.\n\
-                     If they are lost for good: telegraft recover --help\n",
+                    "No majority of the voters responds. Start them, unless `telegraft recover` has replaced this cluster.\n\
+                     If they are permanently lost: telegraft recover --help\n",
                 );
             }
         }

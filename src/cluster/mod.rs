@@ -47,10 +47,10 @@ Examples:
   Keep the data, and continue with it the next time:
     telegraft cluster --data-dir data
 
-  Replace a failed leader four times as fast:
+  Fail over 4 times as fast:
     telegraft cluster --election-timeout 150ms-300ms
 
-  See what replicas in three data centres with slower disks would do:
+  Emulate 3 data centres and slower disks:
     telegraft cluster --network region --sync-time 1ms";
 
 /// With a longer election timeout, a silent start looks like a hang.
@@ -62,8 +62,7 @@ const MAX_ORDERS: usize = 16;
 
 /// Run a local cluster to try out, until Ctrl-C.
 ///
-/// Each replica is a process of its own. When the cluster is ready, telegraft prints the address of
-/// each replica.
+/// Each replica is a separate process. Their addresses are printed once the cluster is ready.
 #[derive(Debug, clap::Args)]
 #[command(after_long_help = EXAMPLES)]
 pub(crate) struct Args {
@@ -71,12 +70,12 @@ pub(crate) struct Args {
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=99))]
     replicas: u8,
-    /// Directory for the data [default: a temporary one].
+    /// Data directory [default: a temporary one].
     ///
-    /// A cluster that is started again with the same directory continues.
+    /// A cluster that restarts with the same directory keeps its data.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
     data_dir: Option<PathBuf>,
-    /// Whether replicas sync a write to disk before they acknowledge it.
+    /// Whether replicas fsync a write before acknowledging it.
     #[arg(long, value_name = "MODE", help_heading = heading::CLUSTER)]
     #[arg(value_parser = args::durability(), default_value_t)]
     durability: Durability,
@@ -86,9 +85,9 @@ pub(crate) struct Args {
     mailbox: Mailbox,
     #[command(flatten)]
     tuning: TuningOptions,
-    /// Threads with which each replica only serves clients [default: by the number of cores].
+    /// Dedicated HTTP threads per replica [default: depends on the core count].
     ///
-    /// With 0, a replica serves its clients on the thread that also orders their messages.
+    /// With 0, a replica serves HTTP on its consensus thread.
     #[arg(long, value_name = "N", help_heading = heading::CLUSTER)]
     #[arg(value_parser = clap::value_parser!(u8).range(0..=64))]
     http_threads: Option<u8>,
@@ -96,26 +95,26 @@ pub(crate) struct Args {
     conditions: ConditionArgs<false>,
     #[command(flatten)]
     retention: RetentionArgs,
-    /// Take free ports above this one.
+    /// Use free ports above this one.
     ///
     /// Clients get ports from this number plus 1, and peers from this number plus 1001.
     #[arg(long, value_name = "PORT", help_heading = heading::CLUSTER, default_value_t = 8350)]
     base_port: u16,
-    /// Web pages that may write or open a WebSocket, as `http://localhost:8000`.
+    /// Origins that may write or open a WebSocket, such as `http://localhost:8000`.
     ///
-    /// The replicas refuse other pages, except those at their own addresses. A page behind a reverse proxy needs an entry.
-    /// Programs that send no `Origin` need none.
+    /// Replicas reject all other origins except their own. A page behind a reverse proxy needs an entry; clients that send no
+    /// `Origin` header do not.
     #[arg(long, value_name = "ORIGIN,…", help_heading = heading::CLUSTER, value_delimiter = ',')]
     allow_origin: Vec<Origin>,
-    /// Use TLS and ask clients for a token, with the files of `telegraft certs`.
+    /// Require TLS and a client token, using the files from `telegraft certs`.
     #[arg(long, value_name = "DIR", help_heading = heading::CLUSTER)]
     certs: Option<PathBuf>,
-    /// Serve a page that shows the replicas, with a chat and buttons for faults.
+    /// Serve a live dashboard with a chat and fault injection.
     ///
-    /// Its address is printed. It works on this machine only, and has a secret token: whoever knows it can kill replicas.
+    /// The printed URL works only on this machine, and contains a secret token: anyone who has it can kill replicas.
     #[arg(long, help_heading = heading::OUTPUT, conflicts_with = "certs")]
     page: bool,
-    /// How the replicas are printed.
+    /// Output format.
     #[arg(long, help_heading = heading::OUTPUT, value_enum, default_value_t)]
     format: Format,
     /// Print the replicas and errors only.
@@ -140,7 +139,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, Failure> {
     let mut interrupts = Interrupts::catch()?;
     let page = args.page.then(|| Page::bind(args.base_port)).transpose();
-    let page = page.map_err(Failure::io("listen for the page"))?;
+    let page = page.map_err(Failure::io("listen for the dashboard"))?;
     let added = args.tuning.added()?;
     let timeout = added.timing().map_err(Failure::usage)?.election_timeout();
     let conditions = (&args.conditions).into();

@@ -130,7 +130,7 @@ async function submit(text, chosen) {
     tell(`Replica ${target.id} acknowledged ${quoted}: it is entry ${grouped(index)}, of term ${term}.`);
     return;
   }
-  if (status !== 504) throw new Error(`replica ${target.id} refused ${quoted}: ${detail}`);
+  if (status !== 504) throw new Error(`replica ${target.id} rejected ${quoted}: ${detail}`);
   complain(`replica ${target.id} did not acknowledge ${quoted}. Such an entry may be committed later, or discarded`);
   const outcome = await findOutcome(target.id, joined, text, after);
   if (outcome === "unknown") return;

@@ -43,7 +43,7 @@ export async function ask(path, body) {
     headers: { authorization: `Bearer ${location.hash.slice(1)}` },
     body: body && JSON.stringify(body),
   }).catch(() => {
-    throw new Error("telegraft cluster does not answer: it may have been stopped");
+    throw new Error("telegraft cluster does not respond: it may have been stopped");
   });
   const answer = await response.json();
   if (response.ok) return answer;

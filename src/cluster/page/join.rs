@@ -31,7 +31,7 @@ pub(super) enum Error {
     NoLeader,
     #[error("{}", .0.problem().map_or_else(|| .0.to_string(), |problem| problem.detail))]
     Asked(#[from] AskError),
-    #[error("the leader's answer has no id")]
+    #[error("the leader's response has no id")]
     NoId,
 }
 

@@ -70,8 +70,8 @@ export function drawChart() {
   const x = (age) => width * (1 - age / CHART_MS);
   const shown = points.filter((point) => now - point.at <= CHART_MS);
   const panels = [
-    { name: "rate", label: "acknowledged sends a second", least: 100, values: shown.map((point) => point.rate) },
-    { name: "latency", label: "longest response time in ms", least: 10, values: shown.map((point) => point.ms) },
+    { name: "rate", label: "acknowledged sends/s", least: 100, values: shown.map((point) => point.rate) },
+    { name: "latency", label: "max latency in ms", least: 10, values: shown.map((point) => point.ms) },
   ];
   const high = (height - 16) / 2;
   const shapes = panels.flatMap(({ name, label, least, values }, nth) => {
@@ -97,7 +97,7 @@ export function drawChart() {
   );
   const isOn = timers.length > 0;
   write(find("#load"), isOn ? "Stop load" : "Start load");
-  write(find("#rates"), isOn ? "of 100 sends a second" : "is off");
+  write(find("#rates"), isOn ? "at 100 sends/s" : "is off");
 }
 
 find("#load").addEventListener("click", () => (timers.length > 0 ? stop() : start().then(() => tell(), complain)));

@@ -51,7 +51,7 @@ function cell(log, index) {
   const isCommitted = index <= log.commit_index;
   const isReplaced = log.discarded !== undefined && log.discarded.first_index <= index && index <= log.discarded.last_index;
   const className = `entry ${termClass(term)}${isCommitted ? "" : " uncommitted"}${isReplaced ? " replaced" : ""}`;
-  const state = `${isCommitted ? "committed" : "not known to be committed"}${isReplaced ? ", has replaced another" : ""}`;
+  const state = `${isCommitted ? "committed" : "not known to be committed"}${isReplaced ? ", overwrote another" : ""}`;
   const title = `Entry ${grouped(index)} of term ${term}: ${state}`;
   return make("li", { className, title, ariaLabel: title }, String(term));
 }

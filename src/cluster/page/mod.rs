@@ -76,9 +76,9 @@ const MAX_NAMES: usize = 200;
 /// Why a request has failed.
 #[derive(Debug, thiserror::Error)]
 enum Error {
-    #[error("this page answers only at the address that telegraft has printed")]
+    #[error("the dashboard is served only at the URL that telegraft printed")]
     Foreign,
-    #[error("the token is missing or wrong: open the whole address that telegraft has printed")]
+    #[error("the token is missing or wrong: open the full URL that telegraft printed")]
     Token,
     #[error("there is nothing at this address")]
     NotFound,

@@ -16,7 +16,7 @@ const POLL_MS = 200;
 /** @type {(cluster: Cluster) => void} */
 function draw({ replicas, leader, events, election_timeout_ms, is_slow }) {
   const running = replicas.filter((replica) => replica.process === "running").length;
-  const who = leader === null ? "No replica leads" : `Replica ${leader} leads`;
+  const who = leader === null ? "No leader" : `Replica ${leader} leads`;
   const timeout = election_timeout_ms.map((ms) => ms / 1000).join("–");
   write(find("#summary"), `${who}. Running: ${running} of ${replicas.length}. Election timeout: ${timeout} s.`);
   write(find("#speed"), is_slow ? "Normal speed" : "Slow motion");

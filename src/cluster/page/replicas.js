@@ -19,8 +19,8 @@ export function look({ status }) {
 
 /** @type {(replica: Replica) => string} */
 function role({ id, process, status, is_cut_off, is_split_off }) {
-  const link = is_cut_off ? ", cut off" : is_split_off ? ", split off" : "";
-  if (!status) return (process === "running" ? "no answer" : process) + link;
+  const link = is_cut_off ? ", isolated" : is_split_off ? ", partitioned" : "";
+  if (!status) return (process === "running" ? "no response" : process) + link;
   if (!status.members.some((member) => member.id === id)) return `joining${link}`;
   return `${status.role}, term ${status.term}${link}`;
 }
@@ -29,7 +29,7 @@ function role({ id, process, status, is_cut_off, is_split_off }) {
  * @type {(replica: Replica, replicas: Replica[], last: Status | undefined) => string} */
 function note(replica, replicas, last) {
   const { status } = replica;
-  if (!status) return last ? "This was its log when it last answered." : "";
+  if (!status) return last ? "Last known log." : "";
   if (status.pre_vote) return "It keeps its term until a majority would elect it (pre-vote).";
   const voters = status.members.filter((member) => member.voter).map((member) => member.id);
   const reached = replicas.filter((it) => voters.includes(it.id) && it.process === "running" && areLinked(it, replica)).length;
@@ -38,7 +38,7 @@ function note(replica, replicas, last) {
   }
   const [written, committed, applied] = [status.last_index, status.commit_index, status.applied_index].map(grouped);
   // The commit index is not stored, so a replica forgets it in a restart.
-  if (status.commit_index === 0 && status.last_index > 0) return `${written} written. It has yet to learn which are committed.`;
+  if (status.commit_index === 0 && status.last_index > 0) return `${written} written. Commit index not yet known.`;
   return `${written} written, ${committed} committed, ${applied} applied`;
 }
 
@@ -76,7 +76,7 @@ function drawButtons(row, replica) {
     ["kill", "Kill"],
     ["restart", isDown ? "Start" : "Restart"],
     replica.process === "paused" ? ["resume", "Resume"] : ["pause", "Pause"],
-    replica.is_cut_off ? ["reconnect", "Reconnect"] : ["cut-off", "Cut off"],
+    replica.is_cut_off ? ["reconnect", "Reconnect"] : ["cut-off", "Isolate"],
   ];
   row.querySelectorAll("button").forEach((button, nth) => {
     const [action, label] = buttons[nth];

@@ -34,8 +34,8 @@ export async function reach(chosen) {
     const target = readyTarget(chosen);
     if (target) return target;
   }
-  const noLeader = "no replica leads. A majority must run and be connected";
-  const why = chosen === undefined ? noLeader : `replica ${chosen} does not run, or reaches no leader`;
+  const noLeader = "there is no leader. A majority must be up and connected";
+  const why = chosen === undefined ? noLeader : `replica ${chosen} is not running, or cannot reach a leader`;
   throw new PassingError(why, () => !readyTarget(chosen));
 }
 
@@ -50,7 +50,7 @@ export function request({ socket }, fields) {
       done(answer);
     };
     const forget = socket.request(fields, take);
-    const timer = setTimeout(take, TIMEOUT_MS, { status: 504, detail: "the replica does not answer" });
+    const timer = setTimeout(take, TIMEOUT_MS, { status: 504, detail: "the replica does not respond" });
   });
 }
 

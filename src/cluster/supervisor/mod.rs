@@ -83,7 +83,7 @@ impl<'a> Supervisor<'a> {
             for (id, end) in self.cluster.ended() {
                 if self.halted.insert(id, Process::Down) != Some(Process::Down) {
                     say!("telegraft: {end}");
-                    self.note(EventKind::Fault, format!("Replica {id} has ended."));
+                    self.note(EventKind::Fault, format!("Replica {id} has exited."));
                 }
             }
             if !self.args.page && self.halted.len() == self.cluster.replicas().len() {
@@ -95,7 +95,7 @@ impl<'a> Supervisor<'a> {
             if let Err(error) = self.follow_members().await
                 && error.to_string() != self.last_error
             {
-                say!("telegraft: cannot follow the change of members: {error}");
+                say!("telegraft: cannot follow the membership change: {error}");
                 self.last_error = error.to_string();
             }
             tokio::select! {

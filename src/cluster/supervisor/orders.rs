@@ -62,7 +62,7 @@ pub(in crate::cluster) enum Refused {
     Joining(u64),
     #[error("a cluster has {MAX_MEMBERS} replicas at most")]
     TooMany,
-    #[error("a split needs two groups: tick some of the replicas, but not all")]
+    #[error("a partition needs two groups: tick some of the replicas, but not all")]
     OneGroup,
 }
 
@@ -99,7 +99,7 @@ impl Supervisor<'_> {
             Action::CutOff { replica } => {
                 self.check_id(replica)?;
                 self.cut_off.insert(replica);
-                (EventKind::Fault, was(replica, "cut off"))
+                (EventKind::Fault, was(replica, "isolated"))
             }
             Action::Reconnect { replica } => {
                 self.check_id(replica)?;
@@ -153,7 +153,7 @@ impl Supervisor<'_> {
         if group.is_empty() || others.is_empty() {
             return Err(Refused::OneGroup);
         }
-        let text = format!("The cluster was split into {group:?} and {others:?}.");
+        let text = format!("The cluster was partitioned into {group:?} and {others:?}.");
         self.split_off = group;
         Ok(text)
     }

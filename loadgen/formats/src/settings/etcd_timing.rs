@@ -29,7 +29,7 @@ enum UnfitTiming {
     #[error("etcd takes only whole milliseconds above 0, so it cannot have {0:?}")]
     Fraction(Duration),
     #[error(
-        "etcd wants {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
+        "etcd requires {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
     )]
     SlowHeartbeat(Duration, Duration),
     #[error(

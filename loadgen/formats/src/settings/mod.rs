@@ -148,7 +148,7 @@ impl Setting {
             && system.promises().has(Promise::Stores)
             && !(row.reaches)(system);
         is_refused.then(|| {
-            format!("--{name} {value} cannot reach {system}: leave out {system} or --{name}")
+            format!("--{name} {value} does not apply to {system}: leave out {system} or --{name}")
         })
     }
 

@@ -56,7 +56,7 @@ pub enum BadText {
     #[error("{0:?} is neither \"{WORLD}\" nor a table, as {{ home = {{ office = \"10ms\" }} }}")]
     Pairs(String),
     /// The round trip from one site to another is there twice.
-    #[error("the round trip from {0} to {1} is given twice")]
+    #[error("the RTT from {0} to {1} is given twice")]
     SparePair(String, String),
     /// The table is too large.
     #[error("round_trips takes at most {MAX_SITES} sites")]

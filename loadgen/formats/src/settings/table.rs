@@ -103,11 +103,11 @@ impl Setting {
     pub fn definition(self) -> Definition {
         match self {
             Setting::Part => Definition {
-                about: "Parts of a suite that repeat a configuration: what noise looks like",
+                about: "Parts of a suite that repeat a configuration: an A/A test",
                 ..row("part", Topic::Subject, Kind::Words(&[]))
             },
             Setting::System => Definition {
-                about: "What was measured: telegraft, null",
+                about: "The system under test: telegraft, null",
                 ..row("system", Topic::Subject, Kind::Words(&[]))
             },
             Setting::Replicas => Definition {
@@ -119,8 +119,8 @@ impl Setting {
                 usual: Some(Value::Count(64)),
                 sweeps: true,
                 help: "Number of clients.\n\n\
-                       In a closed loop, each client waits for an answer before it sends its next request. \
-                       In an open loop, requests are due at times that do not depend on the answers, and \
+                       In a closed loop, each client waits for a response before it sends its next request. \
+                       In an open loop, requests are scheduled independently of the responses, and \
                        this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
                 about: "The number of clients",
                 names: names("clients", "number of clients", "clients", "clients"),
@@ -132,10 +132,9 @@ impl Setting {
             },
             Setting::Rate => Definition {
                 sweeps: true,
-                help: "Operations per second, whether or not earlier ones are answered.\n\n\
-                       This makes the workload an open loop: a slow cluster gets as many requests as a \
-                       fast one.",
-                about: "The rate of open loops",
+                help: "Arrival rate in ops/s (open loop).\n\n\
+                       Requests are scheduled independently of the responses, so a slow cluster gets as many as a fast one.",
+                about: "The arrival rate of open loops",
                 label: "arrival",
                 names: names("rate_per_s", "offered rate", "offered (ops/s)", "rate"),
                 ..row("rate", Topic::Arrival, Kind::Rate)
@@ -152,16 +151,16 @@ impl Setting {
             Setting::Rtt => Definition {
                 sweeps: true,
                 reaches: stores,
-                help: "Add a delay between replicas: the time of a round trip, such as 10ms",
-                about: "The added round trip between replicas",
+                help: "Added RTT between replicas, such as 10ms",
+                about: "The added RTT between replicas",
                 label: "added rtt",
-                names: names("rtt_ms", "added rtt", "added rtt (ms)", "rtt ms"),
+                names: names("rtt_ms", "added rtt", "added rtt (ms)", "RTT ms"),
                 ..row("rtt", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::Jitter => Definition {
                 reaches: stores,
                 help: "Add a random delay of up to this time to each message between replicas",
-                about: "The added random delay between replicas",
+                about: "The added jitter between replicas",
                 label: "added jitter",
                 names: names(
                     "jitter_ms",
@@ -174,8 +173,8 @@ impl Setting {
             Setting::Bandwidth => Definition {
                 usual: Some(Value::Word(NO_CONDITION)),
                 reaches: stores,
-                help: "Limit each connection between replicas to so many bytes a second, such as 10MB",
-                about: "The limit of each connection between replicas",
+                help: "Bandwidth limit per connection between replicas, in bytes/s, such as 10MB",
+                about: "The bandwidth limit per connection between replicas",
                 label: "bandwidth limit",
                 names: names(
                     "bandwidth_mb_per_s",
@@ -188,26 +187,26 @@ impl Setting {
             Setting::SyncTime => Definition {
                 sweeps: true,
                 reaches: stores,
-                help: "Let each sync to disk take at least this time, such as 5ms",
-                about: "The shortest time of a sync to disk",
+                help: "Minimum fsync latency, such as 5ms",
+                about: "The minimum fsync latency",
                 label: "least sync time",
                 names: names(
                     "sync_time_ms",
                     "least sync time",
                     "least sync time (ms)",
-                    "sync ms",
+                    "fsync ms",
                 ),
                 ..row("sync_time", Topic::Conditions, Kind::Delay(MAX_DELAY))
             },
             Setting::ClientRtt => Definition {
-                help: "Add a delay between clients and replicas: the time of a round trip, such as 10ms",
-                about: "The added round trip between clients and replicas",
+                help: "Added RTT between clients and replicas, such as 10ms",
+                about: "The added RTT between clients and replicas",
                 label: "added client rtt",
                 names: names(
                     "client_rtt_ms",
                     "added client rtt",
                     "added client rtt (ms)",
-                    "client rtt ms",
+                    "client RTT ms",
                 ),
                 ..row("client_rtt", Topic::ClientNetwork, Kind::Delay(MAX_DELAY))
             },
@@ -217,8 +216,8 @@ impl Setting {
                     system.promises().consistency(Consistency::Linearizable) != Consistency::Local
                 },
                 value_name: "LEVEL",
-                help: "How fresh the answers to reads must be",
-                about: "How fresh reads are: linearizable, lease, local",
+                help: "Read consistency level",
+                about: "The read consistency: linearizable, lease, local",
                 ..row("consistency", Topic::Requests, CONSISTENCIES)
             },
             Setting::Targets => Definition {
@@ -231,7 +230,7 @@ impl Setting {
                 sweeps: true,
                 reaches: stores,
                 value_name: "MODE",
-                help: "Whether replicas sync a write to disk before they acknowledge it",
+                help: "Whether replicas fsync a write before acknowledging it",
                 about: "Whether writes are synced to disk: fsync, none",
                 ..row("durability", Topic::Replicas, DURABILITIES)
             },
@@ -246,8 +245,8 @@ impl Setting {
             Setting::Transport => Definition {
                 sweeps: true,
                 reaches: |system| has_or_refuses(system, Promise::Socket),
-                help: "How sends and reads reach the replicas",
-                about: "How sends and reads reach the replicas: http, websocket",
+                help: "Client protocol for sends and reads",
+                about: "The client protocol: http, websocket",
                 ..row("transport", Topic::Requests, TRANSPORTS)
             },
             Setting::Tls => Definition {
@@ -261,28 +260,28 @@ impl Setting {
                 usual: Some(Value::Word("current")),
                 sweeps: true,
                 reaches: System::runs_own_replicas,
-                about: "The replicas of bench --baseline-bin, and then this build's",
+                about: "The binary: bench --baseline-bin, or the current one",
                 ..row("build", Topic::Subject, BUILDS)
             },
             Setting::Ids => Definition {
                 sweeps: true,
                 reaches: |system| system.has_optional_ids(),
-                help: "Whether each send to NATS has an id",
-                about: "Whether sends to NATS have ids: on, off",
+                help: "Whether each send to NATS has a message ID, for deduplication",
+                about: "Whether NATS deduplicates sends: on, off",
                 ..row("ids", Topic::Peers, ID_MODES)
             },
             Setting::Batch => Definition {
                 usual: Some(Value::Count(MAX_BATCH)),
-                help: "Most messages that an actor of a replica takes at a wake-up [default: 1024].\n\n\
-                       With 1, each send has a sync of its own at every replica.",
-                about: "The most messages that an actor takes at a wake-up",
+                help: "Maximum messages that a replica's actor handles per batch [default: 1024].\n\n\
+                       With 1, each send gets its own fsync on every replica.",
+                about: "The maximum batch size of an actor",
                 ..tuning_row("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
             },
             Setting::MailboxSize => Definition {
                 usual: Some(Value::Count(DEFAULT_MAILBOX_SIZE)),
-                help: "Most requests that wait in a replica's mailbox [default: 4096].\n\n\
-                       The replica refuses further ones with 503.",
-                about: "The most requests that wait in a replica's mailbox",
+                help: "Maximum requests queued in a replica's mailbox [default: 4096].\n\n\
+                       Further requests are rejected with 503 (load shedding).",
+                about: "The capacity of a replica's mailbox",
                 ..tuning_row(
                     "mailbox_size",
                     "mailbox size",
@@ -291,10 +290,9 @@ impl Setting {
             },
             Setting::ElectionTimeout => Definition {
                 reaches: System::has_timing,
-                help: "How long a replica waits for a leader, such as 150ms-300ms [default: 600ms-1.2s].\n\n\
-                       Each replica draws a time from this range, and then starts an election. One value \
-                       means from that to twice as much.",
-                about: "How long a replica waits for a leader",
+                help: "Election timeout, such as 150ms-300ms [default: 600ms-1.2s].\n\n\
+                       The timeout is randomized within this range. A single value T means T to 2T.",
+                about: "The election timeout",
                 names: names(
                     "election_timeout",
                     "election timeout",
@@ -305,8 +303,8 @@ impl Setting {
             },
             Setting::Heartbeat => Definition {
                 reaches: System::has_timing,
-                help: "Time between a leader's heartbeats [default: a sixth of the shortest election timeout, at most 200ms]",
-                about: "The time between a leader's heartbeats",
+                help: "Heartbeat interval [default: 1/6 of the minimum election timeout, at most 200ms]",
+                about: "The heartbeat interval",
                 names: names(
                     "heartbeat_interval_ms",
                     "heartbeat",
@@ -319,8 +317,8 @@ impl Setting {
                 usual: Some(Value::Count(0)),
                 sweeps: true,
                 reaches: stores,
-                help: "Kill the leader so many times after the load of each run, and time each election.\n\n\
-                       Before each kill, all replicas run and have caught up. It needs three replicas or more, of \
+                help: "Kill the leader N times after the load of each run, and time each election.\n\n\
+                       Before each kill, all replicas are up and have caught up. It needs 3 replicas or more, of \
                        Telegraft or of a system file.",
                 about: "How often the leader is killed after the load",
                 ..row(
@@ -330,11 +328,11 @@ impl Setting {
                 )
             },
             Setting::RoundTrips => Definition {
-                about: "The sites, and the round trips between them",
+                about: "The sites, and the RTTs between them",
                 ..place_row("round_trips", "sites", Kind::Sites(Form::RoundTrips))
             },
             Setting::Placement => Definition {
-                help: "Site of each replica, as virginia-ohio-tokyo [default: the sites in turn].\n\n\
+                help: "Site of each replica, as virginia-ohio-tokyo [default: the sites in order].\n\n\
                        Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 about: "The site of each replica",
                 ..place_row("placement", "placement", Kind::Sites(Form::Placement))
@@ -345,19 +343,19 @@ impl Setting {
                 ..place_row("leader_site", "leader site", Kind::Sites(Form::Site))
             },
             Setting::ClientSite => Definition {
-                help: "Site of the clients [default: beside their replica].\n\n\
+                help: "Site of the clients [default: colocated with their replica].\n\n\
                        They send to the leader, or with another --targets to the nearest replica.",
                 about: "The site of the clients",
                 ..place_row("client_site", "client site", Kind::Sites(Form::Site))
             },
             Setting::SlowSyncTime => Definition {
-                help: "Let each sync of one replica take at least this time, such as 50ms",
-                about: "The shortest time of a sync at one replica",
+                help: "Minimum fsync latency of one slow replica, such as 50ms",
+                about: "The minimum fsync latency of the slow replica",
                 names: names(
                     "slow_sync_time_ms",
                     "slow replica's sync",
                     "slow replica's sync (ms)",
-                    "slow sync ms",
+                    "slow fsync ms",
                 ),
                 ..place_row(
                     "slow_sync_time",
@@ -374,17 +372,17 @@ impl Setting {
             Setting::Cpus => Definition {
                 usual: Some(Value::Word(ALL_CPUS)),
                 sweeps: true,
-                help: "Give each replica at most so many processors, such as 0.1 [default: all].\n\n\
-                       Small shares imitate a machine for each replica, because the replicas no longer take \
-                       processors from each other. Disk and network keep their speed.",
-                about: "The share of a processor that each replica gets",
-                names: names("cpus", "processors per replica", "cpus", "cpus"),
+                help: "CPU limit per replica, such as 0.1 [default: all].\n\n\
+                       A low limit emulates one machine per replica, because the replicas no longer compete \
+                       for CPU. Disk and network are not limited.",
+                about: "The CPU limit per replica",
+                names: names("cpus", "CPU limit", "cpus", "cpus"),
                 ..row("cpus", Topic::Replicas, Kind::Cpus)
             },
             Setting::Reads => Definition {
                 sweeps: true,
                 help: "Share of reads, such as 90%.\n\n\
-                       The proportions among the workload's reads stay, and so do those among its writes.",
+                       The mix within the workload's reads and within its writes is unchanged.",
                 about: "The share of reads",
                 names: names("reads_percent", "share of reads", "reads (%)", "reads %"),
                 ..row("reads", Topic::Volume, SHARE)
@@ -392,8 +390,8 @@ impl Setting {
             Setting::Operations => Definition {
                 usual: Some(Value::Count(0)),
                 sweeps: true,
-                help: "Measure so many operations instead of a time.\n\n\
-                       The warm-up does not count. With --duration too, the first limit ends the run.",
+                help: "Measure N operations instead of a duration.\n\n\
+                       The warm-up is excluded. With --duration too, the run ends at whichever comes first.",
                 about: "The number of operations that a run measures",
                 label: "operations",
                 names: names("operation_count", "operation count", "operations", "count"),
@@ -402,8 +400,8 @@ impl Setting {
             Setting::HttpClient => Definition {
                 sweeps: true,
                 reaches: |system| has_or_refuses(system, Promise::Socket),
-                help: "Library that sends the load",
-                about: "The library that sends the load: hyper, reqwest",
+                help: "HTTP library of the load generator",
+                about: "The load generator's HTTP library: hyper, reqwest",
                 label: "HTTP client",
                 names: names("http_client", "HTTP client", "HTTP client", "client"),
                 ..row("http_client", Topic::Requests, HTTP_CLIENTS)
@@ -424,12 +422,12 @@ const CONSISTENCIES: Kind = Kind::Words(&[
     ),
     (
         "lease",
-        "The same, but faster. It relies on the clocks of the machines, even while a \
+        "The same, but faster, with a leader lease. It relies on the clocks, even while a \
          virtual machine is paused",
     ),
     (
         "local",
-        "A read sees what the replica has, which may be old",
+        "A read sees the replica's local state, which may be stale",
     ),
 ]);
 
@@ -440,20 +438,20 @@ const TARGETS: Kind = Kind::Words(&[
 ]);
 
 const DURABILITIES: Kind = Kind::Words(&[
-    ("fsync", "Sync each write: it survives a power cut"),
+    ("fsync", "Writes survive a power failure"),
     (
         "none",
-        "Do not sync: writes survive a killed process, but not a power cut",
+        "No fsync: writes survive a process crash, but not a power failure",
     ),
 ]);
 
 const MAILBOXES: Kind = Kind::Words(&[
-    ("lanes", "Timers and other replicas first, then clients"),
-    ("fifo", "In the order of arrival"),
+    ("lanes", "Priority mailbox: timers and peers before clients"),
+    ("fifo", "One queue, in arrival order"),
 ]);
 
 const TRANSPORTS: Kind = Kind::Words(&[
-    ("http", "Each client has a connection of its own"),
+    ("http", "One connection per client"),
     (
         "websocket",
         "Up to 1,024 clients share one socket to each replica",
@@ -461,7 +459,7 @@ const TRANSPORTS: Kind = Kind::Words(&[
 ]);
 
 const HTTP_CLIENTS: Kind = Kind::Words(&[
-    ("hyper", "Bare connections, which cost least"),
+    ("hyper", "Bare connections, with the lowest overhead"),
     ("reqwest", "As in most applications; no TLS or WebSockets"),
 ]);
 
@@ -474,15 +472,15 @@ const TLS_MODES: Kind = Kind::Words(&[
 ]);
 
 const BUILDS: Kind = Kind::Words(&[
-    ("baseline", "The program of --baseline-bin"),
-    ("current", "This program"),
+    ("baseline", "The binary of --baseline-bin"),
+    ("current", "This binary"),
 ]);
 
 const ID_MODES: Kind = Kind::Words(&[
-    ("on", "A send is repeated after an error, and stored once"),
+    ("on", "A send is retried after an error, and stored once"),
     (
         "off",
-        "NATS is faster, and a send whose outcome is unknown is not repeated",
+        "NATS is faster, and a send whose outcome is unknown is not retried",
     ),
 ]);
 

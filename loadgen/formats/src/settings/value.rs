@@ -95,13 +95,13 @@ pub enum Refusal {
     #[error("{0:?} is not a rate above zero")]
     NoRate(String),
     /// The text is not a number of processors.
-    #[error("{0:?} is not a number of processors: write 0.1 for a tenth of one, or all")]
+    #[error("{0:?} is not a CPU limit: write a number such as 0.1, or all")]
     NoCpus(String),
     /// The delay is longer than this time.
     #[error("at most {} is possible: with more, requests would time out", duration_text(*.0))]
     TooLong(Duration),
     /// The bandwidth is too low.
-    #[error("at least 1MB a second is needed: with less, heartbeats would be late")]
+    #[error("at least 1MB/s is needed: with less, heartbeats would be late")]
     TooNarrow,
     /// The word is none of the setting's.
     #[error("{0:?} is unknown")]
