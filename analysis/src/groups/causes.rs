@@ -61,8 +61,8 @@ pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<Str
     let count = may_differ.count();
     (count > 0 && !current.is_empty()).then(|| {
         format!(
-            "the rates follow two rules, which may explain a difference: an earlier version measured {}, and counted \
-             operations by their beginning instead of their completion",
+            "throughput is computed in two ways, which may explain a difference: an earlier version measured {}, and counted \
+             operations by start time instead of completion time",
             counted(count, "run")
         )
     })

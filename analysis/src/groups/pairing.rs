@@ -147,12 +147,13 @@ pub(crate) struct Difference {
 }
 
 impl Difference {
-    /// Says which trials the figures have: `9 shared trials`, or `a typical trial out of 9`.
+    /// Says which trials the figures have: `9 paired trials`, or `the geometric mean of 9 trials`.
     pub(crate) fn trials(&self) -> String {
+        let kind = if self.is_paired { "paired " } else { "" };
         match (self.ratio.trials, self.is_typical) {
-            (1, _) => "1 shared trial".to_owned(),
-            (count, true) => format!("a typical trial out of {count}"),
-            (count, false) => format!("{count} shared trials"),
+            (1, _) => format!("1 {kind}trial"),
+            (count, true) => format!("the geometric mean of {count} trials"),
+            (count, false) => format!("{count} {kind}trials"),
         }
     }
 
@@ -277,7 +278,7 @@ mod tests {
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
         assert!((found.figures[1] - expected).abs() < 1e-9, "{found:?}");
         assert!((found.ratio.value - 0.8).abs() < 1e-9, "{found:?}");
-        assert_eq!(found.trials(), "3 shared trials");
+        assert_eq!(found.trials(), "3 paired trials");
         assert!(!throughput(&trials(0, ".x..", 0.8), &trials(0, ".x..", 1.0)).has_own_figures);
     }
 

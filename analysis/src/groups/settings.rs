@@ -47,6 +47,16 @@ impl Aspect {
         }
     }
 
+    /// Returns its name for prose. [`Aspect::name`] is part of the ids of rows, so it never changes.
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Aspect::Of(Setting::Rtt) => "added RTT",
+            Aspect::Of(Setting::ClientRtt) => "added client RTT",
+            Aspect::Of(Setting::SyncTime) => "minimum fsync latency",
+            _ => self.name(),
+        }
+    }
+
     /// Returns its key in CSV files.
     pub(crate) fn key(self) -> &'static str {
         match self {

@@ -64,7 +64,7 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
         let lines = |start| section.lines().filter(move |it| it.starts_with(start));
         let cells: String = lines("| ").collect();
         let answers = lines("**").filter(|it| it.ends_with("**"));
-        for sentence in answers.chain(lines("- With a single client")) {
+        for sentence in answers.chain(lines("- With 1 client")) {
             let words: Vec<&str> = sentence.split(' ').collect();
             for pair in words.windows(2).filter(|it| it[1].starts_with("ms")) {
                 // Whole numbers with one digit are settings.
@@ -87,7 +87,7 @@ fn a_set_rate_has_its_interval_only_in_the_files() {
     let copy = crate::copy("open");
     let markdown = report::write(copy.path()).unwrap().markdown;
     let (summary, _) = markdown.split_once("\n## ").unwrap();
-    assert!(!summary.contains("| 95 % interval |"), "{summary}");
+    assert!(!summary.contains("| 95 % CI |"), "{summary}");
 }
 
 #[test]
@@ -109,7 +109,7 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
     report::write(&path).unwrap();
     let has_note = |table: &str| {
         let text = fs::read_to_string(path.join(format!("tables/{table}.md"))).unwrap();
-        text.contains("Not counted: variant-2-t1")
+        text.contains("Excluded as invalid: variant-2-t1")
     };
     assert!(has_note("throughput") && !has_note("replicas"));
 }
@@ -136,7 +136,7 @@ fn the_first_directory_decides_the_headlines() {
         });
         // Both suites have a workload `failover`, at different rates. So the sentence names the rate of the first.
         let expected = match question {
-            Question::Failover => alone.replace(").", ") with 2,000 operations a second."),
+            Question::Failover => alone.replace(").", ") with 2,000 ops/s."),
             _ => alone,
         };
         assert_eq!(both, expected);
@@ -152,7 +152,7 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
         });
     sweep(dir.path(), 3, &variants);
     let text = report::write(dir.path()).unwrap().markdown;
-    let compares = |line: &&str| line.contains("With one replica instead of three");
+    let compares = |line: &&str| line.contains("With 1 replica instead of 3");
     let lines: Vec<&str> = text.lines().filter(compares).collect();
     assert!(lines.iter().any(|it| it.contains("16,000-byte")), "{text}");
 }

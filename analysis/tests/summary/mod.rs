@@ -58,10 +58,10 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         "a 1 27,500 (",
         "⚠ In 15 of 15 runs",
         "a 27,500 ops/s −50 % (−50 to −50) −70 % (−70 to −70) b – 27,500 ops/s −20 % (",
-        "Replicas Three replicas handle 50 % fewer operations a second than one; five handle 70 % fewer than one",
-        "Speed",
+        "Replicas Compared with 1 replica, throughput is 50 % lower with 3, and 70 % lower with 5",
+        "Throughput",
         "Latency",
-        "Trials 3 trials of 0.4 s; ranges are 95 % intervals",
+        "Trials 3 trials of 0.4 s; ranges are 95 % confidence intervals",
         "Page: p",
     ];
     assert_order(&printed(&draft), &parts);
@@ -70,7 +70,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
         parts[2],
         "![",
         "| a | 1 |",
-        "50 % fewer",
+        "50 % lower",
         "Trials",
         "| −50 % (",
     ];
@@ -88,7 +88,7 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
         assert_order(&text, &[&answer.text]);
         assert!(answer.text.matches(". ").count() <= 1, "{}", answer.text);
         let words = Vec::from_iter(answer.text.split(' '));
-        let has_unit = |it: &&[&str]| it[1].starts_with("ms") || it[1] == "operations";
+        let has_unit = |it: &&[&str]| it[1].starts_with("ms") || it[1].starts_with("ops/s");
         for pair in words.windows(2).filter(has_unit) {
             let is_figure = pair[0].starts_with(char::is_numeric);
             assert!(!is_figure || tables.contains(pair[0]), "{pair:?}");
@@ -96,20 +96,21 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
     }
     let parts = [
         "write-heavy, cpus 0.1",
-        "With 0.1 CPU",
+        "At 0.1 CPU",
         "may understate",
         "Actors",
         "Load",
     ];
     assert_order(&text, &parts);
     // The loss with CPU limits is the table's estimate, and no bound.
-    let (_, limited) = text.split_once("five lose ").unwrap();
+    let words = Vec::from_iter(text.split_whitespace()).join(" ");
+    let (_, limited) = words.split_once("CPU per replica, throughput is ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
     let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
     assert!(row.contains(&format!("−{loss} % (")), "{text}");
     let explanation = [
-        "Shared processors cause an estimated",
-        "may understate the loss",
+        "CPU contention causes an estimated",
+        "may understate the drop: ",
     ];
     assert_order(&draft.report().markdown, &explanation);
 }
@@ -168,7 +169,7 @@ fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
     .unwrap();
 
     let draft = draft(dir.path());
-    let warning = "⚠ In 7 of 12 runs, other programs took up to 56 % of the processors' time. This may distort a (three replicas, \
+    let warning = "⚠ In 7 of 12 runs, background load took up to 56 % of the CPU time. This may distort a (3 replicas, \
         64 clients). Close the other programs, and measure again.";
     assert_eq!(draft.summary().warnings, [warning]);
     let text = printed(&draft);
@@ -187,12 +188,7 @@ fn an_election_without_a_fault_of_its_own_is_a_warning_above_the_table() {
             format!("{events}1,telegraft-3-{workload}-t1,9.0,leader,2,term 21\n"),
         )
         .unwrap();
-        let parts = [
-            "⚠ In 1 of",
-            "an election that nobody planned",
-            workload,
-            "operations/s",
-        ];
+        let parts = ["⚠ In 1 of", "an unplanned election", workload, "ops/s"];
         assert_order(&printed(&draft(copy.path())), &parts);
     }
 }
@@ -208,7 +204,7 @@ fn chosen_percentiles_reach_every_format() {
     let parts = [
         "p9.9 ms p66.66 ms p66.67 ms",
         "1.00 2.00 100",
-        "66.67 % within 100 ms",
+        "p66.67 100 ms",
     ];
     assert_order(&printed(&draft), &parts);
     assert_order(
@@ -283,6 +279,6 @@ fn a_rate_comes_with_the_think_time_that_limits_it() {
     let thinking = r#"clients = 64, think = { uniform = ["50ms", "150ms"] }"#;
     fs::write(suite, text.replace("clients = 64", thinking)).unwrap();
     let pause = "a mean think time of 100 ms";
-    let parts = ["Speed", pause, "Load", pause];
+    let parts = ["Throughput", pause, "Load", pause];
     assert_order(&printed(&draft(dir.path())), &parts);
 }

@@ -148,7 +148,7 @@ fn the_section_on_systems_keeps_a_plot() {
     let page = fs::read_to_string(crate::committed("peers").join("report.md")).unwrap();
     let mut sections = page.split("\n## ").skip(1);
     assert!(
-        sections.any(|section| section.contains("-system.svg") && section.contains("| synced |"))
+        sections.any(|section| section.contains("-system.svg") && section.contains("| durable |"))
     );
 }
 

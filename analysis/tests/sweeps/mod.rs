@@ -55,7 +55,7 @@ fn a_swept_setting_comes_before_the_replicas() {
     let (dir, draft) = reported(3, &clients(&[1, 8, 64], &[1, 3, 5]));
     let markdown = &draft.report().markdown;
     assert_eq!(first_plot(markdown), "throughput-clients.svg");
-    assert!(markdown.contains("| workload | replicas | clients | operations/s |"));
+    assert!(markdown.contains("| workload | replicas | clients | ops/s |"));
     assert!(markdown.contains("| write-heavy | telegraft ×3, 1 client |"));
     assert!(markdown.contains("| write-heavy | telegraft ×3, 64 clients |"));
     let answers = &draft.summary().answers;
@@ -67,7 +67,7 @@ fn a_swept_setting_comes_before_the_replicas() {
     assert!(answers[1].text.contains("64×"), "{answers:?}");
     // Nine lines of percentiles need two panels.
     let percentiles = file(&dir, "plots/percentiles-write-heavy.svg");
-    assert_eq!(percentiles.matches(">percentile of operations<").count(), 2);
+    assert_eq!(percentiles.matches(">percentile<").count(), 2);
     for plot in fs::read_dir(dir.path().join("results/plots")).unwrap() {
         let svg = fs::read_to_string(plot.unwrap().path()).unwrap_or_default();
         assert!(!svg.contains('…'), "{svg}");
@@ -131,13 +131,13 @@ fn rows_sentences_and_captions_name_settings_that_differ_from_the_default() {
     for answer in &draft.summary().answers {
         let text = &answer.text;
         assert!(
-            text.contains("8 clients") && text.contains("one queue"),
+            text.contains("8 clients") && text.contains("a FIFO mailbox"),
             "{text}"
         );
     }
     let summary = file(&dir, "tables/summary.tex");
     assert!(
-        summary.contains("Load: 8 clients, one queue, 128-byte messages"),
+        summary.contains("Load: 8 clients, a FIFO mailbox, 128-byte messages"),
         "{summary}"
     );
 }
@@ -173,18 +173,16 @@ fn trials(summary: &report::Summary) -> Vec<usize> {
 fn a_disturbed_trial_counts_and_gets_one_note() {
     let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
     assert_eq!(trials(&summary), [10, 10]);
-    let expected = "Noise: 1 of 20 runs met a busy host; the figures agree with the other runs.";
+    let expected = "Noise: 1 of 20 runs had CPU steal; the results agree with the other runs.";
     assert!(summary.warnings.is_empty(), "{summary:?}");
     assert!(summary.notes.iter().any(|it| it.starts_with(expected)));
     // The intervals of both clusters are wide, but the pairs agree.
     let expected =
-        "Three replicas handle 20 % fewer operations a second than one (90 % sends, 64 clients).";
+        "Compared with 1 replica, throughput is 20 % lower with 3 (write-heavy, 64 clients).";
     assert_eq!(summary.answers[0].text, expected);
-    assert!(
-        summary
-            .notes
-            .contains(&"Trials: 10 trials of 0.4 s; ranges are 95 % intervals.".to_owned())
-    );
+    assert!(summary.notes.contains(
+        &"Trials: 10 trials of 0.4 s; ranges are 95 % confidence intervals (CI).".to_owned()
+    ));
 }
 
 /// Earlier versions marked such a trial as invalid.
@@ -197,11 +195,11 @@ fn a_trial_that_stalled_throughout_counts_with_nothing() {
     assert_eq!(
         summary.warnings,
         [
-            "⚠ 1 of 20 runs stalled, for up to 400 ms (variant-1-t1). This may distort write-heavy (three replicas, 64 clients)."
+            "⚠ 1 of 20 runs stalled, for up to 400 ms (variant-1-t1). This may distort write-heavy (3 replicas, 64 clients)."
         ]
     );
     assert!(
-        summary.answers[0].text.contains("28 % fewer"),
+        summary.answers[0].text.contains("28 % lower"),
         "{summary:?}"
     );
 }
@@ -233,7 +231,7 @@ fn an_invalid_trial_costs_no_other_row_a_trial() {
     assert_eq!(trials(&summary), [10, 9]);
     let notes = summary.notes.join(" ");
     assert!(
-        notes.contains("Left out: 1 of 20 runs as invalid."),
+        notes.contains("Omitted: 1 of 20 runs (invalid)."),
         "{notes}"
     );
 }
@@ -254,8 +252,7 @@ fn a_ratio_of_unequal_rows_shows_its_own_figures() {
         slow_at_first(3, "invalid:generator-saturated"),
     ];
     let (_dir, draft) = reported(4, &variants);
-    let expected =
-        "20 % fewer operations a second than one, at 2,200 against 2,750 in 3 shared trials";
+    let expected = "20 % lower with 3, at 2,200 vs 2,750 in 3 paired trials";
     let answer = &draft.summary().answers[0].text;
     assert!(answer.contains(expected), "{answer}");
 }

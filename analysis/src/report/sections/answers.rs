@@ -16,6 +16,9 @@ impl Answer {
     /// Returns a word for its question.
     pub(crate) fn label(&self) -> String {
         match self.question {
+            Question::Speed => "Throughput".to_owned(),
+            Question::Limit => "Capacity".to_owned(),
+            Question::Conditions => "Overhead".to_owned(),
             Question::Sweep => "Settings".to_owned(),
             question => question.to_string(),
         }

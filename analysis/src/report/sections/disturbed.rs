@@ -52,7 +52,7 @@ pub(crate) fn harmless(context: &Context<'_>) -> Option<String> {
     all.retain(|it| it.distorted.is_empty());
     let sentences = all.iter().map(|it| it.text(context, Reader::Examiner));
     let text = sentences.reduce(|all, next| all + " " + &next)?;
-    Some(text + " The figures include such runs, and agree with the undisturbed trials.")
+    Some(text + " The results include these runs, and agree with the undisturbed trials.")
 }
 
 /// Only names these kinds, and counts their runs.
@@ -64,7 +64,7 @@ pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
     let kinds = listed(distinct(all.iter().map(|it| it.kind.name())), "or");
     let total = context.data.runs.len();
     (runs > 0).then(|| {
-        format!("{runs} of {total} runs met {kinds}; the figures agree with the other runs")
+        format!("{runs} of {total} runs had {kinds}; the results agree with the other runs")
     })
 }
 
@@ -104,24 +104,22 @@ fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
 }
 
 impl Kind<'_> {
-    /// Returns a noun that can follow "the runs met".
+    /// Returns a noun that can follow "the runs had".
     fn name(&self) -> &'static str {
         match self {
             Kind::Cause { worst, .. } => match worst {
-                Cause::Pause(_) => "a pause of the generator",
-                Cause::Connections(..) | Cause::Opening(_) => {
-                    "waits for the generator's connections"
-                }
+                Cause::Pause(_) => "a load generator pause",
+                Cause::Connections(..) | Cause::Opening(_) => "connection pool waits",
                 Cause::Backlog(..) | Cause::Overload(_) => "a backlog",
-                Cause::ListenQueue(_) => "a full listen queue",
-                Cause::Generator(_) | Cause::FullMachine(_) => "a busy generator",
-                Cause::OtherPrograms(_) => "other programs",
-                Cause::OverShare(_) => "a replica above its share",
-                Cause::Host(_) => "a busy host",
+                Cause::ListenQueue(_) => "a listen queue overflow",
+                Cause::Generator(_) | Cause::FullMachine(_) => "a busy load generator",
+                Cause::OtherPrograms(_) => "background load",
+                Cause::OverShare(_) => "a replica above its CPU limit",
+                Cause::Host(_) => "CPU steal",
                 Cause::Stall(_) => "a stall",
             },
             Kind::Stall { .. } => "a stall",
-            Kind::Unsteady { .. } => "an unsteady load",
+            Kind::Unsteady { .. } => "no steady state",
         }
     }
 }
@@ -146,14 +144,14 @@ impl Disturbance<'_, '_> {
             Kind::Unsteady { first } => {
                 let times = match reader {
                     Reader::User => "--warmup and --duration",
-                    Reader::Examiner => "the warm-up and on the length of the run",
+                    Reader::Examiner => "the warm-up and the duration",
                 };
                 let (runs, their, which) = match total {
                     1 => (capitalised(&runs), "its", "it"),
                     _ => (format!("At least {runs}"), "their", "one"),
                 };
                 format!(
-                    "{runs} did not reach a steady state, so {their} figures depend on {times}. In {which}, {}{}.{distorts}",
+                    "{runs} did not reach a steady state, so {their} results depend on {times}. In {which}, {}{}.{distorts}",
                     first.any().steady,
                     reader.reference(&first.name)
                 )

@@ -93,7 +93,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
         if input.panels.is_empty() {
             continue;
         }
-        let what = "Response times of all operations, the trials counted together.";
+        let what = "Response times of all operations, pooled over trials.";
         figures.push(Figure::from_plot(plots::percentiles::draw(&input), what));
     }
     figures
@@ -131,8 +131,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         points: curve.iter().copied().filter_map(offered_point).collect(),
     });
     let series: Vec<_> = series.collect();
-    let what = "Percentiles of the response times of all operations; the trials of a rate are \
-                counted together.";
+    let what = "Response times of all operations, pooled over the trials of each rate.";
     let is_split = series.len() > MOST_OFFERED;
     // The plots of searches have the first names.
     let sources = context.data.sources.iter();
@@ -141,7 +140,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         let mut series = series.to_vec();
         colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
         let name = numbered("offered-load", searches + nth);
-        let heading = heading(name, "Response time against offered load");
+        let heading = heading(name, "Response time vs offered load");
         Figure::from_plot(plots::offered::draw(&heading, &series), what)
     };
     evenly(&series, MOST_OFFERED)
@@ -163,10 +162,11 @@ fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
 
 /// Plots the stages of a write in the leader.
 fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
-    let heading = heading(name, "Where a write's time goes in the leader");
+    let heading = heading(name, "Write latency breakdown in the leader");
     let means = Vec::from_iter(groups.iter().map(|it| stages::means(it)));
     let what = "Mean times over all writes of the trials.";
-    let note = " The own log write is a mean over appends, each of which may carry many writes.";
+    let note =
+        " The leader's log write is a mean over appends, each of which may carry many writes.";
     let figure = || Figure::from_plot(plots::stages::draw(&heading, &means), what);
     (!groups.is_empty()).then(|| figure().noting(Text::plain(note)))
 }

@@ -9,8 +9,8 @@ use crate::report::wording::cells::{self, latency, ms};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Each generator's own operations, of all kinds. The other tables have their sum. A percentile is that of the median trial. \
-*Start within*: the most by which the generator's start may differ from the first one's.";
+Results per load generator; the other tables merge them. Percentiles are medians over trials. \
+*Max start skew*: the most by which a generator's start may differ from the first one's.";
 
 const COLUMNS: [Column; 7] = [
     Column::text("workload", "workload"),
@@ -19,7 +19,7 @@ const COLUMNS: [Column; 7] = [
     Column::number("ok_per_s", "throughput", "ops/s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
-    Column::number("start_uncertainty_ms", "start within", "ms"),
+    Column::number("start_uncertainty_ms", "max start skew", "ms"),
 ];
 
 /// A row for each generator of each configuration.

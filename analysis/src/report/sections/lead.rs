@@ -47,14 +47,14 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
         return Some(format!("Elections among {text}"));
     }
     if places::is_the_subject(context) {
-        text += " in several places";
+        text += " at several sites";
     }
     text += &format!(
         " under {}",
         named(|it| it.any().workload.clone(), "workload")
     );
     if has_search(context) {
-        return Some(format!("The highest rate of {text}"));
+        return Some(format!("Capacity of {text}"));
     }
     let swept = context.swept().map(|it| it.setting);
     let swept = swept.filter(|it| !matches!(it, Setting::Replicas | Setting::System));

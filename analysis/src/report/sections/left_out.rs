@@ -34,7 +34,7 @@ impl Hidden {
     }
 }
 
-/// For example `1 configuration (chat on telegraft ×5) with differences in clients`.
+/// For example `1 configuration (chat on telegraft ×5) differing in clients`.
 impl fmt::Display for Hidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&counted(self.names.len(), "configuration"))?;
@@ -42,7 +42,7 @@ impl fmt::Display for Hidden {
             write!(f, " ({})", self.names.join("; "))?;
         }
         let differences = listed(&self.differences, "and");
-        write!(f, " with differences in {differences}")
+        write!(f, " differing in {differences}")
     }
 }
 
@@ -52,7 +52,7 @@ fn differences(group: &Group<'_>, shown: &[&Group<'_>]) -> Vec<String> {
         let settings = group.settings.iter().zip(&row.settings);
         let changed =
             settings.filter(|(own, other)| own != other && !own.0.is_implied(group.any()));
-        let mut names = Vec::from_iter(changed.map(|(own, _)| own.0.to_string()));
+        let mut names = Vec::from_iter(changed.map(|(own, _)| own.0.title().to_owned()));
         if group.any().system != row.any().system {
             names = vec!["system".to_owned()];
         } else if group.runs[0].pool() != row.runs[0].pool() {

@@ -12,12 +12,11 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalised;
 
 const CAPTION: &str = "\
-What these runs measured, all operations together. Their numbers appear only here and in the \
-table of all runs, because they say more about the run than about the system.";
+These results appear only here and in the table of all runs, because they do not measure the system reliably.";
 
 const COLUMNS: [Column; 6] = [
     Column::text("run", "run"),
-    Column::text("why", "why"),
+    Column::text("why", "reason"),
     Column::number("ok_per_s", "throughput", "ops/s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
@@ -62,7 +61,7 @@ fn advice(run: &Run) -> String {
         _ if !run.audit_fine() => verdict_advice(RunVerdict::AuditFailed, arrival).to_owned(),
         Some(cause) => capitalised(&format!("{cause}. {}", cause.advice(arrival))),
         None if line.counts() && !run.whole() => {
-            "Bring the missing rows or shards, or measure again.".to_owned()
+            "Add the missing rows or shards, or measure again.".to_owned()
         }
         None => verdict_advice(verdict, arrival).to_owned(),
     }

@@ -118,13 +118,11 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
             series: series.collect(),
             marks: marks(run),
         };
-        let what = "One run, from when measuring began.";
+        let what = "One run, from the start of the measurement window.";
         let mut figure = Figure::from_plot(plots::timeline::draw(&input), what);
         // Only a system with metrics reports its leader in each second.
         if run.any().promises().has(Promise::Metrics) && !input.marks.is_empty() {
-            figure = figure.noting(Text::plain(
-                " Changes of leader are seen up to a second late.",
-            ));
+            figure = figure.noting(Text::plain(" Leader changes are detected up to 1 s late."));
         }
         let timeout = election_timeout(run.any()).filter(|_| run.has_faults());
         let note = timeout.map(|it| Text::plain(format!(" {}: {it}.", run.any().system)));
@@ -184,7 +182,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             commits_per_s: run.row(SEND).map(|row| row.ok_per_s),
             marks: marks(run),
         };
-        let mut what = "How far each follower is behind, as asked once a second.".to_owned();
+        let mut what = "Replication lag of each follower, polled every second.".to_owned();
         if all > MOST_LINES {
             what +=
                 &format!(" Of {all} followers, the plot has the {MOST_LINES} that lagged most.");

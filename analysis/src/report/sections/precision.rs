@@ -74,13 +74,13 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
         let reached = if width.is_finite() {
             format!("reach a precision of ±{} %", percent_off(1.0 + width))
         } else {
-            "have a row without an interval".to_owned()
+            "have a row without a CI".to_owned()
         };
         let end = if is_unfinished {
             let rounds = counted(rounds as usize, "round");
             format!("after {rounds}; finish it with `telegraft bench --resume`")
         } else {
-            format!("because the bound of {rounds} rounds came first")
+            format!("after the maximum of {rounds} rounds")
         };
         Some(Shortfall {
             text: format!("the results in {name} {reached} instead of ±{goal} %, {end}"),

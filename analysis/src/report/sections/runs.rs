@@ -11,24 +11,21 @@ use crate::report::wording::cells::{marked, ms};
 use crate::report::wording::context::Context;
 
 const RUNS_CAPTION: &str = "\
-The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ count in \
-no other table.";
+The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ are \
+excluded from the other tables.";
 
 const VALIDITY_CAPTION: &str = "\
-99th percentiles. *Schedule lag*: how late operations were released. *Queue*: how long \
-operations that were due waited for a connection. *Generator delay*: how late the generator's \
-own runtime was. *Machine*: the share of all processors' time that the busiest machine used, and \
-that the host of a virtual machine gave to others (⚠ if it was more than a tenth). *Limited by*: the scarce resource, and \
-the share of the time for which it was used. An open loop that did all that it was offered was \
-limited by nothing. For shards, the highest value of any generator.";
+Times are p99. *Schedule lag*: how late operations were issued. *Queue*: the wait for a connection. \
+*Generator delay*: the timer lag of the load generator. *Machine CPU*: utilization of the busiest machine. \
+CPU steal has a ⚠ above 10 %. *Bottleneck*: the limiting resource and its utilization; an open loop that \
+keeps up has none. For shards, each value is the maximum over the generators.";
 
-const SLO_CAPTION: &str = "Whether each run met what its workload requires. A configuration is judged on its valid trials together, so it can meet an SLO that one run missed.";
+const SLO_CAPTION: &str = "Whether each run met its workload's SLOs. A configuration is judged on its pooled valid trials, so it can meet an SLO that one run missed.";
 
 const SHARDS_CAPTION: &str = "\
-Several generators shared the load of these runs. Their counts and histograms are added, and \
-percentiles are taken from the sum. Rates count from the start of the first generator to the end \
-of the last, or over the longest run if only their own clocks say that they started far apart. Runs that lack a shard \
-are marked ⚠ and count in no other table.";
+Several generators shared the load of these runs. Their counts and histograms are merged. Throughput is measured from \
+the first start to the last end, or over the longest shard if clock skew may explain a gap between the starts. Runs that lack a shard \
+are marked ⚠ and excluded from the other tables.";
 
 const DIRECTORIES_CAPTION: &str = "The directories that this report covers.";
 
@@ -70,10 +67,10 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         Column::number("queue_ms", "queue", "ms"),
         Column::number("generator_delay_ms", "generator delay", "ms"),
         Column::number("generator_cpu_cores", "generator CPU", "cores"),
-        Column::number("machine_busy_percent", "machine", "%"),
-        Column::number("machine_stolen_percent", "taken by the host", "%"),
-        Column::text("limit", "limited by"),
-        Column::text("steady", "steady"),
+        Column::number("machine_busy_percent", "machine CPU", "%"),
+        Column::number("machine_stolen_percent", "CPU steal", "%"),
+        Column::text("limit", "bottleneck"),
+        Column::text("steady", "steady state"),
     ];
     let mut table = Table::new(TableId::Validity, Text::parse(VALIDITY_CAPTION), &columns);
     let mut measured = false;
@@ -108,8 +105,9 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
             Some(Limit::Nothing) => Cell::text("nothing"),
             None => Cell::Unknown,
         });
-        let is_short = !run.is_long() && steady.starts_with("not judged");
-        cells.push(Cell::text(&steady).only_if(!steady.is_empty() && !is_short));
+        let is_judged = row.steady.is_known() || run.is_unsteady();
+        let is_shown = !steady.is_empty() && (is_judged || run.is_long());
+        cells.push(Cell::text(&steady).only_if(is_shown));
         table.row(cells);
     }
     if !measured {
@@ -124,7 +122,7 @@ pub(super) fn shards(data: &Data) -> Table {
         Column::text("run", "run"),
         Column::text("shards", "shards"),
         Column::text("from", "from"),
-        Column::text("wrong", "what is wrong"),
+        Column::text("wrong", "problem"),
     ];
     let mut table = Table::new(TableId::Shards, Text::parse(SHARDS_CAPTION), &columns);
     for run in &data.runs {
@@ -188,7 +186,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
     let mut caption = Text::parse(RUNS_CAPTION);
     if !context.data.stress.is_empty() {
         caption = caption.then(Text::plain(
-            " Stress runs are judged by their histories instead, and all of them count in the tables about stress.",
+            " Stress runs are judged by their histories instead, and the stress tables include all of them.",
         ));
     }
     let mut table = Table::new(TableId::EveryRun, caption, &columns);

@@ -139,10 +139,10 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         points: curve.iter().filter_map(point).collect(),
     });
     let plot = saturation::draw(
-        &heading("latency-by-throughput", "Response time against throughput"),
+        &heading("latency-by-throughput", "Response time vs throughput"),
         &series.collect::<Vec<_>>(),
     );
-    let what = "Each line follows one cluster as its clients grow.";
+    let what = "Each line is one cluster with an increasing number of clients.";
     let mut load = vec![first.any().workload.clone()];
     load.extend(phrases::settings(
         context,
@@ -150,7 +150,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         &[Setting::Clients, Setting::Transport],
     ));
     let load = format!(
-        " Where a line turns upwards, further clients mostly wait. The workload is {}, {}.",
+        " Where a line turns upwards, more clients mostly add queueing delay. The workload is {}, {}.",
         load.join(", "),
         phrases::over_transport(first)
     );
@@ -198,7 +198,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
     fn throughput(mut self) -> Figure {
         let mut quantities = Vec::new();
         for title in self.titles() {
-            let mut quantity = self.quantity(&title, "successful operations/s", throughput);
+            let mut quantity = self.quantity(&title, "throughput (ops/s)", throughput);
             // The ceiling is that of one HTTP server, which not all systems use.
             if self.setting != Setting::System {
                 self.add_ceilings(&mut quantity);
@@ -229,7 +229,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
                 });
             }
         }
-        let what = "Half of all operations took at most the p50, and 99 % at most the p99.";
+        let what = "Percentiles over all operations.";
         self.figure(
             ["latency", "Response time", "Response time", what],
             quantities,
@@ -312,7 +312,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
     fn figure(self, [name, title, alt, what]: [&str; 4], quantities: Vec<Quantity>) -> Figure {
         let mut names = self.setting.names();
         if self.setting == Setting::Rtt {
-            (names.title, names.head) = ("added round trip", "added round trip (ms)");
+            (names.title, names.head) = ("added RTT", "added RTT (ms)");
         }
         let number = |value: &SettingValue| match value {
             SettingValue::Number(number) => Some(*number),

@@ -150,7 +150,7 @@ const TOPICS: [Topic; 11] = [
     },
     Topic {
         anchor: "places",
-        title: "What do places change?",
+        title: "What does geo-distribution cost?",
         answers: |context, _| {
             let texts = places::answers(context);
             let rank = match places::is_the_subject(context) {
@@ -255,7 +255,9 @@ impl Headline {
     pub(crate) fn labelled(&self) -> (String, &str) {
         let label = match (&self.line, self.anchor) {
             (Some(line), _) => return (line.label.clone(), &line.text),
-            (_, "actors" | "elections" | "growth" | "places") => capitalised(self.anchor),
+            (_, "places") => "Placement".to_owned(),
+            (_, "growth") => "Log size".to_owned(),
+            (_, "actors" | "elections") => capitalised(self.anchor),
             _ => self.answer.label(),
         };
         (label, &self.answer.text)

@@ -60,17 +60,17 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && lost_many(context) {
-        let verb = if invalid == 1 { "does" } else { "do" };
+        let verb = if invalid == 1 { "is" } else { "are" };
         let reasons = runs
             .iter()
             .filter(is_invalid)
             .map(|run| format!("{}: {}", run.any().workload, why_not_in_words(run)));
         let see = match reader {
-            Reader::User => reader.reference("see “Which runs count”"),
+            Reader::User => reader.reference("see “Valid and invalid runs”"),
             Reader::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
         let runs = phrases::capitalised(&some_of(invalid, total, "run"));
-        found.push(format!("{runs} {verb} not count{see}."));
+        found.push(format!("{runs} {verb} invalid{see}."));
     }
     found.extend(runs.iter().filter_map(staggered_shards));
     found.extend(runs.iter().filter_map(uneven_shards));
@@ -83,7 +83,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
         let builds = source.environment.iter();
         for slow in builds.filter(|it| it.profile != "release") {
             found.push(format!(
-                "{} was measured with a {} build of Telegraft, which is much slower than a release build.",
+                "The directory “{}” was measured with a {} build of Telegraft, which is much slower than a release build.",
                 source.name, slow.profile
             ));
         }
@@ -92,7 +92,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
         let runs = phrases::capitalised(&some_of(memory, total, "run"));
         let their = if memory == 1 { "its" } else { "their" };
-        found.push(format!("{runs} kept {their} logs in memory (tmpfs), where a sync costs nothing and protects nothing.",
+        found.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
         ));
     }
     found
@@ -102,7 +102,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
 pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
     let mut sources = context.data.sources.iter();
     sources.any(|it| it.options.draft).then(|| {
-        "This is a draft: its figures come from a quick run, which is too short to rely on."
+        "This is a draft: its results come from a quick run, which is too short to rely on."
             .to_owned()
     })
 }
@@ -140,13 +140,13 @@ fn elections(runs: &[Run], reader: Reader) -> Option<String> {
     let hit = Vec::from_iter(runs.iter().filter(|run| has_unplanned_election(run)));
     let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
     let advice = reader.advice(match worst.any().cpus() {
-        Some(_) => "Take a larger --cpus or fewer --clients.",
+        Some(_) => "Raise --cpus or lower --clients.",
         None => {
-            "The leader stood still or died, or the election timeout is too short for this load."
+            "The leader stalled or crashed, or the election timeout is too short for this load."
         }
     });
     Some(format!(
-        "In {}, the replicas held an election that nobody planned, so the figures are not those of a steady cluster{}.{advice}",
+        "In {}, there was an unplanned election, so the results are not steady-state{}.{advice}",
         some_of(hit.len(), runs.len(), "run"),
         reader.reference(&worst.name)
     ))
@@ -160,8 +160,8 @@ fn few_clients(context: &Context<'_>) -> Option<String> {
         .filter(|it| it.cpus().is_some() && it.replicas > 1);
     limited.any(|it| it.clients < FEWEST_CLIENTS_FOR_SHARES).then(|| {
         format!(
-            "With fewer than {FEWEST_CLIENTS_FOR_SHARES} clients, shares of a processor hide the wait for the followers, so more \
-             replicas seem to cost too little."
+            "With fewer than {FEWEST_CLIENTS_FOR_SHARES} clients, CPU limits hide the wait for followers, and so understate \
+             the cost of replication."
         )
     })
 }
@@ -176,7 +176,7 @@ pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
     (invalid > 0 && !lost_many(context))
-        .then(|| format!("{invalid} of {} runs as invalid", runs.len()))
+        .then(|| format!("{invalid} of {} runs (invalid)", runs.len()))
 }
 
 /// Warns of runs in which writes never succeeded again after a fault.
@@ -186,7 +186,7 @@ fn no_fail_over(runs: &[Run]) -> Option<String> {
     let systems = distinct(down.map(|run| run.any().system.to_string()));
     (!systems.is_empty()).then(|| {
         format!(
-            "In a run of {}, no write succeeded after the fault. No other replica took over, or the run was too short.",
+            "In a run of {}, no write succeeded after the fault. There was no failover, or the run was too short.",
             listed(&systems, "and")
         )
     })
@@ -198,7 +198,7 @@ fn missing_shards(run: &Run, reader: Reader) -> Option<String> {
     let advice = reader
         .advice("Merge the directories of all shards: telegraft report DIR1 DIR2 … --out DIR");
     Some(format!(
-        "The figures of {} need all its shards, and {}.{advice}",
+        "The results of {} need all its shards, and {}.{advice}",
         run.name,
         shares.wrong()
     ))
@@ -208,7 +208,7 @@ fn missing_shards(run: &Run, reader: Reader) -> Option<String> {
 fn uneven_shards(run: &Run) -> Option<String> {
     let seconds = run.shares.as_ref()?.uneven_s?;
     Some(format!(
-        "The shards of {} ended {seconds:.1} s apart, so its rate is lower than that of all clients together.",
+        "The shards of {} ended {seconds:.1} s apart, so its throughput understates that of all clients at once.",
         run.name
     ))
 }
@@ -222,13 +222,13 @@ fn staggered_shards(run: &Run) -> Option<String> {
     );
     Some(if apart.is_certain {
         format!(
-            "{started} by the cluster's clock, so the cluster did not get their whole load at once. The rates count from \
+            "{started} by the cluster's clock, so the cluster did not get their whole load at once. Throughput is measured from \
              the first start to the last end."
         )
     } else {
         format!(
-            "{started} by the clocks of their generators, and none ran longer than {:.1} s. The rates are computed as if \
-             all had run at the same time. That is right only if the clocks differ: compare them.",
+            "{started} by the clocks of their generators, and none ran longer than {:.1} s. Throughput is computed as if \
+             all had run at the same time. That is right only if the cause is clock skew: check the clocks.",
             run.any().duration_s
         )
     })

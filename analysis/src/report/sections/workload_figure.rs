@@ -28,7 +28,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     usual.sort_by_key(|group| phrases::is_socket(group));
     let mut series = vec![
         (replicas(context, usual.first()?), Colour::Hue(0)),
-        ("without syncs".to_owned(), Colour::Hue(1)),
+        ("without fsync".to_owned(), Colour::Hue(1)),
         ("ceiling".to_owned(), Colour::Baseline),
     ];
     let clients = |it: &Group<'_>| Setting::Clients.phrase(it.any());
@@ -54,7 +54,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         let workloads = same.iter().map(|it| it.any().workload.clone());
         Quantity {
             title,
-            axis: "successful operations/s".to_owned(),
+            axis: "throughput (ops/s)".to_owned(),
             across: Some(("workload".to_owned(), workloads.collect())),
             points,
             ..Quantity::default()
@@ -73,7 +73,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let what = match series[2].0.as_str() {
         "" => "Successful operations of all kinds.",
         _ => {
-            "Successful operations of all kinds. A ceiling is the rate of the same server without consensus and log."
+            "Successful operations of all kinds. A ceiling is the throughput of the same server without consensus and log."
         }
     };
     let plot = sweep::draw(&sweep::Sweep {

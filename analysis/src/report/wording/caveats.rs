@@ -40,7 +40,7 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
     let alike = causes.chunk_by(|one, other| other.0.is_like(one.0));
     let causes = alike.map(|same| match same {
         [(_, text)] => text.clone(),
-        _ => format!("{} That hit other configurations too.", same[0].1),
+        _ => format!("{} Other configurations were also affected.", same[0].1),
     });
     far_behind(context, groups)
         .into_iter()
@@ -58,7 +58,7 @@ pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
 pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
     let systems = listed(waiting_systems(groups), "and");
     (!systems.is_empty())
-        .then(|| format!("A wait in the HTTP server of {systems} may limit these figures."))
+        .then(|| format!("Delayed ACKs with the HTTP server of {systems} may limit these results."))
 }
 
 /// Returns the median of a measured column over the trials that count.
@@ -71,7 +71,7 @@ pub(crate) fn waits_for_ack(group: &Group<'_>) -> bool {
     median(group, Measurement::DelayedAck).is_some_and(|it| it > 0.0)
 }
 
-/// For example `overload (three replicas, 10,000 clients)`.
+/// For example `overload (3 replicas, 10,000 clients)`.
 pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut words = vec![phrases::replicas(context, group)];
     words.extend(phrases::load(context, group, &[]));
@@ -101,13 +101,13 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
     let others = match far.len() - hit {
         0 => String::new(),
         others => format!(
-            " So did one in {} of other configurations.",
+            " Replicas also lagged in {} of other configurations.",
             phrases::counted(others, "trial")
         ),
     };
     Some(format!(
-        "In {} of {}, a replica fell far behind: it lacked up to {} entries, or those of {} s.{others} \
-         A commit needs only a majority, so such a trial does not show a rate that all replicas can keep.",
+        "In {} of {}, replication lag reached {} entries ({} s).{others} \
+         A commit needs only a majority, so such a trial does not show a rate that all replicas can sustain.",
         some_of(hit, group.counted.len(), "trial"),
         workload_and_load(context, group),
         count(*entries),

@@ -62,10 +62,10 @@ pub(crate) fn why_not_in_words(run: &Run) -> String {
         Ok(RunVerdict::AuditFailed) => "its audit failed",
         Ok(RunVerdict::Interrupted) => "it was interrupted",
         Ok(RunVerdict::Errors) => "too many operations failed",
-        Ok(RunVerdict::NothingDue) => "no operation was due",
-        Ok(RunVerdict::GeneratorSaturated) => "the load generator was the bottleneck",
-        Ok(RunVerdict::ScheduleMissed) => "the load generator sent late",
-        Ok(RunVerdict::NotSteady) => "its load was not steady",
+        Ok(RunVerdict::NothingDue) => "no operation was scheduled",
+        Ok(RunVerdict::GeneratorSaturated) => "the load generator was saturated",
+        Ok(RunVerdict::ScheduleMissed) => "the load generator missed its schedule",
+        Ok(RunVerdict::NotSteady) => "it reached no steady state",
         Ok(RunVerdict::Valid) | Err(_) => return why_not(run),
     };
     words.to_owned()
@@ -135,7 +135,7 @@ pub(crate) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>)
 pub(crate) fn left_out_note(lacking: bool) -> Option<Text> {
     lacking.then(|| {
         Text::plain(format!(
-            "{MARK} A number so marked lacks trials whose histograms are missing or bad. If all are, it is the median trial's."
+            "{MARK} Excludes trials whose histograms are missing or corrupt. If all are, the value is the median over trials."
         ))
     })
 }
@@ -197,10 +197,10 @@ pub(crate) fn both_figures(found: Difference) -> ([Number; 2], &'static str) {
     (found.figures.map(shown), unit)
 }
 
-/// Names the two figures of a ratio and their trials: `9,600 against 11,800 in 5 shared trials`.
+/// Names the two figures of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
 pub(crate) fn figures(found: Difference) -> String {
     let ([of, to], unit) = both_figures(found);
-    format!("{of} against {to}{unit} in {}", found.trials())
+    format!("{of} vs {to}{unit} in {}", found.trials())
 }
 
 /// Returns the figures of a ratio that is not the quotient of its rows.

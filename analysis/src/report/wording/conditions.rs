@@ -50,8 +50,11 @@ impl Conditions {
     /// Returns the settings in one line.
     pub(crate) fn settings(&self) -> String {
         let aspects = self.aspects.iter();
-        let parts = aspects.map(|(aspect, values)| format!("{aspect} {}", listed(values, "or")));
-        let proxies = self.has_proxies.then(|| "delays by proxies".to_owned());
+        let parts =
+            aspects.map(|(aspect, values)| format!("{} {}", aspect.title(), listed(values, "or")));
+        let proxies = self
+            .has_proxies
+            .then(|| "delays injected by proxies".to_owned());
         one_line(&Vec::from_iter(parts.chain(proxies)).join(DOT))
     }
 

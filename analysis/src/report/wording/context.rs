@@ -284,6 +284,6 @@ pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
         };
         distinct(reasons()).into_iter().map(with_count).collect()
     };
-    let note = || Text::plain(format!("{MARK} Not counted: {}.", parts.join(", ")));
+    let note = || Text::plain(format!("{MARK} Excluded as invalid: {}.", parts.join(", ")));
     (!parts.is_empty()).then(note).into_iter().collect()
 }

@@ -19,18 +19,18 @@ struct Switch {
 impl Switch {
     fn of(setting: Setting, row: &RunLine) -> Option<Self> {
         let (noun, is_on) = match (setting, setting.amount(row).as_str()) {
-            (Setting::Durability, value @ ("fsync" | "none")) => ("syncs", value == "fsync"),
+            (Setting::Durability, value @ ("fsync" | "none")) => ("fsync", value == "fsync"),
             (Setting::Tls, value @ ("on" | "off")) => ("TLS", value == "on"),
-            (Setting::Ids, value @ ("on" | "off")) => ("message ids", value == "on"),
-            (Setting::Rtt, "none") => ("added round trips", false),
-            (Setting::SyncTime, "none") => ("added time for syncs", false),
+            (Setting::Ids, value @ ("on" | "off")) => ("message IDs", value == "on"),
+            (Setting::Rtt, "none") => ("added RTT", false),
+            (Setting::SyncTime, "none") => ("added fsync latency", false),
             _ => return None,
         };
         Some(Switch { noun, is_on })
     }
 }
 
-/// Names a setting with a row's value, so that it can follow "with": `no syncs`, `round trips of 5 ms`.
+/// Names a setting with a row's value, so that it can follow "with": `no fsync`, `5 ms RTT`.
 pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
     let amount = setting.amount(row);
     if let Some(switch) = Switch::of(setting, row) {
@@ -38,26 +38,28 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
         return format!("{no}{}", switch.noun);
     }
     match (setting, amount.as_str()) {
-        (Setting::Durability, "tmpfs") => "logs in memory".to_owned(),
+        (Setting::Durability, "tmpfs") => "logs on tmpfs".to_owned(),
         (Setting::Build, "baseline" | "current") => format!("the {amount} build"),
         (_, "" | "none" | "default") => setting.phrase(row),
-        (Setting::Mailbox, "fifo") => "one queue".to_owned(),
-        (Setting::Mailbox, "lanes") => amount,
-        (Setting::Transport, "websocket") => "WebSockets".to_owned(),
+        (Setting::Mailbox, "fifo") => "a FIFO mailbox".to_owned(),
+        (Setting::Mailbox, "lanes") => "a priority mailbox".to_owned(),
+        (Setting::Transport, "websocket") => "WebSocket".to_owned(),
         (Setting::Transport, "http") => "HTTP".to_owned(),
         (Setting::Targets, "any") => "requests to any replica".to_owned(),
         (Setting::Targets, "leader" | "followers") => format!("requests to the {amount}"),
-        (Setting::Cpus, "0.1") => "a tenth of a processor for each replica".to_owned(),
+        (Setting::Cpus, _) if row.cpus().is_some() => {
+            format!("a limit of {amount} CPU per replica")
+        }
         (Setting::Consistency, _) => format!("{amount} reads"),
-        (Setting::Rtt, _) => format!("round trips of {amount}"),
-        (Setting::ClientRtt, _) => format!("round trips of {amount} to the clients"),
-        (Setting::Jitter, _) => format!("a jitter of {amount}"),
-        (Setting::Bandwidth, _) => format!("links of {amount}"),
-        (Setting::SyncTime, _) => format!("syncs of {amount}"),
-        (Setting::SlowSyncTime, _) => format!("syncs of {amount} on one replica"),
+        (Setting::Rtt, _) => format!("{amount} RTT"),
+        (Setting::ClientRtt, _) => format!("{amount} client RTT"),
+        (Setting::Jitter, _) => format!("{amount} jitter"),
+        (Setting::Bandwidth, _) => format!("{amount} links"),
+        (Setting::SyncTime, _) => format!("{amount} fsync latency"),
+        (Setting::SlowSyncTime, _) => format!("{amount} fsync latency on one replica"),
         (Setting::Batch, "1") => "batches of 1".to_owned(),
         (Setting::Batch, _) => format!("batches of up to {amount}"),
-        (Setting::MailboxSize, _) => format!("a mailbox of {amount}"),
+        (Setting::MailboxSize, _) => format!("a mailbox size of {amount}"),
         (Setting::ElectionTimeout, _) => format!("an election timeout of {amount}"),
         (Setting::Heartbeat, _) => format!("heartbeats every {amount}"),
         (Setting::RoundTrips, _) => format!("the network “{amount}”"),
@@ -85,7 +87,7 @@ pub(crate) fn second_value(named: Setting, row: &RunLine) -> String {
     bare_value(named, row).unwrap_or_else(|| setting(named, row))
 }
 
-/// Names a setting with its preposition: `with lanes`, `without syncs`.
+/// Names a setting with its preposition: `with TLS`, `without fsync`.
 pub(crate) fn with(named: Setting, row: &RunLine) -> String {
     match Switch::of(named, row) {
         Some(Switch { noun, is_on: false }) => format!("without {noun}"),
@@ -98,7 +100,7 @@ pub(crate) fn with_second(named: Setting, row: &RunLine) -> String {
     bare_value(named, row).map_or_else(|| with(named, row), |value| format!("with {value}"))
 }
 
-/// Names the settings in which `row` differs from `base`: `with 8 clients instead of 1`, `without syncs`.
+/// Names the settings in which `row` differs from `base`: `with 8 clients instead of 1`, `without fsync`.
 pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> String {
     // One position of a switch implies the other.
     let instead = |it: Setting| match Switch::of(it, row).and(Switch::of(it, base)) {

@@ -14,8 +14,8 @@ use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, Text};
 
 const CAPTION: &str = "\
-Medians, measured before the first run. A round trip is that of one byte over TCP. The fdatasync follows an overwrite, where that \
-was measured; one after an append can take longer.";
+Medians, measured before the first run. RTT is for 1 byte over TCP. fdatasync is timed after an overwrite where available; \
+after an append it can take longer.";
 
 /// Returns the round trips from a host to the others, in milliseconds.
 fn to_others_ms(host: &TestbedHost) -> impl Iterator<Item = (&String, f64)> {
@@ -43,7 +43,7 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let mut parts = vec![machines, listed(&file_systems, "and")];
     parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
     let round_trips = span(hosts().flat_map(round_trips_ms), sig3);
-    parts.extend(round_trips.map(|ms| format!("round trip {ms} ms")));
+    parts.extend(round_trips.map(|ms| format!("RTT {ms} ms")));
     parts.join(" · ")
 }
 
@@ -51,11 +51,11 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
 pub(crate) fn table(data: &Data) -> Table {
     let columns = [
         Column::text("host", "host"),
-        Column::text("processor", "processor"),
+        Column::text("processor", "CPU"),
         Column::text("memory", "memory"),
         Column::text("file_system", "file system"),
         Column::number("fdatasync_ms", "fdatasync", "ms"),
-        Column::number("generator_rtt_ms", "round trip from the generator", "ms"),
+        Column::number("generator_rtt_ms", "RTT from the generator", "ms"),
         Column::number("farthest_rtt_ms", "to the farthest host", "ms"),
         Column::text("round_trips_ms", "to each host (ms)"),
         Column::text("address", "address"),
@@ -96,7 +96,7 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
     let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
     if let Some(fewest) = shared.map(|names| names.len()).min() {
         found.push(format!(
-            "In clusters of {fewest} or more replicas, several replicas share a host, and so its processors and its disk."
+            "In clusters of {fewest} or more replicas, several replicas share a host, and so its CPUs and its disk."
         ));
     }
     for source in &data.sources {
@@ -136,10 +136,10 @@ fn own_programs(data: &Data) -> Vec<String> {
     }
     let programs = listed(distinct(runs.iter().map(|it| &it.any().system)), "and");
     let generators = distinct(runs.iter().flat_map(|run| generators(data, run)));
-    let situations = text_if(!data.situations.is_empty(), " and the situations");
+    let situations = text_if(!data.situations.is_empty(), " and the fault scenarios");
     let mut found = vec![format!(
-        "The load for {programs} came from {}. The check of answers{situations} ran on the machine of the command, over \
-         loopback. Syncs were not checked on the hosts.",
+        "The load for {programs} came from {}. The initial response check{situations} ran on the local machine, over \
+         loopback. Use of fsync was not checked on the hosts.",
         listed(&generators, "and")
     )];
     let mut leaders = BTreeMap::<Option<&str>, usize>::new();
@@ -151,11 +151,11 @@ fn own_programs(data: &Data) -> Vec<String> {
     }
     let counts = leaders.iter().map(|(host, runs)| match host {
         Some(host) => format!("on {host} in {}", counted(*runs, "run")),
-        None => format!("a changing or unknown one in {}", counted(*runs, "run")),
+        None => format!("changing or unknown in {}", counted(*runs, "run")),
     });
     let counts = listed(counts, "and");
     found.extend(
-        (!leaders.is_empty()).then(|| format!("The replicas chose their own leader: {counts}.")),
+        (!leaders.is_empty()).then(|| format!("The leader was not pinned: it was {counts}.")),
     );
     found
 }
@@ -167,7 +167,7 @@ fn generators(data: &Data, run: &Run) -> Vec<String> {
     }
     let testbed = data.sources[run.source].testbed.as_ref();
     let host = testbed.and_then(|it| it.generator.as_deref());
-    vec![host.unwrap_or("the machine of the command").to_owned()]
+    vec![host.unwrap_or("the local machine").to_owned()]
 }
 
 pub(crate) fn memory(e: &Environment) -> String {

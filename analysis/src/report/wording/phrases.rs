@@ -16,21 +16,6 @@ use crate::lists::{distinct, join_filled, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
-/// The numbers that are written as words.
-const WORDS: [&str; 11] = [
-    "no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine", "ten",
-];
-
-/// Ends a clause about an estimate whose interval is wide and includes no change.
-pub(crate) const UNSETTLED: &str = "only more trials can settle";
-
-/// Returns a small number as a word, and others as digits.
-pub(crate) fn number(n: usize) -> String {
-    WORDS
-        .get(n)
-        .map_or_else(|| n.to_string(), |word| (*word).to_owned())
-}
-
 /// For example `1 run` or `1,200 runs`.
 pub(crate) fn counted(number: usize, noun: &str) -> String {
     let ending = if noun.ends_with('s') { "es" } else { "s" };
@@ -55,13 +40,12 @@ pub(crate) fn plural(op: &Op) -> String {
     }
 }
 
-/// For example `one replica` or `three replicas`.
+/// For example `3 replicas`.
 pub(crate) fn size(replicas: usize) -> String {
-    let plural = if replicas == 1 { "" } else { "s" };
-    format!("{} replica{plural}", number(replicas))
+    counted(replicas, "replica")
 }
 
-/// Names a configuration: `three replicas`. It names the system too, unless all clusters of the report are Telegraft's.
+/// Names a configuration: `3 replicas`. It names the system too, unless all clusters of the report are Telegraft's.
 pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.any();
     let replicas = size(row.replicas);
@@ -128,7 +112,7 @@ pub(crate) fn ended_with_load(
     capitalised(&format!("{text}{with}{trials}."))
 }
 
-/// For example ` with 64 clients and no syncs`. Empty without settings.
+/// For example ` with 64 clients and no fsync`. Empty without settings.
 pub(crate) fn with_clause(settings: &[String]) -> String {
     match settings {
         [] => String::new(),
@@ -149,12 +133,10 @@ pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Differen
 }
 
 /// Counts trials that are too few for an interval.
-fn few_trials(trials: usize) -> Option<String> {
-    match trials {
-        1 => Some("one trial".to_owned()),
-        2..MIN_TRIALS => Some(format!("{} trials", number(trials))),
-        _ => None,
-    }
+pub(crate) fn few_trials(trials: usize) -> Option<String> {
+    (1..MIN_TRIALS)
+        .contains(&trials)
+        .then(|| counted(trials, "trial"))
 }
 
 /// Returns a remark in parentheses if ratios have too few trials for a test, or span directories.
@@ -167,7 +149,7 @@ fn limit_notes(ratios: &[Difference]) -> String {
     let trials = ratios.iter().map(|found| found.ratio.trials).min();
     let few = trials
         .and_then(few_trials)
-        .map(|few| few + ", too few for a test");
+        .map(|few| few + ", too few for a CI");
     let is_apart = ratios.iter().any(|found| found.spans_directories);
     join_filled(
         [
@@ -178,14 +160,10 @@ fn limit_notes(ratios: &[Difference]) -> String {
     )
 }
 
-/// Returns the ending of a verb whose subject is the group: `s` for one replica, as in `one replica handles`.
-pub(crate) fn verb_ending(group: &Group<'_>) -> &'static str {
-    if group.any().replicas > 1 { "" } else { "s" }
-}
-
-/// Names a configuration as the subject of `verb`: `one replica handles`, `three replicas handle`.
+/// Names a configuration as the subject of `verb`: `1 replica handles`, `3 replicas handle`.
 pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) -> String {
-    format!("{} {verb}{}", replicas(context, group), verb_ending(group))
+    let ending = if group.any().replicas > 1 { "" } else { "s" };
+    format!("{} {verb}{ending}", replicas(context, group))
 }
 
 /// Starts a sentence with a capital letter.
@@ -252,18 +230,20 @@ pub(crate) fn unseen_change(difference: Difference) -> Option<String> {
     let percent = signed_percent(difference.ratio.value);
     Some(match difference.change() {
         Change::Untested | Change::Significant(_) => return None,
-        Change::Inconclusive(_) => format!("a change of {percent} % ({range}) that {UNSETTLED}"),
-        Change::Negligible(_) => format!("no difference that matters ({range})"),
-        Change::Small(_) => format!("at most a small difference ({range})"),
+        Change::Inconclusive(_) => {
+            format!("an inconclusive change of {percent} % (95 % CI {range})")
+        }
+        Change::Negligible(_) => format!("a negligible difference (95 % CI {range})"),
+        Change::Small(_) => format!("no significant difference (95 % CI {range})"),
     })
 }
 
 /// Returns the same as a clause that follows the two figures.
 pub(crate) fn unseen(difference: Difference) -> Option<String> {
-    Some(format!(", which is {}", unseen_change(difference)?))
+    Some(format!(", {}", unseen_change(difference)?))
 }
 
-/// Returns a clause with the two figures behind a ratio: `, at 7.78 against 11.9 ms in a typical trial`. It is empty if the
+/// Returns a clause with the two figures behind a ratio: `, at 7.78 vs 11.9 ms as geometric means`. It is empty if the
 /// tables already show these figures.
 pub(crate) fn basis(difference: Difference) -> String {
     let clause = format!(", at {}", figures(difference, "", ""));
@@ -275,21 +255,16 @@ fn figures(difference: Difference, unit: &str, other: &str) -> String {
     let ([of, to], ms) = cells::both_figures(difference);
     let trials = match (difference.has_own_figures, difference.is_typical) {
         (false, _) => String::new(),
-        (true, true) => " in a typical trial".to_owned(),
+        (true, true) => " as geometric means".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
     };
-    format!("{of}{unit} against {to}{ms}{other}{trials}")
+    format!("{of}{unit} vs {to}{ms}{other}{trials}")
 }
 
 /// The unit of throughputs in a sentence.
-pub(crate) const PER_SECOND: &str = " operations a second";
+pub(crate) const PER_SECOND: &str = " ops/s";
 
-/// Describes the ratio of two throughputs, after `handles`: `32 % fewer operations a second`.
-pub(crate) fn operations(difference: Difference) -> String {
-    throughput(difference, PER_SECOND, None)
-}
-
-/// Like [`operations`], but with another `unit`. It may name the `other` side: `32 % fewer than one`.
+/// Describes the ratio of two throughputs, after `handles`. It may name the `other` side: `32 % fewer than 1`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
     let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
     if let Some(unseen) = unseen(difference) {
@@ -302,10 +277,15 @@ pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>
 
 /// Describes the ratio of two latencies, after `the p99 is`: `27 % lower`.
 pub(crate) fn latency(difference: Difference) -> String {
+    lower_or_higher(difference, "", "")
+}
+
+/// Describes a ratio after `throughput is`: `32 % lower with 5`. `side` names the first side, or is empty.
+pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) -> String {
     let change = change_in_words(difference.ratio.value, ["lower", "higher", "high"]);
     match unseen(difference) {
-        Some(unseen) => figures(difference, "", "") + &unseen,
-        None => change + &basis(difference),
+        Some(unseen) => figures(difference, &format!("{unit}{side}"), "") + &unseen,
+        None => change + side + &basis(difference),
     }
 }
 
@@ -313,10 +293,10 @@ pub(crate) fn is_socket(group: &Group<'_>) -> bool {
     Setting::Transport.is_unusual(group.any())
 }
 
-/// Returns `over HTTP` or `on a WebSocket`.
+/// Returns `over HTTP` or `over WebSocket`.
 pub(crate) fn over_transport(group: &Group<'_>) -> &'static str {
     if is_socket(group) {
-        "on a WebSocket"
+        "over WebSocket"
     } else {
         "over HTTP"
     }
@@ -339,28 +319,28 @@ mod tests {
         let found = Shared::of([&of, &to])
             .difference(None, Metric::OkPerS, NOISE)
             .unwrap();
-        operations(found).replace(" operations a second", "") + &limits(&[found])
+        lower_or_higher(found, "", "") + &limits(&[found])
     }
 
     #[test]
     fn a_difference_is_shown_or_not_shown_or_untested() {
         for (ratios, expected) in [
-            (&[0.67, 0.68, 0.69][..], "32 % fewer"),
+            (&[0.67, 0.68, 0.69][..], "32 % lower"),
             (
                 &[0.34, 0.68, 1.36],
-                "0.680 against 1.00, which is a change of −32 % (−88 to +280 %) that only more trials can settle",
+                "0.680 vs 1.00, an inconclusive change of −32 % (95 % CI −88 to +280 %)",
             ),
             (
                 &[0.98, 1.0, 1.02],
-                "1.00 against 1.00, which is at most a small difference (−4.9 to +5.1 %)",
+                "1.00 vs 1.00, no significant difference (95 % CI −4.9 to +5.1 %)",
             ),
-            (&[0.68], "32 % fewer (one trial, too few for a test)"),
-            (&[0.51, 0.58, 0.67], "42 % fewer"),
+            (&[0.68], "32 % lower (1 trial, too few for a CI)"),
+            (&[0.51, 0.58, 0.67], "42 % lower"),
             (
                 &[1.009, 1.01, 1.011],
-                "1.01 against 1.00, which is no difference that matters (+0.8 to +1.2 %)",
+                "1.01 vs 1.00, a negligible difference (95 % CI +0.8 to +1.2 %)",
             ),
-            (&[0.0030, 0.0031, 0.0032], "99.7 % fewer"),
+            (&[0.0030, 0.0031, 0.0032], "99.7 % lower"),
         ] {
             assert_eq!(described(ratios), expected);
         }

@@ -22,8 +22,8 @@ pub(crate) fn is_simulated(run: &Run) -> bool {
 pub(crate) fn sentence(data: &Data, run: &Run) -> String {
     let source = &data.sources[run.source];
     if run.is_external() {
-        return "The cluster was already running. The result files do not say on which machines, how it kept its log, \
-                and what else it did."
+        return "The cluster was already running. The result files do not record its machines, its log storage \
+                or its other load."
             .to_owned();
     }
     if !is_local(run) {
@@ -50,6 +50,6 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
     let cpus = source.environment.as_ref().map(|it| it.cpus);
     let cpus = cpus.map_or(String::new(), |it| format!(" with {}", counted(it, "CPU")));
     format!(
-        "The replicas and the load generator shared one {kind}machine{cpus}, and talked over loopback."
+        "The replicas and the load generator shared one {kind}machine{cpus}, and communicated over loopback."
     )
 }

@@ -12,7 +12,6 @@ const MOST_EXTENTS: usize = 3;
 /// The number of trials of some configurations, and their length in seconds. Each may be a range.
 struct Extent {
     trials: String,
-    is_one: bool,
     seconds: String,
 }
 
@@ -22,7 +21,6 @@ impl Extent {
         let counts = groups.iter().map(|group| group.counted.len() as f64);
         let runs = groups.iter().flat_map(|group| &group.counted);
         Some(Extent {
-            is_one: counts.clone().all(|count| count <= 1.0),
             trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
             seconds: span(runs.map(|run| seconds(run)), all_digits)?,
         })
@@ -30,11 +28,8 @@ impl Extent {
 
     /// For example `20 trials of 0.35 s`.
     fn text(&self) -> String {
-        if self.is_one {
-            format!("one trial of {} s", self.seconds)
-        } else {
-            format!("{} trials of {} s", self.trials, self.seconds)
-        }
+        let plural = if self.trials == "1" { "" } else { "s" };
+        format!("{} trial{plural} of {} s", self.trials, self.seconds)
     }
 }
 

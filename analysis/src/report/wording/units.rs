@@ -67,11 +67,7 @@ impl Units {
             let [key, interval] = [format!("{stem}{ending}"), format!("{stem}_{level}{ending}")];
             [
                 Column::number(interned(key), interned(head.to_owned()), symbol),
-                Column::interval(
-                    interned(interval),
-                    interned(format!("{level} % interval")),
-                    "",
-                ),
+                Column::interval(interned(interval), interned(format!("{level} % CI")), ""),
             ]
         };
         let mut columns = pair(self.shown).to_vec();

@@ -19,27 +19,24 @@ use crate::report::wording::phrases::{self, PER_SECOND, main_op};
 use crate::stats::{self, Estimate};
 
 const RESPONSE_CAPTION: &str = "\
-The time from when an operation was due until it was answered: percentiles over all trials \
-together. Operations without a successful answer count as slower than all others. `>timeout` \
-means that there are too many of them to know the percentile.";
+Time from an operation's scheduled start to its response, pooled over trials. Unsuccessful operations \
+rank as slowest; `>timeout` means that the percentile falls among them.";
 
 const SERVICE_CAPTION: &str = "\
-The time from when a connection took up an operation until the answer, without the time that it \
-waited for a connection. Percentiles over all trials together.";
+Time from request to response, excluding the wait for a connection, pooled over trials.";
 
 const INTERVALS_CAPTION: &str = "\
-Percentiles over all trials together. The 95 % intervals come from the trials' own percentiles. If no trial has its \
-histogram, each percentile is the median trial's.";
+Percentiles pooled over trials, with 95 % CIs from the per-trial percentiles. Without any \
+histogram, each value is the median over trials.";
 
 const OPEN_CAPTION: &str = "\
-Operations arrive at a given rate, whether earlier ones are answered or not. The difference \
-between response time and service time is the time that an operation waited for a connection. \
-Percentiles over all trials together.";
+Operations arrive at a fixed rate, regardless of responses. Response time includes the wait \
+for a connection, and service time does not. Percentiles are pooled over trials.";
 
 /// Begins the note on a late load generator.
 const GENERATOR_DELAY: &str = "Over a quarter of the p99 may be the load generator's own delay";
 
-const WAITED: &str = "These times include waits for the generator's connections.";
+const WAITED: &str = "These times include waits in the load generator's connection pool.";
 
 const NAMES: [Column; 3] = [
     Column::text("workload", "workload"),
@@ -103,7 +100,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
     for at in &shown {
         let key = interned(format!("{}_95_ms", at.key()));
         columns.push(Column::percentile("", *at));
-        columns.push(Column::interval(key, "95 % interval", "ms"));
+        columns.push(Column::interval(key, "95 % CI", "ms"));
     }
     columns.push(Column::text("trials", "trials"));
     let groups = context.all();
@@ -213,7 +210,9 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         .find(|peak| peak.among.contains(&usual));
     let group = peak.map_or(usual, |peak| peak.group);
     deliveries(context).or_else(|| {
-        let times = of_load(context, group, &group.any().workload)?;
+        let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
+        let load = conditions(context, group, &group.any().workload)?;
+        let times = format!("{} ({load}).", times.join(", "));
         Some(waits(context).map_or(times.clone(), |waits| format!("{times} {waits}")))
     })
 }
@@ -232,9 +231,9 @@ pub(crate) fn waits(context: &Context<'_>) -> Option<String> {
 
 /// Gives the load of a group, which it calls by `label`, and its response times.
 pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
-    let text = within(context, group, label)?;
-    let said = implied_settings(context, group);
-    Some(phrases::ended_with_load(context, &text, group, &said))
+    let times = percentiles(context, group, |name, time| format!("{time} at {name}"))?;
+    let load = conditions(context, group, label)?;
+    Some(format!("Latency is {} ({load}).", listed(times, "and")))
 }
 
 /// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.
@@ -248,8 +247,25 @@ fn implied_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
     said
 }
 
-/// Names the load of a group, and its percentiles as the tables have them.
-fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
+/// Words each percentile that the tables have, from its name and its time. Returns `None` if none is known.
+fn percentiles(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    word: fn(&str, &str) -> String,
+) -> Option<Vec<String>> {
+    let pooled = group.latencies(main_op(group), "")?;
+    let shown = context.data.percentiles_or(&[500, 990]).into_iter();
+    let known = shown.filter_map(|at| match pooled.at(at) {
+        LatencyUs::Known(us) => Some(word(&at.name(), &format!("{} ms", sig3(ms(us))))),
+        LatencyUs::BeyondTimeout => Some(word(&at.name(), "above the timeout")),
+        LatencyUs::None => None,
+    });
+    let times: Vec<String> = known.collect();
+    (!times.is_empty()).then_some(times)
+}
+
+/// Names the load, the cluster and the caveats of a group's percentiles: `chat at 403 ops/s, 3 replicas`.
+fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
         let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
@@ -257,48 +273,22 @@ fn within(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<Strin
         let offered = stats::rate(&group.per_trial(due))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
             let [rate, offered] = [rate, offered].map(sig3);
-            format!("At {rate} of the offered {offered}{PER_SECOND}")
+            format!("{label} at {rate} of the offered {offered}{PER_SECOND}")
         } else {
-            format!("At {}{PER_SECOND}", sig3(rate))
+            format!("{label} at {}{PER_SECOND}", sig3(rate))
         }
     } else {
-        format!("With {}", Setting::Clients.phrase(group.any()))
+        format!("{label} with {}", Setting::Clients.phrase(group.any()))
     };
-    let (pooled, what) = (group.latencies(op, "")?, phrases::plural(op));
-    let known = context
-        .data
-        .percentiles
-        .iter()
-        .filter(|at| pooled.at(**at) != LatencyUs::None);
-    let chosen = Vec::from_iter(known.map(|at| match pooled.at(*at) {
-        LatencyUs::Known(us) => format!("{at} % within {} ms", sig3(ms(us))),
-        _ => format!("fewer than {at} % before the timeout"),
-    }));
-    let times = match (pooled.at(500), pooled.at(990)) {
-        _ if !chosen.is_empty() => listed(&chosen, "and"),
-        (LatencyUs::Known(half), LatencyUs::Known(most)) => format!(
-            "half of the {what} within {} ms and 99 % within {} ms",
-            sig3(ms(half)),
-            sig3(ms(most))
-        ),
-        (LatencyUs::Known(half), LatencyUs::BeyondTimeout) => format!(
-            "half of the {what} within {} ms, but more than 1 % not before the timeout",
-            sig3(ms(half)),
-        ),
-        (LatencyUs::BeyondTimeout, _) => {
-            format!("fewer than half of the {what} before the timeout")
-        }
-        _ => return None,
-    };
+    let mut parts = vec![load, phrases::replicas(context, group)];
+    let said = implied_settings(context, group);
+    parts.extend(phrases::settings(context, group, &said));
+    parts.extend(phrases::few_trials(group.counted.len()));
+    let pooled = group.latencies(op, "")?;
     let mut shown = context.data.percentiles_or(&[990]).into_iter();
     let sparse = shown.find(|at| pooled.has_few_samples(*at));
-    let doubt = sparse.map_or(String::new(), |at| {
-        format!(" (too few samples for a {})", at.name())
-    });
-    Some(format!(
-        "{load} ({label}), {} {times}{doubt}",
-        phrases::with_verb(context, group, "answer")
-    ))
+    parts.extend(sparse.map(|at| format!("too few samples for a {}", at.name())));
+    Some(parts.join(", "))
 }
 
 /// Compares response times of the usual cluster with those of the baseline, for each workload.
@@ -335,7 +325,7 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         None => format!("{} in a closed loop", Setting::Clients.phrase(group.any())),
     });
     Some(Text::plain(format!(
-        "In {},{}, the p50 is {p50} and the p99 is {p99}{partly}.{baseline}",
+        "In {},{}, p50 is {p50} and p99 is {p99}{partly}.{baseline}",
         group.any().workload,
         phrases::with_clause(&load),
     )))

@@ -9,16 +9,16 @@ use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::pairing::difference;
 use crate::input::system::is_default;
-use crate::lists::{distinct, text_if};
+use crate::lists::{distinct, listed, text_if};
 use crate::number::{sig3, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{ACROSS_DIRECTORIES, counted, main_op};
 
-const CAPTION: &str = "The throughput, or for a set rate the median response time.";
+const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
-const NOTE: &str = "Changes are against the smallest cluster. Brackets have 95 % intervals.";
+const NOTE: &str = "Changes are relative to the smallest cluster, with 95 % CIs.";
 
 /// Has a row for each workload and for the shares of a processor, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -47,6 +47,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for groups in rows {
         let (base, name) = (groups[0], name(context, groups[0]));
         let metric = base.main_metric();
+        let mut own_values = Vec::new();
         let cell = |size: &usize| {
             let group = groups.iter().find(|it| it.any().replicas == *size)?;
             if *group == base {
@@ -55,10 +56,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             let found = difference(group, base, main_op(base), metric)?;
             is_apart |= found.spans_directories;
             if found.has_own_figures {
-                note += &format!(
-                    " In {name}, {size} replicas have {}.",
-                    cells::figures(found)
-                );
+                let ([of, to], unit) = cells::both_figures(found);
+                own_values.push((
+                    found.trials(),
+                    format!("{of} vs {to}{unit} ({size} replicas)"),
+                ));
             }
             let ends = found
                 .ratio
@@ -75,6 +77,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .map(|it| it.map_or(Cell::Unknown, Cell::Text))
                 .collect(),
         );
+        for same in own_values.chunk_by(|one, other| one.0 == other.0) {
+            let values = listed(same.iter().map(|(_, values)| values), "and");
+            note += &format!(" For {name}, they use {}: {values}.", same[0].0);
+        }
     }
     note += &text_if(is_apart, format!(" Some changes are {ACROSS_DIRECTORIES}."));
     table.notes.insert(0, Text::plain(note));

@@ -14,14 +14,14 @@ use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::op::Op;
 use crate::input::system::has_system_file;
 use crate::lists::{listed, present, text_if};
-use crate::number::{Number, percent_off, signed_percent};
+use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, USUAL_REPLICAS, kind_of_trials};
-use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op, mix, number};
+use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
 use crate::report::wording::site;
 
-const UNDERSTATED: &str = "CPU limits may understate a loss";
+const UNDERSTATED: &str = "CPU limits may understate the drop";
 
 const COLUMNS: [Column; 4] = [
     Column::text("workload", "workload"),
@@ -33,14 +33,14 @@ const COLUMNS: [Column; 4] = [
 /// The columns of [`ratio_cells`].
 pub(crate) const RATIO_COLUMNS: [Column; 9] = [
     Column::number("ops_per_s_ratio", "throughput ratio", ""),
-    Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
+    Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
     Column::number("p50_ratio", "p50 ratio", "").file_only(),
-    Column::interval("p50_ratio_95", "95 % interval", "").file_only(),
+    Column::interval("p50_ratio_95", "95 % CI", "").file_only(),
     Column::number("p99_ratio", "p99 ratio", ""),
-    Column::interval("p99_ratio_95", "95 % interval", ""),
-    Column::text("ops_per_s_ratio_from", "throughput ratio from").page_only(),
-    Column::text("p50_ratio_from", "p50 ratio from").file_only(),
-    Column::text("p99_ratio_from", "p99 ratio from").page_only(),
+    Column::interval("p99_ratio_95", "95 % CI", ""),
+    Column::text("ops_per_s_ratio_from", "throughput ratio computed from").page_only(),
+    Column::text("p50_ratio_from", "p50 ratio computed from").file_only(),
+    Column::text("p99_ratio_from", "p99 ratio computed from").page_only(),
 ];
 
 /// Compares each number of replicas with the usual one.
@@ -51,8 +51,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .flat_map(|(group, base)| [*group, *base])
         .collect();
     let caption = format!(
-        "The results of a cluster divided by those of the cluster that it is compared with, which differs only in the number of \
-         replicas. The 95 % intervals come from {}. Open loops have a given rate, so only their response times are compared.",
+        "Ratios between clusters that differ only in the number of replicas, with 95 % CIs from {}. \
+         Open loops have a fixed rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
     let mut table = context.table(
@@ -93,8 +93,9 @@ pub(crate) fn comparison(
     let [rate, p99] =
         [Metric::OkPerS, Metric::P99].map(|it| difference(group, base, main_op(group), it));
     let ratios = [p99.or(rate)?];
-    let rate = rate.map(|rate| format!("the cluster handles {}", phrases::operations(rate)));
-    let p99 = p99.map(|p99| format!("the p99 is {}", phrases::latency(p99)));
+    let rate = rate.map(|rate| phrases::lower_or_higher(rate, PER_SECOND, ""));
+    let rate = rate.map(|change| format!("throughput is {change}"));
+    let p99 = p99.map(|p99| format!("p99 is {}", phrases::latency(p99)));
     let effect = rate
         .into_iter()
         .chain(p99)
@@ -149,12 +150,8 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let main = curves.last()?;
-    let (text, ratios) = effect(context, main, true)?;
-    let load = if main[0].is_open() {
-        main[0].any().workload.clone()
-    } else {
-        mix(context, main[0])
-    };
+    let (text, ratios) = effect(context, main)?;
+    let load = main[0].any().workload.clone();
     let common = [vec![load], phrases::load(context, main[0], &[])].concat();
     let mut first = ended_comparison(&text, &common, &ratios);
     if let Some(others) = by_other_loads(context, main) {
@@ -244,20 +241,17 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
         let percent = signed_percent(found.ratio.value);
         format!("{percent} % in {} ({load})", large.any().workload)
     }));
-    let clear = match changes.len() {
-        0 => String::new(),
-        1 => format!(" The change is clear under one of them: {}.", changes[0]),
-        count => format!(
-            " The change is clear under {} of them: {}.",
-            number(count),
-            listed(&changes, "and")
-        ),
-    };
+    let significant = format!(
+        " The change is significant for {} of these loads: {}.",
+        changes.len(),
+        listed(&changes, "and")
+    );
+    let significant = text_if(!changes.is_empty(), significant);
     Some(format!(
-        "Over the trials of {} loads, {} were slower than {} in {slower} of {pairs} comparisons.{clear}",
-        number(loads.len()),
+        "Across {} loads, {} were slower than {} in {slower} of {pairs} paired trials.{significant}",
+        loads.len(),
         phrases::size(large.any().replicas),
-        number(small.any().replicas)
+        small.any().replicas
     ))
 }
 
@@ -302,21 +296,13 @@ impl<'a> WithShares<'a> {
         })
     }
 
-    /// For example `with 0.1 CPU each, five lose 26 %`.
+    /// For example `at 0.1 CPU per replica, throughput is 26 % lower with 5`.
     fn effect(self) -> String {
-        let effect = match phrases::unseen_change(self.apart) {
-            Some(change) => format!("show {change}"),
-            None if self.apart.ratio.value < 1.0 => format!(
-                "lose {} %{}",
-                percent_off(self.apart.ratio.value),
-                phrases::basis(self.apart)
-            ),
-            None => format!("handle {}", phrases::throughput(self.apart, "", None)),
-        };
+        let side = format!(" with {}", self.row.replicas);
         format!(
-            "with {} CPU each, {} {effect}{}",
+            "at {} CPU per replica, throughput is {}{}",
             Setting::Cpus.amount(self.row),
-            number(self.row.replicas),
+            phrases::lower_or_higher(self.apart, PER_SECOND, &side),
             phrases::limits(&[self.apart])
         )
     }
@@ -329,15 +315,15 @@ impl<'a> WithShares<'a> {
             .interval
             .zip(self.together.ratio.interval)?;
         if shared.high >= own.low.min(1.0) {
-            return Some("These trials cannot blame a loss on shared processors.".to_owned());
+            return Some("These trials do not show that CPU contention causes a drop.".to_owned());
         }
         // Readers subtract the rounded figures.
         let [all, rest] =
             [self.together, self.apart].map(|it| ((1.0 - it.ratio.value).max(0.0) * 100.0).round());
         Some(format!(
-            "Shared processors cause an estimated {} of the {all} percentage points that {} replicas lose.",
+            "CPU contention causes an estimated {} percentage points of the {all} % drop with {} replicas.",
             all - rest,
-            number(self.row.replicas)
+            self.row.replicas
         ))
     }
 }
@@ -357,9 +343,8 @@ impl LowerBound {
         let LowerBound::Suggested { percent, replicas } = self else {
             return None;
         };
-        let replicas = number(replicas);
         Some(format!(
-            "CPU limits may understate the loss: the leader's CPU time without them suggests {percent} % for {replicas}."
+            "{UNDERSTATED}: the leader's CPU time without limits suggests {percent} % with {replicas} replicas."
         ))
     }
 }
@@ -387,14 +372,10 @@ fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
 /// Returns a clause if the replicas of the largest cluster competed for processors.
 fn busy(sizes: &[&Group<'_>]) -> Option<&'static str> {
     let text = match sizes[0].any().cpus() {
-        Some(_) => "the machine was busy, so the replicas may not have got their shares",
+        Some(_) => "the machine was busy, so the replicas may have had less CPU than their limit",
         // A user's program may not survive the stops of a share.
-        None if has_system_file(sizes[0].any()) => {
-            "the replicas shared the machine's busy processors"
-        }
-        None => {
-            "the replicas shared the machine's busy processors; --cpus 0.1 gives each its own share"
-        }
+        None if has_system_file(sizes[0].any()) => "the replicas competed for CPU",
+        None => "the replicas competed for CPU; --cpus 0.1 gives each a fixed CPU limit",
     };
     sharing::competed(sizes.last()?).then_some(text)
 }
@@ -403,10 +384,10 @@ fn busy(sizes: &[&Group<'_>]) -> Option<&'static str> {
 pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let whole = curves.get(1).and_then(|sizes| {
-        let (effect, ratios) = effect(context, sizes, false)?;
-        let how = busy(sizes).map_or("With all", |_| "When they compete for the");
+        let (effect, ratios) = effect(context, sizes)?;
+        let how = busy(sizes).map_or("", |_| ", the replicas compete for CPU");
         Some(format!(
-            "{how} processors of one machine, {effect}{}.",
+            "Without CPU limits{how}: {effect}{}.",
             phrases::limits(&ratios)
         ))
     });
@@ -418,18 +399,14 @@ pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
 }
 
 /// Compares the usual and the largest cluster with the smallest, and returns the ratios too. For open loops, it compares the median of
-/// the largest. Only the first sentence of an answer names replicas and operations.
-fn effect(
-    context: &Context<'_>,
-    sizes: &[&Group<'_>],
-    is_first: bool,
-) -> Option<(String, Vec<Difference>)> {
+/// the largest.
+fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
     let (smallest, largest) = (*sizes.first()?, *sizes.last()?);
-    let fewest = number(smallest.any().replicas);
+    let fewest = smallest.any().replicas;
     if smallest.is_open() {
         let found = difference(largest, smallest, main_op(largest), Metric::P50)?;
         let text = format!(
-            "with {} instead of {fewest}, the median response time is {}",
+            "with {} instead of {fewest}, p50 latency is {}",
             phrases::replicas(context, largest),
             phrases::latency(found),
         );
@@ -443,15 +420,12 @@ fn effect(
     {
         let found = difference(more, smallest, main_op(more), Metric::OkPerS)?;
         ratios.push(found);
-        let (who, unit) = if parts.is_empty() && is_first {
-            (phrases::replicas(context, more), PER_SECOND)
-        } else {
-            (number(more.any().replicas), "")
-        };
-        let how = phrases::throughput(found, unit, Some(&fewest));
-        parts.push(format!("{who} handle {how}"));
+        let side = format!(" with {}", more.any().replicas);
+        parts.push(phrases::lower_or_higher(found, PER_SECOND, &side));
     }
-    Some((parts.join("; "), ratios))
+    let (base, changes) = (phrases::replicas(context, smallest), parts.join(", and "));
+    let text = format!("compared with {base}, throughput is {changes}");
+    Some((text, ratios))
 }
 
 /// Pairs each group with the one that differs only in the number of replicas and has the usual
@@ -475,7 +449,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let change = format!(
             "with {} instead of {}",
             phrases::replicas(context, group),
-            number(base.any().replicas)
+            base.any().replicas
         );
         comparison(context, [group, base], &change, &[Setting::Replicas])
     });

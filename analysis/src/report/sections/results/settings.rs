@@ -17,9 +17,9 @@ use crate::report::wording::context::{Context, kind_of_trials};
 use crate::report::wording::{english, phrases};
 
 const READ_CAPTION: &str = "\
-`linearizable`: the leader confirms with a round of heartbeats that it still leads; all waiting \
-reads share one round. `lease`: the leader relies on its lease and needs no round. `local`: the \
-replica answers at once, so the answer may be old.";
+`linearizable`: the leader confirms its leadership with one round of heartbeats for all waiting \
+reads (ReadIndex). `lease`: the leader relies on its lease instead. `local`: any \
+replica responds from its own state, which may be stale.";
 
 /// The maximum number of settings that may differ at once. Reads that need no leader are usually
 /// sent to any replica, so two settings change together.
@@ -76,15 +76,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("workload", "workload"),
         Column::text("op", "op"),
-        Column::text("system", "before"),
+        Column::text("system", "baseline"),
         Column::text("change", "change"),
     ];
     let pairs = pairs(context);
     let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
     let columns = [&columns[..], &RATIO_COLUMNS].concat();
     let caption = format!(
-        "The results with the changed setting divided by those without the change. The 95 % intervals come from {}. Open \
-         loops have a given rate, so only their response times are compared.",
+        "Ratios of the results with and without the change, with 95 % CIs from {}. Open \
+         loops have a fixed rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
     let mut table = context.table(TableId::Settings, &caption, &groups, &columns);
@@ -118,7 +118,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         Column::text("consistency", "reads"),
         Column::text("targets", "targets"),
         Column::number("typical_per_s", "throughput", "ops/s"),
-        Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
+        Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
         Column::number("p50_ms", "p50", "ms"),
         Column::number("p99_ms", "p99", "ms"),
         Column::text("trials", "trials"),
@@ -169,12 +169,14 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
         let not_synced = twin_without_syncs(context, usual)?;
         let found = difference(not_synced, usual, phrases::main_op(usual), Metric::OkPerS)?;
         let text = format!(
-            "Without syncs, {} {}",
-            phrases::with_verb(context, usual, "handle"),
-            phrases::operations(found)
+            "Without fsync, throughput is {}",
+            phrases::lower_or_higher(found, phrases::PER_SECOND, "")
         );
-        let mut common = phrases::load(context, usual, &[]);
-        common.insert(0, phrases::mix(context, usual));
+        let mut common = vec![
+            usual.any().workload.clone(),
+            phrases::replicas(context, usual),
+        ];
+        common.extend(phrases::load(context, usual, &[]));
         Some(phrases::ended_comparison(&text, &common, &[found]))
     })
 }

@@ -11,28 +11,28 @@ use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{
-    self, PER_SECOND, ended_comparison, ended_with_load, main_op, mix, plural, share_of_sends,
+    self, PER_SECOND, ended_comparison, ended_with_load, main_op, mix, share_of_sends,
 };
 
 /// The maximum number of workloads in one sentence.
 const MAX_WORKLOADS: usize = 2;
 
 const CAPTION: &str = "\
-All successful operations divided by all measured time. *Of ceiling*: the share of what the same server \
-handles under that load without consensus. Open loops have a given rate and so no ceiling.";
+Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to `null`, the same server \
+without consensus, under the same load. Open loops have a fixed rate, and so no ceiling.";
 
 const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
     Column::text("op", "op"),
     Column::text("system", "system"),
     Column::number("typical_per_s", "throughput", "ops/s").also("pooled_per_s"),
-    Column::interval("typical_95_per_s", "95 % interval", "ops/s"),
-    Column::interval("trials_per_s", "least–greatest", "ops/s").page_only(),
+    Column::interval("typical_95_per_s", "95 % CI", "ops/s"),
+    Column::interval("trials_per_s", "min–max", "ops/s").page_only(),
     Column::number("of_null", "of ceiling", ""),
-    Column::interval("of_null_95", "95 % interval", ""),
+    Column::interval("of_null_95", "95 % CI", ""),
     Column::text("trials", "trials"),
     Column::text("audit", "audit").page_only(),
-    Column::text("of_null_from", "of ceiling from").page_only(),
+    Column::text("of_null_from", "of ceiling, computed from").page_only(),
 ];
 
 /// Throughput by workload, operation and system.
@@ -73,7 +73,7 @@ pub(crate) fn share_of_ceiling(
     difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
 }
 
-/// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 against 20,000 in 5 shared
+/// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 vs 20,000 in 5 paired
 /// trials)`.
 pub(crate) fn own_figures(share: Difference) -> String {
     let figures = format!(" ({})", cells::figures(share));
@@ -97,12 +97,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut groups = similar_closed(context);
     let first = *groups.first()?;
     groups.truncate(MAX_WORKLOADS);
-    let mixes: Vec<String> = groups.iter().map(|group| mix(context, group)).collect();
-    let name = |nth: usize| match mixes.iter().filter(|mix| **mix == mixes[nth]).count() {
-        1 => &mixes[nth],
-        // Workloads with the same mix of operations are distinguished by their names.
-        _ => &groups[nth].any().workload,
-    };
+    let name = |nth: usize| &groups[nth].any().workload;
     let rate = |group: &Group<'_>| group.throughput(main_op(group)).map(rounded);
     let parts = groups.iter().enumerate().filter_map(|(nth, group)| {
         let unit = if nth == 0 { PER_SECOND } else { "" };
@@ -116,7 +111,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     Some(match transports::on_socket(context, first).and_then(rate) {
         None => ended_with_load(context, &text, first, &[]),
         Some(rate) => format!(
-            "{} On a WebSocket, as many clients get {rate} ({}).",
+            "{} Over WebSocket, throughput is {rate} ({}).",
             ended_with_load(context, &format!("over HTTP, {text}"), first, &[]),
             name(0)
         ),
@@ -133,11 +128,11 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     let [of_reads, of_sends] = [reads, sends].map(|group| mix(context, group));
     let found = difference(reads, sends, ALL, Metric::OkPerS).filter(|_| of_reads != of_sends)?;
     let text = format!(
-        "With {of_reads} instead of {of_sends}, {} {}",
-        phrases::with_verb(context, reads, "handle"),
-        phrases::operations(found)
+        "With {of_reads} instead of {of_sends}, throughput is {}",
+        phrases::lower_or_higher(found, PER_SECOND, "")
     );
-    let load = phrases::load(context, reads, &[]);
+    let mut load = phrases::load(context, reads, &[]);
+    load.insert(0, phrases::replicas(context, reads));
     Some(ended_comparison(&text, &load, &[found]))
 }
 
@@ -158,11 +153,10 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
         )
     });
     Some(Text::plain(format!(
-        "In {}, {} {} {} a second{}.{share}",
+        "In {}, {} {}{PER_SECOND}{}.{share}",
         group.any().workload,
         phrases::with_verb(context, group, "handle"),
         rounded(group.throughput(op)?),
-        plural(op),
         phrases::with_clause(&phrases::load(context, group, &[])),
     )))
 }

@@ -114,7 +114,7 @@ fn peak(context: &Context<'_>, peak: &Peak<'_>) -> String {
             .filter(|_| behind.len() > 1)
             .map(|rates| format!(", from {} ops/s offered", sig3(rates.min)));
         match behind.len() {
-            0 => "; the offered load sets this, not the capacity".to_owned(),
+            0 => "; limited by the offered load, not by capacity".to_owned(),
             _ => format!(
                 "; the cluster falls behind with {}{}",
                 described(&behind),
@@ -122,24 +122,21 @@ fn peak(context: &Context<'_>, peak: &Peak<'_>) -> String {
             ),
         }
     } else if peak.throughput.interval.is_none() {
-        "; its lead is untested".to_owned()
+        "; too few trials for a CI".to_owned()
     } else {
-        let ties = format!("; not significantly less with {}", described(&peak.ties));
+        let ties = format!("; not significantly lower with {}", described(&peak.ties));
         text_if(!peak.ties.is_empty(), ties)
     };
     let offered = group.any().target_rate_per_s;
     let is_above = offered.is_some_and(|rate| peak.throughput.value > rate * (1.0 + NOISE));
     let place = with_clause(&names(group, &keys))
-        + &text_if(is_above, " (arrivals vary around the set rate)");
+        + &text_if(is_above, " (arrivals vary around the target rate)");
     // A configuration without a result may be the fastest, or the largest effect of all.
     let mut invalid = peak.among.clone();
     invalid.retain(|other| other.counted.is_empty());
     let lack = text_if(
         !invalid.is_empty(),
-        format!(
-            " The findings lack a valid result with {}.",
-            described(&invalid)
-        ),
+        format!(" There is no valid run with {}.", described(&invalid)),
     );
     format!(
         "{} ops/s{place}{remark}.{lack}",

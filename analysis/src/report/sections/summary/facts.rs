@@ -24,15 +24,17 @@ use crate::stats::MIN_TRIALS;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Display)]
 pub(crate) enum Label {
     Load,
+    #[strum(to_string = "fsync")]
     Syncs,
     Trials,
     Clusters,
     Ceiling,
+    #[strum(to_string = "Delivery")]
     Seen,
     Noise,
     #[strum(to_string = "p99")]
     P99,
-    #[strum(to_string = "Left out")]
+    #[strum(to_string = "Omitted")]
     LeftOut,
     /// What the tests under faults do not show.
     Gaps,
@@ -58,10 +60,10 @@ impl Fact {
     }
 }
 
-const CEILING: &str = "the same HTTP server without consensus and log";
+const CEILING: &str = "throughput of the same HTTP server without consensus and log";
 
 const SEEN: &str =
-    "from a send until a member has the message; the other times are those of single requests";
+    "time from a send until a room member receives it; other latencies are per request";
 
 /// Explains the table, and names the settings that it has no columns for.
 pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
@@ -69,13 +71,12 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let columns: Vec<Setting> = settings.map(|it| it.setting).collect();
     let has_seen = rows.iter().any(|row| row.seen_p50 != LatencyUs::None);
-    let hidden =
-        Hidden::of(context).map(|it| format!("from this table, {it}; the full report has them"));
+    let hidden = Hidden::of(context).map(|it| format!("{it}; see the full report"));
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
-        .map(|it| format!("reused within a trial, after {it} s of load; runs with faults or elections had cold ones"));
+        .map(|it| format!("reused within a trial, after a warm-up of {it} s; runs with faults or elections used fresh clusters"));
     let all = [
         (Label::Load, load(context, &groups, &columns)),
         (Label::Syncs, syncs(&groups)),
@@ -99,7 +100,7 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
     parts.into_iter().reduce(|all, next| all + "; " + &next)
 }
 
-/// For example `64 clients, 128-byte messages, synced by a majority (chat: 90-byte messages)`.
+/// For example `64 clients, 128-byte messages, fsync on a majority (chat: 90-byte messages)`.
 fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
     // The rate of an open loop is in its row.
     let said = [columns, &[Setting::Rate]].concat();
@@ -114,7 +115,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
     usual.extend(defaults(context, groups, columns));
     // The costs of replicas then also have a row with shares.
     if replicas::curves(context).len() > 1 && groups.iter().all(|it| it.any().cpus().is_none()) {
-        usual.push("on the whole machine".to_owned());
+        usual.push("no CPU limit".to_owned());
     }
     match (usual.is_empty(), clauses(exceptions)) {
         (true, exceptions) => exceptions,
@@ -132,8 +133,8 @@ fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -
             // Telegraft cannot make a user's own program sync. `syncs` reports what the program was seen to do.
             Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
             Setting::Durability => match row.durability.known()? {
-                LogStorage::Fsync => Some("synced by a majority".to_owned()),
-                LogStorage::Tmpfs => Some("kept in memory".to_owned()),
+                LogStorage::Fsync => Some("fsync on a majority".to_owned()),
+                LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
                 LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
             },
             _ => setting.of(row).map(|_| setting.phrase(row)),
@@ -183,25 +184,25 @@ fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
     }
 }
 
-/// For example `before the answer: telegraft yes, mine no`. Returns `None` without a system file.
+/// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system file.
 fn syncs(groups: &[&Group<'_>]) -> Option<String> {
     let stores = groups.iter().filter(|group| !group.is_baseline());
     let systems = grouped_by(stores, |group| &group.any().system);
     let each = Vec::from_iter(systems.iter().map(|own| {
         let found = distinct(own.iter().map(|group| synced(group)));
         let rows = text_if(found.len() > 1, " (by configuration)");
-        format!("{} {}{rows}", own[0].any().system, found.join(" or "))
+        format!("{}: {}{rows}", own[0].any().system, found.join(" or "))
     }));
     let has_file = groups.iter().any(|group| has_system_file(group.any()));
-    has_file.then(|| format!("before the answer: {}", each.join(", ")))
+    has_file.then(|| format!("before the response? {}", each.join(", ")))
 }
 
-/// For example `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % intervals`.
+/// For example `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % confidence intervals (CI)`.
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
     let intervals = if groups.iter().any(|it| it.counted.len() >= MIN_TRIALS) {
-        "ranges are 95 % intervals".to_owned()
+        "ranges are 95 % confidence intervals (CI)".to_owned()
     } else {
-        format!("intervals need {MIN_TRIALS} trials")
+        format!("confidence intervals need {MIN_TRIALS} trials")
     };
     let parts = [trials::in_short(groups)?, intervals];
     clauses(parts.into_iter().chain(first_limit(groups)))
@@ -220,17 +221,17 @@ fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
     if by_time > 0 {
         let runs = counted(by_time, "run");
         return Some(format!(
-            "the time ended {runs} before the count was reached"
+            "{runs} reached the time limit before the operation limit"
         ));
     }
-    (by_count > 0).then(|| format!("the count ended each run{which}"))
+    (by_count > 0).then(|| format!("the operation limit ended each run{which}"))
 }
 
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let share = |it: &&Group<'_>| share_of_ceiling(it, phrases::main_op(it), context);
     let shares = Vec::from_iter(groups.iter().filter_map(share));
     let has_own = shares.iter().any(|it| it.has_own_figures);
-    let paired = text_if(has_own, "; shares of it come from paired trials only");
+    let paired = text_if(has_own, "; percentages use paired trials only");
     (!shares.is_empty()).then(|| format!("{CEILING}{paired}"))
 }
 

@@ -263,9 +263,9 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let names = settings.map(|it| it.setting.names());
     columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
-        Column::number("seen_p50_ms", "seen p50", "ms"),
-        Column::number("ops_per_s", "operations/s", ""),
-        Column::interval("ops_per_s_95", "95 % interval", ""),
+        Column::number("seen_p50_ms", "delivery p50", "ms"),
+        Column::number("ops_per_s", "ops/s", ""),
+        Column::interval("ops_per_s_95", "95 % CI", ""),
         Column::number("of_ceiling_percent", "of ceiling", "%"),
     ]);
     let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);

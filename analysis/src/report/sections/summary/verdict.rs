@@ -91,7 +91,7 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
         return (None, text);
     }
     if audited == 0 {
-        let text = "No run was audited, so it is unknown what the replicas hold.";
+        let text = "No run was audited, so consistency is unknown.";
         return (None, format!("{MARK} {text}"));
     }
     let has_only_leader = |run: &Run| {
@@ -114,7 +114,7 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     let skipped = clusters().count() - audited;
     let skipped = match skipped {
         0 => String::new(),
-        1 => " One run was not audited.".to_owned(),
+        1 => " 1 run was not audited.".to_owned(),
         n => format!(" {n} runs were not audited."),
     };
     let text = format!("Consistent: {replicas} kept every acknowledged message ({runs}).{skipped}");
