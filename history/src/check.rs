@@ -103,8 +103,8 @@ impl<'a> Loading<'a> {
             None | Some(End::Whole) => Ok(()),
             Some(End::Torn) => {
                 self.loader.note(format!(
-                    "The last line, {line}, is torn: it is passed over, and what was open then has \
-                     an unknown outcome."
+                    "The last line, {line}, is truncated and was skipped. Operations still in flight have an \
+                     unknown outcome."
                 ));
                 Ok(())
             }

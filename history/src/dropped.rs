@@ -43,7 +43,7 @@ fn describe_skip(store: &Store, skip: &Skip) -> String {
         ),
         None => format!("log index {}", skip.through),
     };
-    format!("An answer says that the messages up to {end} are dropped")
+    format!("A response says that the messages up to {end} are dropped")
 }
 
 /// What the history reveals about the number of messages in a part of the log. Where sends with an
@@ -92,7 +92,7 @@ impl<'a> LogBounds<'a> {
         if skip.applied_index.is_none() && !(1..skip.through).contains(&skip.after) {
             return found.add(Rule::NotAPrefix, &skip.lines, || {
                 let (claim, after) = (describe_skip(store, skip), skip.after);
-                format!("{claim}. That is not a reason to refuse a read after {after}.")
+                format!("{claim}. That is not a reason to reject a read after {after}.")
             });
         }
         let applied = skip.applied_index.unwrap_or_else(|| {

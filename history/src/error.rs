@@ -36,7 +36,7 @@ pub enum HistoryError {
         line: usize,
     },
     /// The file is too large.
-    #[error("{} has more than {} GiB, the most that is read of {of}", .path.display(), most >> 30)]
+    #[error("{} has more than {} GiB, the limit for {of}", .path.display(), most >> 30)]
     TooLarge {
         /// The file.
         path: PathBuf,
@@ -88,13 +88,13 @@ pub enum LineError {
         field: &'static str,
     },
     /// The field `f` names no operation.
-    #[error("no operation is called {0:?}")]
+    #[error("unknown operation {0:?}")]
     UnknownOperation(String),
     /// The field `type` has an unknown value.
-    #[error("the type {0:?} is not known")]
+    #[error("unknown type {0:?}")]
     UnknownType(String),
     /// A process with a name records an unknown event.
-    #[error("process {process:?} records {kind:?} {f:?}: not known")]
+    #[error("process {process:?} has an unknown event: {kind:?} {f:?}")]
     UnknownEvent {
         /// The process.
         process: String,
@@ -104,7 +104,7 @@ pub enum LineError {
         f: String,
     },
     /// The values of a page have the wrong number of elements.
-    #[error("the values of {kind} answers are {form}")]
+    #[error("the values of {kind} responses must be {form}")]
     WrongPage {
         /// The operation that was answered.
         kind: Kind,
@@ -112,10 +112,10 @@ pub enum LineError {
         form: &'static str,
     },
     /// The limit of a page is out of range.
-    #[error("a limit is at least 1 and below 2^32, not {0}")]
+    #[error("a limit must be at least 1 and below 2^32, not {0}")]
     WrongLimit(u64),
     /// A number is so large that sums could overflow.
-    #[error("{0} is too large: the numbers of a history are below 2^62")]
+    #[error("{0} is too large: numbers must be below 2^62")]
     NumberTooLarge(u64),
     /// The line is empty, but not at the end of the file.
     #[error("this line is empty, and others follow it")]
@@ -163,19 +163,19 @@ pub enum Conflict {
         from_ns: u64,
     },
     /// The process should have ended with an unknown outcome.
-    #[error("process {process} goes on after an operation with an unknown outcome")]
+    #[error("process {process} continues after an operation with an unknown outcome")]
     ProcessEnded {
         /// The process.
         process: u64,
     },
     /// The process has an operation open already.
-    #[error("process {process} begins an operation with another one open")]
+    #[error("process {process} invokes an operation while another is in flight")]
     Busy {
         /// The process.
         process: u64,
     },
     /// The process has no operation that could be answered.
-    #[error("process {process} has no operation open")]
+    #[error("process {process} has no operation in flight")]
     NothingOpen {
         /// The process.
         process: u64,
@@ -187,7 +187,7 @@ pub enum Conflict {
         line: u32,
     },
     /// The answer belongs to another kind of operation.
-    #[error("a {answered} is answered, but a {open} is open")]
+    #[error("{answered} response to a pending {open}")]
     WrongKind {
         /// The kind of the answer.
         answered: Kind,
@@ -195,10 +195,10 @@ pub enum Conflict {
         open: Kind,
     },
     /// The answer has another id than the send.
-    #[error("another id is answered than the one that was sent")]
+    #[error("the response's id differs from the request's")]
     WrongId,
     /// The answer has another room than the request.
-    #[error("another room is answered than {room}")]
+    #[error("the response is not for room {room}")]
     WrongRoom {
         /// The room of the request.
         room: u64,

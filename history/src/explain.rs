@@ -39,7 +39,7 @@ pub(crate) fn explain(
         if let Some(line) = fault_before(store, &raw.lines) {
             let fault = describe(store, line, read_line(store, source, line)?);
             let at = milliseconds(fault.at_ns);
-            text += &format!("\n  The last fault before: at {at} ms, {}", fault.text);
+            text += &format!("\n  The preceding fault: at {at} ms, {}", fault.text);
         }
         text += &format!("\n  The rule: {}", raw.rule.sentence());
         if let Some(mistake) = mistake {
@@ -113,7 +113,7 @@ fn describe(store: &Store, number: u32, (line, extras): (Line, Extras)) -> Excer
             if let Owner::Send(send) = store.owner(number)
                 && store.sends[send as usize].complete == NONE
             {
-                text.push_str("; no answer is recorded");
+                text.push_str("; no response is recorded");
             }
             (Some(process), EventType::Invoke, text)
         }
@@ -172,7 +172,7 @@ fn describe(store: &Store, number: u32, (line, extras): (Line, Extras)) -> Excer
 fn describe_op(op: &Op) -> String {
     let on = |replica: u64| match replica {
         0 => String::new(),
-        replica => format!(" of replica {replica}"),
+        replica => format!(" at replica {replica}"),
     };
     match op {
         Op::Send { room, id } => format!("sends {id:?} to room {room}"),
@@ -185,11 +185,11 @@ fn describe_op(op: &Op) -> String {
             min_index,
         } => {
             let mut text = format!(
-                "asks for room {room} after {after}, at most {limit}, {consistency}{}",
+                "reads room {room} after {after}, limit {limit}, {consistency}{}",
                 on(*replica)
             );
             if *min_index > 0 {
-                text.push_str(&format!(", from log index {min_index} on"));
+                text.push_str(&format!(", min_index {min_index}"));
             }
             text
         }
@@ -200,8 +200,7 @@ fn describe_op(op: &Op) -> String {
             consistency,
             replica,
         } => format!(
-            "asks for the inbox of user {user} from cursor {after}, at most {limit}, \
-             {consistency}{}",
+            "reads the inbox of user {user} from cursor {after}, limit {limit}, {consistency}{}",
             on(*replica)
         ),
     }
@@ -232,8 +231,8 @@ fn describe_completion(completion: &Completion) -> String {
                 list(values)
             )
         }
-        Completion::Fail => "fails: it surely did not happen".to_owned(),
-        Completion::Unknown => "gives up: nobody knows what came of it".to_owned(),
+        Completion::Fail => "fails: it had no effect".to_owned(),
+        Completion::Unknown => "gives up: outcome unknown".to_owned(),
     }
 }
 

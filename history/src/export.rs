@@ -50,8 +50,7 @@ impl fmt::Display for Exported {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{} appends and {} reads are exported; left out are {} local reads, {} pages that are \
-             not whole, {} inboxes",
+            "{} appends and {} reads are exported; omitted: {} local reads, {} partial pages, {} inboxes",
             self.appends, self.reads, self.local_reads, self.pages, self.inboxes
         )
     }

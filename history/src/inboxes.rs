@@ -46,7 +46,7 @@ fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Found) {
     } = *inbox;
     if count > limit {
         found.add(Rule::PageLong, &[inbox.complete], || {
-            format!("The inbox of user {user} shows {count} messages, of at most {limit}.")
+            format!("The inbox of user {user} shows {count} messages, but its limit is {limit}.")
         });
     }
     if cursor < after {
@@ -180,8 +180,7 @@ fn check_completeness(
         if let Some((seq, slot)) = missing {
             found.add(Rule::InboxMissing, &[slot.line, inbox.complete], || {
                 format!(
-                    "The inbox of user {} from cursor {} to {} passes over seq {seq} of room {}, at \
-                     log index {}.",
+                    "The inbox of user {} from cursor {} to {} skips seq {seq} of room {}, at log index {}.",
                     user.name,
                     inbox.after,
                     inbox.end(),

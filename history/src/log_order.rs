@@ -28,8 +28,8 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
                 } else if slot.log_index - index < seq - before {
                     found.add(Rule::OrderConflict, &lines, || {
                         format!(
-                            "In room {name}, seq {before} is at log index {index} and seq {seq} at \
-                             {}: the messages between them have no place in the log.",
+                            "In room {name}, seq {before} is at log index {index} and seq {seq} at {}: the \
+                             messages between them do not fit in the log.",
                             slot.log_index
                         )
                     });

@@ -39,43 +39,43 @@ impl Mistake {
     pub(crate) fn sentence(self) -> &'static str {
         match self {
             Mistake::CutOffLeaderReads => {
-                "A leader that was cut off answered alone. It must hear from a majority first (Raft paper, §8)."
+                "A partitioned leader served a read. It must hear from a majority first (Raft paper, §8)."
             }
             Mistake::FollowerReads => {
-                "A follower answered from its own state. It must refuse, or ask the leader (Raft paper, §8)."
+                "A follower served a read from its own state. It must reject the read, or ask the leader (Raft paper, §8)."
             }
             Mistake::NewLeaderReads => {
-                "A new leader answered too soon. It must apply an entry of its own term first (Raft paper, §8)."
+                "A new leader served a read too soon. It must apply an entry of its own term first (Raft paper, §8)."
             }
             Mistake::ReadBeforeApply => {
-                "A replica answered before it had applied all committed entries. It must wait for them (Raft paper, §8)."
+                "A replica served a read before it had applied all committed entries. It must wait for them (Raft paper, §8)."
             }
             Mistake::UnconfirmedRead => {
-                "A replica answered from an old state. A leader must hear from a majority first (Raft paper, §8)."
+                "A replica served a read from stale state. A leader must hear from a majority first (Raft paper, §8)."
             }
             Mistake::EarlyAcknowledgement => {
                 "A leader acknowledged a send before a majority had it: it did not wait for the commit, or its matchIndex was wrong. Or a later leader or an old message removed the entry (Raft paper, §5.3 and §5.4)."
             }
             Mistake::OutdatedLeader => {
-                "A replica that lacked committed entries led. Voters did not compare the logs by their last terms, a term or vote was not stored, too few votes counted, or a follower accepted an old term (Raft paper, §5.1, §5.2 and §5.4.1)."
+                "A replica that lacked committed entries became leader. Voters did not compare the logs by their last terms, a term or vote was not persisted, too few votes counted, or a follower accepted an old term (Raft paper, §5.1, §5.2 and §5.4.1)."
             }
             Mistake::NotStored => {
-                "Replicas forgot entries in a restart. They must store term, vote and log before they answer (Raft paper, Figure 2)."
+                "Replicas lost entries in a restart. They must persist term, vote and log before they respond (Raft paper, Figure 2)."
             }
             Mistake::Replayed => {
                 "A restarted replica applied its log on top of a saved state. It must save the applied index with that state (Raft paper, §7)."
             }
             Mistake::AppliedTwice => {
-                "One send was applied twice. A replica may repeat a write only with a key that it remembers (Raft paper, §8)."
+                "One send was applied twice. A replica may retry a write only with an idempotency key that it remembers (Raft paper, §8)."
             }
             Mistake::Diverged => {
                 "Replicas applied different entries. One skipped an entry, applied it differently, or applied an uncommitted one. Or committed entries were overwritten, after a wrong vote or a wrong check of prevLogTerm (Raft paper, §5.3 and §5.4)."
             }
             Mistake::WrongRefusal => {
-                "A leader refused a send whose entry was in its log. The next leader may commit it, so the outcome is unknown: answer 500 (Raft paper, §5.4.2)."
+                "A leader rejected a send whose entry was in its log. The next leader may commit it, so the outcome is unknown: return 500 (Raft paper, §5.4.2)."
             }
             Mistake::WrongIndex => {
-                "An answer has a guessed index. It must come from the state machine, with the entry or the page (Raft paper, §5.3)."
+                "A response has a guessed index. It must come from the state machine, with the entry or the page (Raft paper, §5.3)."
             }
         }
     }

@@ -20,7 +20,7 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Foun
         found.wrong_reads.insert(irregular.read);
         found.add(irregular.rule, &[read.complete], || {
             let room = store.rooms[read.room as usize];
-            format!("{} It is of room {room}.", irregular.why)
+            format!("{} The page is from room {room}.", irregular.why)
         });
     }
     for read in &store.reads {
@@ -46,7 +46,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
             found.wrong_reads.insert(number);
             found.add(Rule::AppliedIndex, &[read.complete], || {
                 format!(
-                    "A read asks for log index {} at least, and is answered at {}.",
+                    "A read with min_index {} is served at applied index {}.",
                     read.min_index, read.applied_index
                 )
             });
@@ -171,9 +171,9 @@ fn report_missing(store: &Store, places: &Places, found: &mut Found, missing: &[
                     .filter(|slot| slot.log_index > 0)
                     .count();
                 format!(
-                    "A message was acknowledged at seq {seq} of room {name}, and in the end it is \
-                     gone: {} that was asked for afterwards misses it. ({more} acknowledged \
-                     messages are above seq {}, where that read ends.)",
+                    "A message was acknowledged at seq {seq} of room {name}, but is lost: {} that began \
+                     afterwards misses it. ({more} acknowledged messages are above seq {}, where that read \
+                     ends.)",
                     read_name(page.consistency),
                     page.last()
                 )

@@ -187,7 +187,7 @@ impl Places {
             let first = slots[at as usize - 1].line;
             let sent = store.sends[store.sent_by[message as usize] as usize].invoke;
             found.add_once(Rule::Duplicate, message, &[sent, first, line], || {
-                format!("A message has two places in room {name}: seq {at} and seq {seq}.")
+                format!("A message appears twice in room {name}: seq {at} and seq {seq}.")
             });
             return false;
         }
@@ -198,8 +198,8 @@ impl Places {
         let Some(slot) = slot else {
             found.add_once(Rule::Gap, message, &[line], || {
                 format!(
-                    "Seq {seq} of room {name} is there, but the history has no more than {sends} \
-                     sends to it: seqs count from 1 without gaps."
+                    "Seq {seq} of room {name} exists, but the history has at most {sends} sends to it: seqs \
+                     count from 1 without gaps."
                 )
             });
             return false;
@@ -276,7 +276,7 @@ fn may_show(
     let sent_by = store.sent_by[message as usize];
     if sent_by == NONE {
         found.add_once(Rule::Phantom, message, &[complete], || {
-            format!("A page shows a message in room {name} that nobody ever sent.")
+            format!("A page shows a message in room {name} that was never sent.")
         });
         return false;
     }
@@ -293,13 +293,13 @@ fn may_show(
             Rule::FailedAppeared,
             message,
             &[send.invoke, complete],
-            || format!("A page of room {name} shows a message whose send surely failed."),
+            || format!("A page of room {name} shows a message whose send definitely failed."),
         );
         return false;
     }
     if store.clock.before(complete, send.invoke) {
         found.add_once(Rule::FutureRead, message, &[invoke, send.invoke], || {
-            format!("A page of room {name} shows a message that was sent after it was answered.")
+            format!("A page of room {name} shows a message that was sent after the read returned.")
         });
         return false;
     }

@@ -68,11 +68,11 @@ impl Rule {
     /// What the rule demands, in one sentence.
     pub fn sentence(self) -> &'static str {
         match self {
-            Rule::Lost => "An acknowledged message stays, whatever fails afterwards.",
+            Rule::Lost => "An acknowledged message is never lost.",
             Rule::Duplicate => "One send adds one message at most.",
             Rule::Gap => "The seqs of a room count from 1 without gaps.",
             Rule::OrderConflict => {
-                "Each seq of a room and each log index belongs to one message for ever, and both have the same order."
+                "Each seq of a room and each log index belongs to one message forever, and both have the same order."
             }
             Rule::RealTimeOrder => {
                 "A message comes after all messages that were acknowledged before it was sent."
@@ -82,14 +82,14 @@ impl Rule {
             }
             Rule::FutureRead => "A read shows only messages that were sent before it ended.",
             Rule::BackwardsRead => {
-                "A read shows no older state than an earlier linearizable read, or than an earlier answer of the same process."
+                "A read shows no older state than an earlier linearizable read, or than an earlier response from the same process."
             }
             Rule::NotAPrefix => {
                 "A page has the messages after the requested seq, in order and without gaps."
             }
             Rule::Phantom => "A room has only messages that were sent to it, with their texts.",
             Rule::FailedAppeared => {
-                "A send that was refused, for example with 503, never takes effect."
+                "A send that was rejected, for example with 503, never takes effect."
             }
             Rule::PageShort => "A page below its limit has all messages up to its applied index.",
             Rule::PageLong => "A page has at most as many messages as its limit.",

@@ -78,7 +78,7 @@ pub(crate) fn open(
     let mut decoded = decoder.take(MAX_WHOLE_BYTES + 1);
     decoded.read_to_end(&mut bytes).map_err(unreadable)?;
     if bytes.len() as u64 > MAX_WHOLE_BYTES {
-        let of = "a pipe, or of a file that is not plain UTF-8";
+        let of = "a pipe, or for a file that is not plain UTF-8";
         return Err(too_large(MAX_WHOLE_BYTES, of));
     }
     if has_returns_only(&bytes) {

@@ -196,8 +196,8 @@ impl Sweep<'_> {
             let Claim { log_index, line } = self.read;
             found.add_once(Rule::FutureRead, send.message, &[line, send.invoke], || {
                 format!(
-                    "Seq {seq} of room {room} is at log index {index}, but a read was answered \
-                         at applied index {log_index} before it was sent."
+                    "Seq {seq} of room {room} is at log index {index}, but a read was served at applied \
+                         index {log_index} before it was sent."
                 )
             });
         } else if self.digest.log_index >= index {
@@ -239,8 +239,8 @@ impl Sweep<'_> {
             self.found
                 .add(Rule::BackwardsRead, &[line, page.complete], || {
                     format!(
-                        "Replica {name} answers a local read at applied index {applied}, after it \
-                         had answered one at {log_index}, and was not started anew between them."
+                        "Replica {name} serves a local read at applied index {applied}, after it had served \
+                         one at {log_index}, with no restart in between."
                     )
                 });
         }
@@ -255,8 +255,8 @@ impl Sweep<'_> {
             let Claim { log_index, line } = self.sent;
             found.add(Rule::AppliedIndex, &[line, page.complete], || {
                 format!(
-                    "{} is answered at applied index {applied}, but log index {log_index} was \
-                         acknowledged before it began.",
+                    "{} is served at applied index {applied}, but log index {log_index} was acknowledged \
+                         before it began.",
                     read()
                 )
             });
@@ -264,8 +264,8 @@ impl Sweep<'_> {
             let Claim { log_index, line } = self.read;
             found.add(Rule::BackwardsRead, &[line, page.complete], || {
                 format!(
-                    "{} is answered at applied index {applied}, but another read was answered \
-                         at {log_index} before it began.",
+                    "{} is served at applied index {applied}, but another read was served at {log_index} \
+                         before it began.",
                     read()
                 )
             });
@@ -273,8 +273,8 @@ impl Sweep<'_> {
             let Claim { log_index, line } = self.digest;
             found.add(Rule::AppliedIndex, &[line, page.complete], || {
                 format!(
-                    "{} is answered at applied index {applied}, but a replica had applied log \
-                         index {log_index} before it began.",
+                    "{} is served at applied index {applied}, but a replica had applied log index \
+                         {log_index} before it began.",
                     read()
                 )
             });

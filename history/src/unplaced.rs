@@ -95,8 +95,8 @@ impl Unplaced<'_> {
                     let (line, above) = above.map_or((NONE, 0), |(slot, seq)| (slot.line, seq));
                     found.add(Rule::Gap, &[line], || {
                         format!(
-                            "Seq {seq} of room {} is missing: seq {above} is there, and no message \
-                             of unknown outcome is left that could be below it.",
+                            "Seq {seq} of room {} is missing: seq {above} exists, and no message of unknown \
+                             outcome is left that could be below it.",
                             store.rooms[number as usize]
                         )
                     });
@@ -277,8 +277,8 @@ impl Unplaced<'_> {
                 let lines = [send.invoke, node.least.line, node.greatest.line];
                 found.add(Rule::OrderConflict, &lines, || {
                     format!(
-                        "Seq {} of room {}, whose send was not acknowledged, must have a log index \
-                         from {} ({}) to {greatest} ({}), and other messages need them all.",
+                        "Seq {} of room {}, whose send was not acknowledged, must have a log index from {} \
+                         ({}) to {greatest} ({}), and other messages occupy all of these.",
                         node.seq,
                         self.store.rooms[node.room as usize],
                         node.least.index,

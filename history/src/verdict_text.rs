@@ -50,15 +50,17 @@ impl fmt::Display for Verdict {
             )?;
             match self.unknown_implied {
                 0 => writeln!(f)?,
-                implied => writeln!(f, ", and {implied} must be there that no read shows")?,
+                implied => writeln!(
+                    f,
+                    ", and {implied} must have been stored, although no read shows them"
+                )?,
             }
         }
         let staleness = &self.staleness;
         if staleness.reads > 0 {
             writeln!(
                 f,
-                "Local reads were behind by (p50/p90/p99/max): {} ms, {} messages of their room, {} \
-                 log entries",
+                "Staleness of local reads (p50/p90/p99/max): {} ms, {} messages of their room, {} log entries",
                 slashed(staleness.milliseconds),
                 slashed(staleness.messages),
                 slashed(staleness.log_entries)
@@ -81,13 +83,13 @@ impl fmt::Display for Verdict {
         if let Some(shown) = self.first_shown() {
             writeln!(
                 f,
-                "The first violation showed {:.1} s after the history began",
+                "The first violation appeared {:.1} s after the history began",
                 shown.as_secs_f64()
             )?;
         }
         match all {
             0 if !self.has_checked() => write!(f, "Nothing was checked: no operation succeeded."),
-            0 => write!(f, "Consistent: every promise was kept."),
+            0 => write!(f, "Consistent: no guarantee was violated."),
             1 => write!(f, "VIOLATED: 1 violation."),
             many => write!(f, "VIOLATED: {many} violations."),
         }

@@ -51,9 +51,9 @@ fn a_consistent_run_is_reported_as_consistent() {
     let report = report::write(&path).unwrap();
     assert!(
         answer(&report)
-            .starts_with("- Consistent, but not equal at all times: under faults, no acknowledged")
+            .starts_with("- Consistent, but replicas lag: under faults, no acknowledged")
     );
-    assert!(answer(&report).contains("A local read was up to 3.9 s behind"));
+    assert!(answer(&report).contains("Local reads were stale by up to 3.9 s"));
     assert!(
         !report.terminal.contains("was not audited"),
         "{}",
@@ -62,8 +62,8 @@ fn a_consistent_run_is_reported_as_consistent() {
     for text in [
         "telegraft stress --replicas 5 --duration 60s --seed 7",
         "telegraft check history/telegraft-5-stress-s7.jsonl",
-        "were in no stress run, or had no effect: restart, throttle, duplicate, reorder, members.",
-        "![Throughput over the seconds of a stress run.",
+        "were not injected in any stress run, or had no effect: restart, throttle, duplicate, reorder, members.",
+        "![Throughput during a stress run.",
         "15,192 linearizable and 7,596 lease reads",
     ] {
         assert!(
@@ -72,7 +72,7 @@ fn a_consistent_run_is_reported_as_consistent() {
             report.markdown
         );
     }
-    assert!(!report.markdown.contains("What was broken"));
+    assert!(!report.markdown.contains("Violated guarantees"));
     let svg = format!("plots/stress-{RUN}.svg");
     assert!(
         fs::read_to_string(path.join(svg))
@@ -86,19 +86,19 @@ fn a_consistent_run_is_reported_as_consistent() {
 fn runs_with_doubts_are_inconclusive() {
     type Change = fn(&mut StressVerdict);
     let changes: [(Change, &str); 8] = [
-        (|v| v.heal_ms = None, "not seen to heal"),
+        (|v| v.heal_ms = None, "no recovery was observed"),
         (
             |v| v.deaths.push("node 2: it is broken".to_owned()),
-            "a replica died by itself",
+            "a replica crashed unexpectedly",
         ),
         (
             |v| v.failures.push("the last reads: timeout".to_owned()),
             "the last reads: timeout",
         ),
-        (|v| v.faults = Tallies::new(), "no fault was asked for"),
+        (|v| v.faults = Tallies::new(), "no fault was requested"),
         (
             |v| v.faults.entry(FaultKind::Loss).or_default().happened = 0,
-            "asked for, and never with an effect: loss",
+            "requested faults with no observed effect: loss",
         ),
         (|v| v.check.acknowledged = 0, "no message was acknowledged"),
         (
@@ -114,7 +114,7 @@ fn runs_with_doubts_are_inconclusive() {
         let report = changed(change);
         let answer = answer(&report);
         assert!(
-            answer.starts_with("- ⚠ Inconclusive: the only stress run shows"),
+            answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
             "{answer}"
         );
         assert!(answer.contains(reason), "{reason}: {answer}");
@@ -140,7 +140,7 @@ fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
         for gap in [
             "the leader is paused",
             "whether writes are synced",
-            "1 planned fault did not begin",
+            "1 planned fault did not start",
         ] {
             assert!(text.contains(gap), "{gap} in {text}");
         }
@@ -148,7 +148,7 @@ fn the_gaps_of_a_run_reach_the_summary_and_the_paper() {
     }
     assert!(answer.contains("\\texttt{bench} shows"), "{answer}");
     for name in ["abstract", "conclusions"] {
-        assert!(generated(name).contains("have gaps"), "{name}");
+        assert!(generated(name).contains("have coverage gaps"), "{name}");
     }
 }
 
@@ -163,7 +163,7 @@ fn cuts_in_namespaces_are_counted_in_packets() {
         })
         .markdown
     };
-    let packets = "in network namespaces 1,234 packets vanished, 1 packet answered by a reset";
+    let packets = "in network namespaces 1,234 packets dropped, 1 packet rejected with a reset";
     let (counted, uncounted) = (report(true), report(false));
     assert!(counted.contains(packets), "{counted}");
     assert!(!counted.contains("could not count"), "{counted}");
@@ -188,7 +188,7 @@ fn any_violation_in_the_file_counts() {
             "{answer}"
         );
         assert!(
-            !report.markdown.contains("none of them missed"),
+            !report.markdown.contains("Each reflected every message"),
             "{}",
             report.markdown
         );
@@ -206,7 +206,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
         (b"", ".json:1: EOF while parsing"),
         (half.as_bytes(), "EOF while parsing"),
         (b"{\"schema_version\": 1}", ".json:1: missing field"),
-        (b"\xff\xfe", ".json: it is not text in UTF-8"),
+        (b"\xff\xfe", ".json: it is not valid UTF-8"),
         (
             another.as_bytes(),
             "it is the verdict of another run, \"telegraft-5-stress-s8\"",
@@ -240,7 +240,7 @@ fn unreadable_verdicts_are_reported_as_inconclusive() {
 fn inconclusive(report: &Report, expected: &str) {
     let answer = answer(report);
     assert!(
-        answer.starts_with("- ⚠ Inconclusive: the only stress run shows"),
+        answer.starts_with("- ⚠ Inconclusive: the only stress run tested less"),
         "{answer}"
     );
     let named = format!("- ⚠ verdict/{RUN}.json");
@@ -262,7 +262,7 @@ fn verdicts_without_rows_count() {
     fs::write(&runs, format!("{head}\n")).unwrap();
     let report = report::write(&path).unwrap();
     assert!(answer(&report).starts_with("- ⚠ Violated: in the only stress run"));
-    let expected = "runs.csv: telegraft-3-stress-s8 has a verdict (verdict/telegraft-3-stress-s8.json) and no row";
+    let expected = "runs.csv: telegraft-3-stress-s8 has a verdict (verdict/telegraft-3-stress-s8.json) but no row";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
 }
 
@@ -283,10 +283,10 @@ fn pictures_of_violations_are_embedded_as_images() {
     let image = "<img src=\"data:image/svg+xml,%3Csvg%20onload%3D%22alert%281%29%22%3E";
     assert!(page.contains(image), "{page}");
     assert!(!page.contains("<svg onload") && !page.contains("'\"</script>"));
-    let linked = "As a picture: `verdict/telegraft-3-stress-s8.1.svg`";
+    let linked = "Diagram: `verdict/telegraft-3-stress-s8.1.svg`";
     assert!(report.markdown.contains(linked), "{}", report.markdown);
     fs::write(&picture, [0xff; 8]).unwrap();
     let report = report::write(&path).unwrap();
-    let expected = "- ⚠ verdict/telegraft-3-stress-s8.1.svg: it is not text in UTF-8";
+    let expected = "- ⚠ verdict/telegraft-3-stress-s8.1.svg: it is not valid UTF-8";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
 }

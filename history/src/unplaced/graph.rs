@@ -9,19 +9,19 @@ use crate::store::Store;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub(super) enum Cause {
     /// There is no evidence: the bound is the least or greatest index of all.
-    #[strum(to_string = "the log's beginning")]
+    #[strum(to_string = "the start of the log")]
     Free,
     /// An acknowledged message of the same room.
-    #[strum(to_string = "as acknowledged messages of its room are where they are")]
+    #[strum(to_string = "given the acknowledged messages of its room")]
     Neighbour,
     /// A page of the room that shows the message.
-    #[strum(to_string = "as a read shows it, or what is above it")]
+    #[strum(to_string = "as a read shows it or a later message")]
     Shown,
     /// A page of the room that ends before the message.
     #[strum(to_string = "as a read ends before it")]
     NotShown,
     /// An event before the message was sent.
-    #[strum(to_string = "as it was sent after that was answered")]
+    #[strum(to_string = "as it was sent after the preceding index was observed")]
     RealTime,
     /// An inbox that shows the message.
     #[strum(to_string = "as an inbox shows it")]

@@ -37,7 +37,7 @@ fn a_torn_last_line_is_noted_and_open_operations_are_unknown() {
         assert_eq!(verdict.unknown_sends, 1);
         assert_eq!(verdict.notes.len(), 1);
         assert!(
-            verdict.notes[0].contains("line, 2, is torn"),
+            verdict.notes[0].contains("line, 2, is truncated"),
             "{:?}",
             verdict.notes
         );
@@ -90,7 +90,7 @@ fn invalid_and_contradictory_lines_are_errors_that_name_the_line() {
         (
             invoke(1, "a", 1) + &invoke(1, "b", 2),
             2,
-            "another one open",
+            "another is in flight",
         ),
         // After an unknown outcome, a client must go on as a new process.
         (
@@ -103,25 +103,25 @@ fn invalid_and_contradictory_lines_are_errors_that_name_the_line() {
             2,
             "sent before, in line 1",
         ),
-        (ok.clone(), 1, "no operation open"),
-        (invoke(1, "a", 1) + &ok + &ok, 3, "no operation open"),
+        (ok.clone(), 1, "no operation in flight"),
+        (invoke(1, "a", 1) + &ok + &ok, 3, "no operation in flight"),
         // The times of one process must not fall.
         (invoke(1, "a", 10) + &ok, 2, "goes back in time"),
         (
             invoke(1, "a", 1) + &line(r#""type":"ok","f":"read","values":[],"applied_index":1"#),
             2,
-            "a send is open",
+            "a pending send",
         ),
         (
             invoke(1, "a", 1)
                 + &line(r#""type":"ok","f":"send","value":"b","seq":1,"log_index":1"#),
             2,
-            "another id",
+            "id differs",
         ),
         (
             invoke(1, "a", 1) + &line(r#""type":"ok","f":"send","room":2,"seq":1,"log_index":1"#),
             2,
-            "another room",
+            "not for room",
         ),
         (
             invoke(1, "a", 1) + &line(r#""type":"ok","f":"send","seq":0,"log_index":1"#),

@@ -35,18 +35,18 @@ pub enum FaultError {
     #[error("cannot add a replica: {0}")]
     Add(#[source] LocalError),
     /// The system's driver cannot make a new replica a voter.
-    #[error("cannot add a replica: the system cannot change its members")]
+    #[error("cannot add a replica: the system does not support membership changes")]
     FixedMembers,
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),
     /// The fault that was due at this time needs to know the leader.
     #[error(
-        "no replica led from {0:?} until the end, so the fault at that time could not choose its target: take a longer --duration"
+        "no replica led from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
     )]
     NoLeader(Duration),
     /// A fault is for a follower.
-    #[error("a fault should hit a follower, but no follower is running")]
+    #[error("a fault targets a follower, but no follower is running")]
     NoFollower,
 }
 

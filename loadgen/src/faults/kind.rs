@@ -44,25 +44,25 @@ pub(crate) enum Which {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
 pub(crate) enum Shape {
     /// The leader is cut off from all others.
-    #[strum(to_string = "the leader alone")]
+    #[strum(to_string = "leader isolated")]
     LeaderAlone,
     /// Two parts, with the leader in the smaller one.
-    #[strum(to_string = "two parts, the leader in the smaller")]
+    #[strum(to_string = "leader on the smaller side")]
     LeaderInMinority,
     /// Two parts, with the leader in the larger one.
-    #[strum(to_string = "two parts, the leader in the larger")]
+    #[strum(to_string = "leader on the larger side")]
     LeaderInMajority,
     /// Each replica reaches two neighbours: it is in a majority, but no two replicas in the same one.
     #[strum(to_string = "a ring")]
     Ring,
     /// Two parts, and one replica that reaches both.
-    #[strum(to_string = "two parts with a bridge")]
+    #[strum(to_string = "two sides with a bridge")]
     Bridge,
     /// The leader receives frames, but those that it sends are lost.
-    #[strum(to_string = "one way, nobody hears the leader")]
+    #[strum(to_string = "one-way, leader cannot send")]
     LeaderUnheard,
     /// The leader's frames arrive, but it receives none.
-    #[strum(to_string = "one way, the leader hears nobody")]
+    #[strum(to_string = "one-way, leader cannot receive")]
     LeaderDeaf,
     /// The link between the leader and one follower is cut. Both reach all others.
     #[strum(to_string = "one of the leader's links")]
@@ -76,7 +76,7 @@ pub(crate) enum Style {
     #[strum(to_string = "connections reset")]
     Reset,
     /// Frames are dropped without notice.
-    #[strum(to_string = "in silence")]
+    #[strum(to_string = "silent drop")]
     Silent,
 }
 

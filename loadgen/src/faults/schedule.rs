@@ -98,7 +98,7 @@ fn whole_seconds(time: Duration) -> Duration {
 /// A run is too short for each kind of fault to happen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a run of {} is too short for each of {} to happen: it takes {} at least",
+    "a run of {} is too short to inject each of {}: it needs at least {}",
     duration_text(*duration),
     names(kinds),
     duration_text(whole_seconds(*shortest))
@@ -438,6 +438,6 @@ impl fmt::Display for Schedule {
             writeln!(f, "{fault}")?;
         }
         let over = self.duration.as_secs_f64();
-        write!(f, "{over:9.3} s  everything is healed")
+        write!(f, "{over:9.3} s  all faults are healed")
     }
 }

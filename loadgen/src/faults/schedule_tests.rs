@@ -212,7 +212,9 @@ fn making_partitions_silent_changes_nothing_else() {
     let mut silent = drawn.clone();
     silent.cut_in_silence();
     assert!(reset(&drawn) > 0 && reset(&silent) == 0, "{drawn}");
-    let text = drawn.to_string().replace("connections reset", "in silence");
+    let text = drawn
+        .to_string()
+        .replace("connections reset", "silent drop");
     assert_eq!(silent.to_string(), text);
 }
 
@@ -225,5 +227,5 @@ fn a_schedule_is_printed_as_one_line_for_each_fault() {
         "{text}"
     );
     assert_eq!(text.lines().count(), schedule.faults.len() + 1, "{text}");
-    assert!(text.ends_with("20.000 s  everything is healed"), "{text}");
+    assert!(text.ends_with("20.000 s  all faults are healed"), "{text}");
 }

@@ -241,9 +241,9 @@ impl<'a> Cluster<'a> {
                         replica: replica as u64 + 1,
                         what: Wrong::RisingTerms { first, last },
                     },
-                    None => {
-                        exchange.wrong(format_args!("200 {STATUS}, in one of {STATUS_TRIES} tries"))
-                    }
+                    None => exchange.wrong(format_args!(
+                        "200 {STATUS}, in one of {STATUS_TRIES} attempts"
+                    )),
                 });
             }
             if is_starting && Instant::now() < deadline {

@@ -108,11 +108,11 @@ impl Exchange {
             Ok((head, body)) => format!("{} {}", head.status.as_u16(), excerpt(body)),
             Err(Trouble::Refused) => "none: the connection was refused".to_owned(),
             Err(Trouble::Timeout) => format!(
-                "none within {} s. The replica may wait for a lock or a commit. Or its answer lacks Content-Length, or it serves \
-                 only one connection at a time",
+                "none within {} s. The replica may wait for a lock or a commit. Or its response lacks \
+                 Content-Length, or it serves only one connection at a time",
                 ATTEMPT_LIMIT.as_secs()
             ),
-            Err(_) => "none: the connection was closed, or what came was not HTTP".to_owned(),
+            Err(_) => "none: the connection was closed, or the response was not HTTP".to_owned(),
         };
         Mistake {
             replica: self.replica,

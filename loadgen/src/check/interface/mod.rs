@@ -115,7 +115,7 @@ pub struct Mistake {
 
 #[derive(Debug, thiserror::Error)]
 enum Wrong {
-    #[error("has ended ({0}). It must stay in the foreground until it gets a signal")]
+    #[error("has exited ({0}). It must stay in the foreground until it gets a signal")]
     Ended(String),
     #[error(
         "does not listen on {0} after {limit} s. It must serve HTTP at the address in {{listen}}. If the command compiles the \
@@ -124,8 +124,8 @@ enum Wrong {
     )]
     NotListening(String),
     #[error(
-        "lost its leadership during a request, in each of {MAX_TRIES} tries without any fault. Its heartbeats must come well \
-         before the election timeout, and must reset the followers' timers"
+        "lost its leadership during a request, in each of {MAX_TRIES} attempts without any fault. Its heartbeats must \
+         come well before the election timeout, and must reset the followers' timers"
     )]
     Deposed,
     #[error(
@@ -133,14 +133,15 @@ enum Wrong {
     )]
     NoLeaderAlone,
     #[error(
-        "gave no status in {STATUS_TRIES} tries, and the replicas elect again and again: the term rose from {first} to {last}. Heartbeats \
-         must come well before the election timeout, and the timeouts must be random and longer than a round of votes with its syncs"
+        "gave no status in {STATUS_TRIES} attempts, and the replicas keep holding elections: the term rose from {first} to {last}. \
+         Heartbeats must come well before the election timeout, and the timeouts must be random and longer than a round of votes \
+         with its fsyncs"
     )]
     RisingTerms { first: u64, last: u64 },
     #[error("does not reach applied_index = last_index, although nothing is being sent:{0}")]
     Stalled(String),
     #[error(
-        "gave a wrong answer\n  request   {request}\n  answer    {answer}\n  expected  {expected}"
+        "gave a wrong response\n  request   {request}\n  response  {answer}\n  expected  {expected}"
     )]
     Answer {
         request: String,

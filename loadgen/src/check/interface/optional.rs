@@ -90,7 +90,7 @@ async fn sessions(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mist
     };
     let first = room.sent(&cluster.ask_leader(&question).await?)?;
     let expected = format!(
-        "and the answer to the first request with this key: seq {}, index {}",
+        "and the response to the first request with this key: seq {}, index {}",
         first.seq, first.index
     );
     let again = cluster.ask_leader(&question).await?;

@@ -157,7 +157,7 @@ fn is_refusal(cluster: &Cluster<'_>, exchange: &Exchange) -> Result<bool, Mistak
         exchange.expect(cluster.urls.contains(&named), expected)?;
     }
     let status = exchange.status();
-    let expected = "503 from a follower, or the same answer as from the leader";
+    let expected = "503 from a follower, or the same response as from the leader";
     exchange.expect(matches!(status, Some(200..300 | 503)), expected)?;
     Ok(status == Some(503))
 }

@@ -19,9 +19,9 @@ const BEFORE_READ: Duration = Duration::from_secs(1);
 pub(crate) const WRONG_LAST_INDEX: &str = "The status has a wrong last_index, or the replica has lost entries. last_index is the \
                                            index of the log's last entry, committed or not, and counts a snapshot's entries too.";
 const HANGS: &str = "A replica runs, but hangs. Look for a lock that it holds while it waits for a peer or for the state machine.";
-const NO_REPAIR: &str = "The leader does not repair a follower's log, or too slowly. After a refusal, nextIndex must reach the entry \
-                         at which the logs agree, also if either replica has it only in a snapshot (Raft paper, §5.3 and §7). \
-                         Or its requests do not arrive: it must dial again after a failed call.";
+const NO_REPAIR: &str = "The leader does not repair a follower's log, or too slowly. After a rejection, nextIndex must reach \
+                         the entry at which the logs agree, also if either replica has it only in a snapshot (Raft paper, §5.3 \
+                         and §7). Or its requests do not arrive: it must reconnect after a failed call.";
 const NO_COMMIT: &str = "The leader does not commit or apply an entry that all these replicas have (Raft paper, Figure 2, Leaders). \
                          Or last_index is too high: it is the index of the last entry, and not the length of a log that begins at 0.";
 const NO_APPLY: &str = "A heartbeat does not advance commitIndex (Raft paper, Figure 2, AppendEntries, 5), or a follower has \
@@ -119,7 +119,7 @@ pub(crate) fn describe(statuses: &Statuses, ids: &[NodeId]) -> String {
             "\n  replica {id} is {} in term {}, with applied_index {} and last_index {}",
             it.role, it.term, it.applied_index, it.last_index
         ),
-        None => format!("\n  replica {id} does not answer"),
+        None => format!("\n  replica {id} does not respond"),
     });
     lines.collect()
 }
@@ -128,7 +128,7 @@ pub(crate) fn describe(statuses: &Statuses, ids: &[NodeId]) -> String {
 pub(crate) fn conclusion(cause: Option<&str>) -> String {
     match cause {
         Some(cause) => format!("\n  {USUAL_CAUSE} {cause}"),
-        None => "\n  These observations single out no cause.".to_owned(),
+        None => "\n  The cause is unclear.".to_owned(),
     }
 }
 

@@ -17,7 +17,7 @@ pub(super) fn unchecked(check: &Verdict, replicas: usize, promises: Promises) ->
     let reads = Consistency::ALL.into_iter();
     let reads = reads.filter(|consistency| offers(promises, *consistency));
     let reads = reads.map(|of| (Kind::Read, Some(of), format!("{} read", of.name())));
-    let inbox = (Kind::Inbox, None, "read of an inbox".to_owned());
+    let inbox = (Kind::Inbox, None, "inbox read".to_owned());
     let kinds = [(Kind::Send, None, "send".to_owned())]
         .into_iter()
         .chain(reads)

@@ -318,7 +318,7 @@ impl StressClient {
             let session = self.session_id();
             world.live.add_wrong(|| {
                 format!(
-                    "session {session} accepted the write {sequence}, which is below its window"
+                    "session {session} accepted the write {sequence}, which is below its deduplication window"
                 )
             });
         }
@@ -372,7 +372,7 @@ impl StressClient {
                 live.below_window.fetch_add(1, Ordering::Relaxed);
             }
             (408 | 500.., _) => {}
-            _ => live.add_wrong(|| format!("{op:?} was refused: {failed}")),
+            _ => live.add_wrong(|| format!("{op:?} was rejected: {failed}")),
         }
     }
 

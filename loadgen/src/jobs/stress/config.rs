@@ -88,6 +88,6 @@ pub(super) fn text(plan: &Plan, nonce: &str) -> String {
     };
     let text = toml::to_string_pretty(&config).expect("numbers and text have a TOML form");
     format!(
-        "# A run of `telegraft stress`: stress.command does it again. The times of the faults count from the end of the fixed sequence.\n\n{text}"
+        "# A run of `telegraft stress`: stress.command repeats it. Fault times are relative to the end of the situations.\n\n{text}"
     )
 }

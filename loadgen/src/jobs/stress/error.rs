@@ -23,7 +23,7 @@ pub enum StressError {
     #[error(transparent)]
     Usage(#[from] UsageError),
     /// The system gives no random numbers for the seed.
-    #[error("the system gives no random numbers: {0}")]
+    #[error("cannot get random numbers from the OS: {0}")]
     Random(SysError),
     /// The result directory cannot be prepared.
     #[error(transparent)]
@@ -38,13 +38,13 @@ pub enum StressError {
     #[error("interrupted before a history was recorded")]
     Interrupted,
     /// The run was interrupted while its history was checked, or twice. The history is complete.
-    #[error("interrupted before the history was checked: `telegraft check {}` judges it", .0.display())]
+    #[error("interrupted before the history was checked: `telegraft check {}` checks it", .0.display())]
     Unchecked(PathBuf),
     /// The history cannot be checked.
     #[error(transparent)]
     Check(#[from] telegraft_history::HistoryError),
     /// The thread that checked the history has panicked.
-    #[error("the check: {0}")]
+    #[error("cannot check the history: {0}")]
     CheckPanicked(JoinError),
     /// A result file could not be written.
     #[error(transparent)]
@@ -101,13 +101,13 @@ pub enum UsageError {
 #[derive(Debug, thiserror::Error)]
 pub enum Impossible {
     /// It is a fault of links, and there is one replica.
-    #[error("one replica alone has no links")]
+    #[error("a single replica has no links")]
     NoLinks,
     /// There is one replica, which must stay a member.
     #[error("the only replica cannot be removed")]
     OnlyMember,
     /// Network namespaces have no such fault.
-    #[error("network namespaces can only cut links")]
+    #[error("network namespaces support only partitions")]
     CutsOnly,
     /// The system is that of a system file, and the fault needs Telegraft's frames, metrics or members.
     #[error(
@@ -132,7 +132,7 @@ pub enum RunFailure {
     #[error(transparent)]
     Fault(#[from] FaultError),
     /// Replicas have ended by themselves too often.
-    #[error("replicas died {0} times by themselves")]
+    #[error("replicas exited unexpectedly {0} times")]
     Deaths(usize),
     /// The replicas' addresses cannot be used.
     #[error(transparent)]
@@ -141,7 +141,7 @@ pub enum RunFailure {
     #[error(transparent)]
     SetUp(#[from] SetUpError),
     /// The cluster did not recover after the faults.
-    #[error("it did not heal within {} s:{replicas}", limit.as_secs())]
+    #[error("the cluster did not recover within {} s:{replicas}", limit.as_secs())]
     NotHealed {
         /// How long the run waited.
         limit: Duration,
@@ -152,7 +152,7 @@ pub enum RunFailure {
     #[error("{0}")]
     Stalled(String),
     /// A replica that was removed did not join again after the faults.
-    #[error("not all replicas were members again within {} s", .0.as_secs())]
+    #[error("not all replicas rejoined within {} s", .0.as_secs())]
     NotMembers(Duration),
     /// A healed replica does not answer a read.
     #[error("replica {replica} has recovered, but reading {path} failed: {reason}")]
@@ -173,7 +173,7 @@ pub enum RunFailure {
         index: u64,
     },
     /// A listener did not get the last messages of its room from the healed cluster.
-    #[error("a listener did not reach the end of its room within {} s", .0.as_secs())]
+    #[error("a subscriber did not reach the end of its room within {} s", .0.as_secs())]
     ListenersBehind(Duration),
     /// Clients did not end after the load.
     #[error("some clients did not finish their last operation")]
@@ -198,7 +198,7 @@ pub enum ReadError {
     #[error(transparent)]
     Request(#[from] Failed),
     /// The answer is not the expected JSON.
-    #[error("the answer cannot be read: {0}")]
+    #[error("cannot parse the response: {0}")]
     Answer(#[from] serde_json::Error),
     /// The cursor in the answer is not a log index.
     #[error("the cursor {0:?} is not a number")]

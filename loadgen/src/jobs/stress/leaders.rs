@@ -83,10 +83,9 @@ impl Leaders {
 
 fn rivals(first: NodeId, second: NodeId, term: u64) -> String {
     format!(
-        "two-leaders: Replicas {first} and {second} both led term {term}. Each said so in its status for at least {} s.\n  \
-         The rule: At most one leader is elected in a term.\n  \
-         {USUAL_CAUSE} A term or vote was not stored, too few votes or old ones counted, or a leader took a higher term \
-         and did not step down (Raft paper, Figure 2).",
+        "two-leaders: Replicas {first} and {second} both led term {term}. Each said so in its status for at least {} \
+         s.\n  The rule: At most one leader is elected in a term.\n  {USUAL_CAUSE} A term or vote was not persisted, too \
+         few votes or stale ones counted, or a leader took a higher term and did not step down (Raft paper, Figure 2).",
         CONFIRMATION.as_secs()
     )
 }

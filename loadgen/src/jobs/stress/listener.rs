@@ -146,7 +146,7 @@ impl Listener {
     /// Checks a page.
     fn take(&mut self, at: ReplicaIndex, page: &Bytes, mut may_skip: bool) {
         let Ok(Completion::Read { values, .. }) = self.parse(at, page) else {
-            return self.wrong(at, "a page cannot be read");
+            return self.wrong(at, "cannot parse a page");
         };
         for (seq, id) in values {
             let after = std::mem::replace(&mut self.after, seq);
@@ -155,7 +155,7 @@ impl Listener {
             } else if let Some(other) = self.room().note(seq, &id) {
                 self.wrong(
                     at,
-                    &format!("seq {seq} is {id:?}, and was {other:?} for a client or listener"),
+                    &format!("seq {seq} is {id:?}, and was {other:?} for a client or subscriber"),
                 );
             }
             may_skip = false;
@@ -165,7 +165,7 @@ impl Listener {
 
     fn wrong(&self, at: ReplicaIndex, what: &str) {
         let (room, replica) = (self.room().id, at + 1);
-        let text = || format!("a listener of room {room} at replica {replica}: {what}");
+        let text = || format!("a subscriber of room {room} at replica {replica}: {what}");
         self.world.live.add_wrong(text);
     }
 }

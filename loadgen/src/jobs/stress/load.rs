@@ -192,7 +192,7 @@ impl Running<'_> {
                 over.stop();
                 own_cpu_s() - cpu_before
             };
-            progress.phase("waiting until everyone has caught up");
+            progress.phase("waiting for the replicas to catch up");
             let (ended, healing) = (Instant::now(), readers.settled(&inspector, HEAL * slowness));
             let healing = async { healing.await.map(|_| ended.elapsed()) };
             let healing = self.while_all_run(&*nemesis.injector.cluster, healing);

@@ -250,7 +250,7 @@ impl Nemesis<'_> {
             all_join(&self.inspector, &replicas, away, self.slowness).await?;
         }
         let journal = &self.readers.journal;
-        journal.nemesis("heal", None, "everything is healed");
+        journal.nemesis("heal", None, "all faults are healed");
         Ok(())
     }
 

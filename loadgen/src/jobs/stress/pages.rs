@@ -54,7 +54,7 @@ pub(super) fn sent(answer: &Result<Bytes, Failed>, room: u64, live: &LiveState) 
             }
         }
         Ok(Err(error)) => {
-            live.add_wrong(|| format!("a message was sent and the answer is {error}"));
+            live.add_wrong(|| format!("invalid response to a send: {error}"));
             Completion::Unknown
         }
         Err(failed) if failed.maybe => Completion::Unknown,

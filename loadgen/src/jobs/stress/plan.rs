@@ -98,7 +98,7 @@ impl Plan {
                 // One line for each of these would hide the other notes.
                 (None, Err(Impossible::OnlyTelegraft)) => {}
                 (Some(true) | None, Ok(())) => kinds.push(kind),
-                (None, Err(why)) => skipped.push(format!("{kind} is left out: {why}")),
+                (None, Err(why)) => skipped.push(format!("{kind} is skipped: {why}")),
                 (Some(true), Err(reason)) => {
                     return Err(UsageError::Fault { kind, reason }.into());
                 }
@@ -130,7 +130,7 @@ impl Plan {
         {
             schedule.cut_in_silence();
             skipped.push(format!(
-                "cuts only drop packets and reset no connections, and dropped packets are not counted: {why}"
+                "partitions only drop packets and reset no connections, and dropped packets are not counted: {why}"
             ));
         }
         if let Some(file) = job.system.file() {
@@ -221,7 +221,7 @@ impl Plan {
         let mut notes = self.skipped.clone();
         if self.on_hosts.as_ref().is_some_and(|it| it.generators > 1) {
             let note =
-                "stress uses only the first generator, because a history needs a single clock";
+                "stress uses only the first load generator, because a history needs a single clock";
             notes.push(note.to_owned());
         }
         let bytes = HISTORY_PER_CLIENT * self.job.clients as u64 * self.job.duration.as_secs();
@@ -248,20 +248,20 @@ impl Plan {
         }
         let longest = duration_text(self.sequence.longest);
         text.push_str(&format!(
-            "These situations come first, and may take about {longest}:\n"
+            "These situations (scripted fault scenarios) come first, and may take about {longest}:\n"
         ));
         for situation in &self.sequence.situations {
             text.push_str(&format!("  {}\n", situation.text()));
         }
         text.push_str(
-            "\nRandom faults fill the rest. Their times count from the end of the situations:\n",
+            "\nRandom faults fill the rest. Their times are relative to the end of the situations:\n",
         );
         for fault in &self.schedule.faults {
             text.push_str(&format!("{fault}\n"));
         }
         let duration = duration_text(self.job.duration);
         format!(
-            "{text}\nAfter about {duration} everything is healed. Later faults are left out, except for the first of each kind.\n"
+            "{text}\nAfter about {duration} all faults are healed. Later faults are skipped, except for the first of each kind.\n"
         )
     }
 }
@@ -270,8 +270,8 @@ impl Plan {
 fn not_checked(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String> {
     let mut notes = Vec::new();
     if kinds.contains(&FaultKind::Kill) {
-        let note = "a kill cannot reveal a missing fsync, because the kernel keeps what was written: \
-                    `telegraft bench` on one machine shows whether writes are synced";
+        let note = "a kill cannot reveal a missing fsync, because the page cache survives it: `telegraft \
+                    bench` on one machine shows whether writes are fsynced";
         notes.push(note.to_owned());
     }
     if job.replicas > 1 && !file.has.contains(&Promise::LocalReads) {

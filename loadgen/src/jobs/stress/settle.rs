@@ -181,7 +181,7 @@ impl Readers {
         }
         while let Some(read) = tasks.join_next().await {
             read.map_err(|source| RunFailure::Task {
-                task: "reading everything",
+                task: "the final reads",
                 source,
             })??;
         }

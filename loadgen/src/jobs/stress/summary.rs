@@ -37,8 +37,8 @@ pub(super) fn text(
     let behind_ms = verdict.check.staleness.milliseconds.max;
     if verdict.judgement == Judgement::Consistent && behind_ms > 0 {
         lines.push(format!(
-            "No acknowledged message was lost and no linearizable read was stale.\n\
-             But replicas do differ: a local read was up to {behind_ms} ms behind."
+            "No acknowledged message was lost and no linearizable read was stale.\nLocal reads were stale by \
+             up to {behind_ms} ms."
         ));
     }
     reasons(verdict, &mut lines);
@@ -46,7 +46,7 @@ pub(super) fn text(
     let first = verdict.check.violations.first();
     if let Some((shown, first)) = verdict.check.first_shown().zip(first) {
         let (seconds, rule) = (shown.as_secs_f64(), &first.rule);
-        let text = format!("{seconds:.1} s after the load began, by {rule}");
+        let text = format!("{seconds:.1} s after the load began ({rule})");
         lines.push(field("First seen", &text));
     }
     situations_tested(verdict, plan, &mut lines);
@@ -57,7 +57,7 @@ pub(super) fn text(
     }
     if plan.has(Promise::Once) {
         let text = format!(
-            "{}; {} writes below their session's window, refused as they must be",
+            "{}; {} writes below their session's deduplication window, correctly rejected",
             verdict.retries, verdict.refused_below_window
         );
         lines.push(field("Retries", &text));
@@ -79,7 +79,7 @@ pub(super) fn text(
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     if verdict.replicas > 1 {
         let text = match elections {
-            0 => "none was seen, so this run says nothing about a change of the leader".to_owned(),
+            0 => "none seen, so failover was not tested".to_owned(),
             some => format!("{some} seen"),
         };
         lines.push(field("Elections", &text));
@@ -102,7 +102,7 @@ pub(super) fn text(
     }
     if let Some(file) = plan.job.system.file() {
         let text = format!(
-            "Random faults miss most mistakes inside Raft. Run: telegraft stress {} --situations all",
+            "Random faults miss most Raft bugs. Run: telegraft stress {} --situations all",
             file.option()
         );
         lines.push(field("Next", &text));
@@ -117,13 +117,13 @@ fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
     let all = &verdict.link_totals;
     let (frames, late, cut, broken) = (all.frames, all.delayed, all.dropped_by_cuts, all.broken);
     if frames == 0 {
-        let text = format!("{cut} packets vanished, {broken} were answered by a reset");
+        let text = format!("{cut} packets dropped, {broken} rejected with a reset");
         return (verdict.cuts_counted && cut + broken > 0).then(|| field("Cuts", &text));
     }
     let text = match plan.job.system.file() {
-        Some(_) => format!("{frames} pieces of traffic: {late} late, {cut} held back by cuts"),
+        Some(_) => format!("{frames} TCP chunks: {late} delayed, {cut} held back by partitions"),
         None => format!(
-            "{frames} frames: {} lost, {} doubled, {} overtaken, {late} late, {cut} dropped by cuts",
+            "{frames} frames: {} lost, {} duplicated, {} reordered, {late} delayed, {cut} dropped by partitions",
             all.lost, all.duplicated, all.reordered
         ),
     };
@@ -228,7 +228,7 @@ fn history(
     }
     if plan.has(Promise::Digest) {
         let compared = check.digests_compared;
-        let text = format!("{compared} compared, in the run and after it");
+        let text = format!("{compared} compared, during and after the run");
         lines.push(field("Digests", &text));
     }
 }
@@ -261,18 +261,18 @@ fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
 /// Returns the judgement in words. Without a successful operation the history is not called consistent.
 fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
     match (judgement, has_checked) {
-        (Judgement::Violated, _) => "VIOLATED: the cluster broke a promise",
-        (Judgement::Interrupted, true) => "INTERRUPTED: what was recorded is consistent",
+        (Judgement::Violated, _) => "VIOLATED: the cluster violated a guarantee",
+        (Judgement::Interrupted, true) => "INTERRUPTED: the recorded history is consistent",
         (Judgement::Interrupted, false) => "INTERRUPTED: nothing was checked",
         (Judgement::Failed, true) => {
-            "FAILED: what was recorded is consistent, but the run went wrong"
+            "FAILED: the recorded history is consistent, but the run had an error"
         }
-        (Judgement::Failed, false) => "FAILED: nothing was checked, and the run went wrong",
+        (Judgement::Failed, false) => "FAILED: nothing was checked, and the run had an error",
         (Judgement::Inconclusive, true) => {
-            "INCONCLUSIVE: what was recorded is consistent, but not everything was tested"
+            "INCONCLUSIVE: the recorded history is consistent, but not everything was tested"
         }
         (Judgement::Inconclusive, false) => "INCONCLUSIVE: nothing was checked",
-        (Judgement::Consistent, _) => "CONSISTENT: no promise was broken",
+        (Judgement::Consistent, _) => "CONSISTENT: no guarantee was violated",
     }
 }
 
@@ -285,7 +285,7 @@ mod tests {
     fn a_run_without_a_success_is_not_called_consistent() {
         use Judgement::{Failed, Inconclusive, Interrupted};
         for judgement in [Interrupted, Failed, Inconclusive] {
-            assert!(outcome(judgement, true).contains("recorded is consistent"));
+            assert!(outcome(judgement, true).contains("history is consistent"));
             assert!(outcome(judgement, false).contains("nothing was checked"));
         }
     }

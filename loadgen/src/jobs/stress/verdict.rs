@@ -51,15 +51,15 @@ impl Facts<'_> {
         let never = never.iter().map(|kind: &FaultKind| {
             if !loaded.cuts_counted && *kind == FaultKind::Partition {
                 format!(
-                    "{kind} was asked for, but its effect is not verified: dropped packets were not counted"
+                    "{kind} was requested, but its effect is not verified: dropped packets were not counted"
                 )
             } else if kind.is_of_links() && loaded.cuts_counted && loaded.links == LinkCounts::default() {
                 format!(
-                    "{kind} was asked for, and no traffic passed the links: the replicas must reach \
-                     each other at the peer addresses that they are given"
+                    "{kind} was requested, but no traffic passed the links: the replicas must reach each \
+                     other at the peer addresses that they are given"
                 )
             } else {
-                format!("{kind} was asked for, and none of its faults had an effect")
+                format!("{kind} was requested, but none of its faults had an effect")
             }
         });
         let reasons = violations

@@ -88,18 +88,17 @@ listed(distinct(shares), "or")
     if skipped > 0 {
         let plural = if skipped == 1 { "run was" } else { "runs were" };
         found.push(Text::plain(format!(
-            "{MARK} {skipped} {plural} not audited, so it is unknown what these clusters hold."
+            "{MARK} {skipped} {plural} not audited, so the stored data is unverified."
         )));
     }
     found
 }
 
 const CAPTION: &str = "\
-How far followers are behind, sampled once a second. *Lag*: entries that are missing in the \
-follower's log. *Stale*: committed entries that the follower has not applied, which its `local` \
-reads do not see. Each value is that of the worst follower in any trial: *p50* is its \
-median over the seconds, *max* its highest value. Milliseconds are computed from the rate of \
-sends. *Leader changes* are summed over the trials.";
+Replication lag, sampled once a second. *Lag*: entries that are missing in the follower's log. *Stale*: \
+committed entries that the follower has not applied, which its `local` reads do not see. Each value is that \
+of the worst follower in any trial: *p50* is its median sample, *max* its highest. Milliseconds are computed \
+from the send rate. *Leader changes* are summed over the trials.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),

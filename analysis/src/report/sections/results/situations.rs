@@ -8,15 +8,15 @@ use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::context::Context;
 
 const CAPTION: &str = "\
-Each situation is a script of faults that exposes certain mistakes inside Raft. It runs alone on a fresh cluster, and every \
-answer is checked. A situation that was *skipped* or *not reached* shows nothing.";
+Situations are scripted fault scenarios that expose specific Raft bugs. Each runs alone on a fresh cluster, and every \
+response is checked. A situation that was *skipped* or *not reached* shows nothing.";
 
 const COLUMNS: [Column; 6] = [
     Column::text("directory", "directory"),
     Column::text("system", "system"),
     Column::text("situation", "situation"),
     Column::text("standing", "result"),
-    Column::text("text", "what happens").page_only(),
+    Column::text("text", "scenario").page_only(),
     Column::text("finding", "finding"),
 ];
 
@@ -67,7 +67,10 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
         Standing::Unknown => "others unknown".to_owned(),
         _ => format!("{} {}", same.len(), same[0].result()),
     });
-    let counts = format!("Situations: {}.", Vec::from_iter(counts).join(", "));
+    let counts = format!(
+        "Selected situations (scripted fault scenarios): {}.",
+        Vec::from_iter(counts).join(", ")
+    );
     Some(if *standings.first()? == Standing::Violated {
         let violated = all.iter().filter(|it| it.standing == Standing::Violated);
         let names = distinct(violated.map(|it| match &context.data.sources[..] {
@@ -78,7 +81,8 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
             ),
         }));
         let names = listed(&names, "and");
-        let text = format!("{MARK} Violated: the cluster broke a promise in {names}. {counts}");
+        let text =
+            format!("{MARK} Violated: the cluster violated a guarantee in {names}. {counts}");
         (Some(false), text)
     } else if all.iter().any(is_wrong) || !standings.contains(&Standing::Passed) {
         (None, format!("{MARK} Inconclusive. {counts}"))
@@ -90,7 +94,7 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 /// Says in clauses what the situations do not show, as `stress --situations` does.
 pub(super) fn gaps(data: &Data) -> Vec<String> {
     let all = [
-        (true, "no situation changed the members"),
+        (true, "no situation changed the membership"),
         (
             true,
             "the situations test snapshots only if the program takes one every 5, 10 or 20 entries",
@@ -98,7 +102,7 @@ pub(super) fn gaps(data: &Data) -> Vec<String> {
         // With a stress run, the threats to validity name the missing sync.
         (
             data.stress.is_empty(),
-            "the situations have no load, and cannot reveal a missing sync",
+            "the situations have no load, and cannot reveal a missing fsync",
         ),
     ];
     let own = all.iter().filter(|it| it.0 && !data.situations.is_empty());

@@ -42,7 +42,7 @@ impl StressClient {
         let is_forgotten = window.is_some_and(|window| newest - first.sequence >= window);
         if let Some(wrong) = judge(first, &answer, is_forgotten) {
             let (session, sequence) = (self.session_id(), first.sequence);
-            let text = || format!("write {sequence} of session {session}, sent again: {wrong}");
+            let text = || format!("write {sequence} of session {session}, retried: {wrong}");
             live.add_wrong(text);
         }
     }

@@ -162,7 +162,7 @@ impl StressClient {
                 {
                     world
                         .live
-                        .add_wrong(|| format!("{op:?} was refused: {failed}"));
+                        .add_wrong(|| format!("{op:?} was rejected: {failed}"));
                 }
                 Completion::Fail
             }

@@ -81,7 +81,7 @@ impl Nemesis<'_> {
             self.state.tested.insert(*situation, is_tested);
         }
         let journal = &self.readers.journal;
-        journal.nemesis("heal", None, "the fixed sequence is over");
+        journal.nemesis("heal", None, "the situations are over");
         Ok(())
     }
 
@@ -211,7 +211,9 @@ impl Actions for UnderLoad<'_, '_> {
         let mut followers = self.without(&leader);
         // A replica that has not led yet goes first, because nothing has shown its state.
         followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
-        let leader = leader.first().ok_or(Miss::Chance("no replica runs"))?;
+        let leader = leader
+            .first()
+            .ok_or(Miss::Chance("no replica is running"))?;
         Ok((*leader, followers))
     }
 
@@ -261,7 +263,7 @@ impl Actions for UnderLoad<'_, '_> {
         let is_far_behind = |live: &LiveState| sent(live) >= MISSED_SENDS.1;
         let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
         self.nemesis.rush(false).await;
-        require(has_sent, "the time was up")
+        require(has_sent, "time ran out")
     }
 
     async fn pause_leader(&mut self, _: NodeId) -> Played {
@@ -290,7 +292,7 @@ impl Actions for UnderLoad<'_, '_> {
         let text = |idle: Duration| {
             let seconds = idle.as_secs();
             format!(
-                "the cluster stalled: a linked majority had a leader, but served nobody for {seconds} s"
+                "the cluster stalled: a connected majority had a leader, but served no client for {seconds} s"
             )
         };
         let (mut wait, mut longest) = (Wait::new(long_stall), Duration::ZERO);
@@ -311,7 +313,7 @@ impl Actions for UnderLoad<'_, '_> {
             if is_over && idle >= long_stall {
                 let report = text(idle) + &wait.explain(&statuses, among);
                 self.nemesis.state.stalls.push(RunFailure::Stalled(report));
-                return Err(Miss::Chance("the time was up"));
+                return Err(Miss::Chance("time ran out"));
             }
             let has_time = Instant::now() < self.until || idle >= stall;
             if !(self.nemesis.reached(Instant::now()).await? && has_time) {
@@ -321,7 +323,7 @@ impl Actions for UnderLoad<'_, '_> {
         let note = (longest >= stall).then(|| text(longest));
         self.nemesis.state.notes.extend(note);
         if !has_served {
-            return Err(Miss::Chance("the time was up"));
+            return Err(Miss::Chance("time ran out"));
         }
         self.outside = outside;
         Ok(leader(&self.nemesis.live))

@@ -79,11 +79,11 @@ impl Nemesis<'_> {
         let is_away = self.state.away.as_ref().is_some_and(|away| !away.is_over());
         if !is_required && Instant::now() >= self.over {
             // Earlier faults have lasted longer than planned.
-            Some("the load was over before it could begin")
+            Some("the load ended before it could start")
         } else if target.action.kind() == FaultKind::Members && is_away {
-            Some("another replica has not joined again yet")
+            Some("another replica has not rejoined yet")
         } else if target.hit.is_empty() && target.links.is_empty() {
-            Some("no replica runs that it could hit")
+            Some("no target replica is running")
         } else {
             None
         }
@@ -105,7 +105,7 @@ impl Nemesis<'_> {
         };
         let led = match target.leader {
             Some(id) => format!("{id} leads"),
-            None => "nobody is known to lead".to_owned(),
+            None => "no known leader".to_owned(),
         };
         let detail = format!("{action}: {whom} ({led})");
         self.live.fault_begins(id, &format!("{action} ({whom})"));
@@ -172,7 +172,7 @@ impl Nemesis<'_> {
         let clean = ended.is_ok();
         if let Err(error) = ended {
             self.injector
-                .record(EventKind::Kill, id, "it did not end well at SIGTERM");
+                .record(EventKind::Kill, id, "it did not exit cleanly on SIGTERM");
             self.state.deaths.push(error.to_string());
         }
         sleep(LAST_ANSWERS + self.injector.margin).await;

@@ -42,7 +42,7 @@ pub(in crate::jobs::stress) enum Miss {
     /// An election or a race went another way.
     #[error("{0}")]
     Chance(&'static str),
-    #[error("waited in vain until {0}")]
+    #[error("timed out waiting until {0}")]
     Timeout(String),
     /// The program works in a way that rules the situation out.
     #[error("{0}")]
@@ -327,7 +327,7 @@ impl Actions for Harness {
         followers.iter().try_for_each(|id| self.slow(leader, *id))?;
         self.open_writes(leader, 3).await?;
         let has_one = |now: &Seen| followers.iter().any(|id| now.last(*id) > start);
-        self.until_led(leader, "a follower has an open write", has_one)
+        self.until_led(leader, "a follower has a pending write", has_one)
             .await
     }
 
@@ -366,12 +366,12 @@ impl Actions for Harness {
         }
         let answer = |now: &Seen| ids.iter().all(|id| now.0.contains_key(id));
         let has_started = self.within(START_LIMIT, answer).await?;
-        let late = || Miss::Timeout(format!("the status of {} answers", list(ids)));
+        let late = || Miss::Timeout(format!("a status arrives from {}", list(ids)));
         has_started.then_some(()).ok_or_else(late)
     }
 
     async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let what = format!("a leader among {} answers a read and a send", list(among));
+        let what = format!("a leader among {} serves a read and a send", list(among));
         let mut wait = Wait::new(self.stall_timeout);
         // A leader that was deposed meanwhile may never answer.
         let limit = self.pace.elections(2) + Duration::from_secs(1);
@@ -382,7 +382,7 @@ impl Actions for Harness {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;
                 if self.clients.send(leader, limit).await && has_read {
-                    self.note(format!("{leader} answers a read, and acknowledges a send"));
+                    self.note(format!("{leader} serves a read, and acknowledges a send"));
                     return Ok(leader);
                 }
             }
@@ -391,7 +391,7 @@ impl Actions for Harness {
     }
 
     async fn ask_old_leader(&mut self, old: NodeId) -> Played {
-        self.note(format!("ask {old} to read"));
+        self.note(format!("read from {old}"));
         let limit = self.pace.elections(1) + self.pace.round_trips(1) / 2;
         let read = self.clients.read(old, limit);
         let waking = async {
@@ -439,7 +439,7 @@ impl Harness {
         self.start(&Vec::from_iter(self.down.clone())).await?;
         // The final reads would wait long for a leader that does not serve.
         self.serve(&self.all()).await.map_err(|miss| match miss {
-            Miss::Timeout(_) => Miss::Failure(format!("it did not heal: {miss}")),
+            Miss::Timeout(_) => Miss::Failure(format!("the cluster did not recover: {miss}")),
             other => other,
         })?;
         let urls: Vec<String> = (self.cluster.replicas().into_iter().map(|it| it.url)).collect();

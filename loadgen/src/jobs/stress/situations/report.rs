@@ -15,8 +15,8 @@ use crate::jobs::stress::summary::field;
 /// The file with the [`Report`].
 pub(super) const FILE: &str = "situations.json";
 /// What no situation can show.
-const NOT_TESTED: &str = "a missing fsync, because the kernel keeps what a killed process wrote (`telegraft bench` shows it); \
-                          snapshots, unless your program takes one every 5, 10 or 20 entries; changes of the members; races that need load (`telegraft stress` without --situations)";
+const NOT_TESTED: &str = "a missing fsync, because the page cache survives a kill (`telegraft bench` shows it); snapshots, unless your program takes one every 5, 10 or 20 entries; \
+                          membership changes; races that need load (`telegraft stress` without --situations)";
 
 /// How a situation or a whole run has ended, the worst first.
 #[derive(
@@ -129,7 +129,10 @@ impl SituationResult {
         let rest = match (&self.reason, self.tries) {
             (Some(reason), _) if self.outcome == Outcome::Skipped => reason.clone(),
             (_, 1) => format!("{text} ({:.1} s{unseen})", self.duration_s),
-            (_, tries) => format!("{text} ({:.1} s, {tries} tries{unseen})", self.duration_s),
+            (_, tries) => format!(
+                "{text} ({:.1} s, {tries} attempts{unseen})",
+                self.duration_s
+            ),
         };
         format!("{outcome:<12}{name:<23}{rest}\n")
     }
@@ -141,7 +144,7 @@ impl SituationResult {
         let steps = self.steps.iter();
         lines.extend(steps.map(|step| format!("  {:>7} ms  {}", step.at_ms, step.text)));
         let ending = match self.outcome {
-            Outcome::NotReached => "Why the last try ended",
+            Outcome::NotReached => "Why the last attempt ended",
             _ => "The failure",
         };
         // A stall only follows from a violation, but a crash may show its place.
@@ -155,9 +158,7 @@ impl SituationResult {
         lines.extend(match self.causes.len() {
             0 => None,
             1 => Some("  The usual cause in this situation:".to_owned()),
-            _ => {
-                Some("  The observations single out no cause. These mistakes fit them:".to_owned())
-            }
+            _ => Some("  The cause is unclear. These bugs fit the observations:".to_owned()),
         });
         list(&self.causes, lines);
         let logs = self.data.as_ref().map(|data| data.join("node-<id>.log"));
@@ -253,7 +254,7 @@ impl Report {
             counts.join(", ")
         ));
         if self.wrong().count() > 1 {
-            let advice = "One mistake can show in several situations. Begin with the first.";
+            let advice = "One bug can show up in several situations. Begin with the first.";
             lines.push(field("Note", advice));
         }
         lines.push(field("Not tested", NOT_TESTED));

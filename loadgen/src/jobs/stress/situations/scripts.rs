@@ -104,21 +104,21 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
     },
     Script {
         name: "old-leader",
-        text: "the old leader returns to one follower only",
+        text: "the old leader reconnects to one follower only",
         replicas: 3,
         exposes: OLD_LEADER.split_at(1).1,
         play: |h| Box::pin(old_leader(h, Restart::No)),
     },
     Script {
         name: "old-leader-restart",
-        text: "the old leader returns to a restarted follower",
+        text: "the old leader reconnects to a restarted follower",
         replicas: 3,
         exposes: OLD_LEADER,
         play: |h| Box::pin(old_leader(h, Restart::Yes)),
     },
     Script {
         name: "open-writes",
-        text: "a cut-off leader with open writes is healed",
+        text: "a partitioned leader with pending writes reconnects",
         replicas: 3,
         exposes: &[m::ANSWERS_BY_INDEX],
         play: |h| Box::pin(open_writes(h)),
@@ -132,21 +132,21 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
     },
     Script {
         name: "two-elections-restart",
-        text: "it misses two elections, restarts, and leads again",
+        text: "a leader misses two elections, restarts, and leads again",
         replicas: 3,
         exposes: &[m::NO_MINIMUM, m::NO_PREV_LOG_TERM],
         play: |h| Box::pin(two_elections(h, Restart::Yes)),
     },
     Script {
         name: "read-at-election",
-        text: "a leader is read at the moment of its election",
+        text: "a leader gets a read at the moment of its election",
         replicas: 3,
         exposes: &[m::READS_EARLY],
         play: |h| Box::pin(read_at_election(h)),
     },
     Script {
         name: "first-ack",
-        text: "the leader dies at its first acknowledgement",
+        text: "the leader crashes at its first acknowledgement",
         replicas: 3,
         exposes: &[m::WRONG_MATCH_INDEX, m::FEW_COPIES],
         play: |h| Box::pin(first_ack(h)),
@@ -181,14 +181,14 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
     },
     Script {
         name: "late-refusal",
-        text: "a refusal of AppendEntries arrives two terms later",
+        text: "an AppendEntries rejection arrives two terms later",
         replicas: 3,
         exposes: &[m::TAKES_OLD_TERM],
         play: |h| Box::pin(late_refusal(h, Restart::No)),
     },
     Script {
         name: "late-vote-refusal",
-        text: "a refusal of a vote arrives two terms later",
+        text: "a RequestVote rejection arrives two terms later",
         replicas: 3,
         exposes: &[m::TAKES_OLD_TERM],
         play: |h| Box::pin(late_refusal(h, Restart::Yes)),
@@ -236,14 +236,14 @@ pub(in crate::jobs::stress) static ALL: [Script; 25] = [
     },
     Script {
         name: "leads-twice",
-        text: "one replica leads twice, with another log",
+        text: "one replica leads twice, with different logs",
         replicas: 5,
         exposes: &[m::KEEPS_MATCH_INDEX, m::FEW_COPIES],
         play: |h| Box::pin(leads_twice(h, Reply::InTime)),
     },
     Script {
         name: "late-reply",
-        text: "it leads twice, and gets a reply of its first term",
+        text: "a re-elected leader gets a reply from its first term",
         replicas: 5,
         exposes: &[m::OLD_REPLIES, m::KEEPS_MATCH_INDEX],
         play: |h| Box::pin(leads_twice(h, Reply::Late)),
@@ -412,14 +412,14 @@ async fn voter_restarts(h: &mut Harness) -> Played {
         .await?;
     require(
         h.seen.term(rival) < term,
-        "the rival started an election too soon",
+        "the second candidate started an election too soon",
     )?;
     h.pause(rival).await?;
     h.linger(h.pace.elections(3) / 2).await?;
     h.start(&[voter]).await?;
     h.link_only(&[rival, voter])?;
     h.resume(rival).await?;
-    h.until("the rival starts an election", |now| {
+    h.until("the second candidate starts an election", |now| {
         now.term(rival) >= term
     })
     .await?;
@@ -542,7 +542,7 @@ async fn snapshot_late_entries(h: &mut Harness) -> Played {
     late_request(h, Late::CoveredEntries).await?;
     for _ in 0..3 {
         match entries_across_snapshot(h).await {
-            Err(Miss::Chance(why)) => h.note(format!("give this part up, because {why}")),
+            Err(Miss::Chance(why)) => h.note(format!("skip this part, because {why}")),
             played => return played,
         }
     }
@@ -675,6 +675,17 @@ async fn late_refusal(h: &mut Harness, restart: Restart) -> Played {
     h.linger(h.pace.round_trips(1)).await
 }
 
+/// Waits for a term above `term`. The reason names no cause, because pre-vote and a slow replica look the same in a status.
+async fn term_rises(h: &mut Harness, role: &str, id: NodeId, term: u64, elections: u32) -> Played {
+    let limit = h.pace.elections(elections);
+    if h.within(limit, |now| now.term(id) > term).await? {
+        return Ok(());
+    }
+    let ms = limit.as_millis();
+    let reason = format!("the {role} reported no term above {term} within {ms} ms");
+    Err(Miss::Design(reason))
+}
+
 /// §5.2. A vote is held back. The others commit entries, and the candidate gets the vote in a later election.
 async fn late_vote(h: &mut Harness) -> Played {
     let [old, candidate, voter] = h.begin().await?;
@@ -682,30 +693,18 @@ async fn late_vote(h: &mut Harness) -> Played {
     // The voter keeps hearing from the leader. So it does not stand itself, and its next message to the candidate is its vote.
     h.link_star(voter, &[old, candidate])?;
     h.slow(candidate, voter)?;
-    let stands = h.within(h.pace.elections(4), |now| now.term(candidate) > first_term);
-    let has_pre_vote = || {
-        Miss::Design("a candidate that is cut off begins no new term, as with pre-vote".to_owned())
-    };
-    stands.await?.then_some(()).ok_or_else(has_pre_vote)?;
+    term_rises(h, "candidate", candidate, first_term, 4).await?;
     require(
         h.seen.term(voter) == first_term,
         "the vote came before it could be held",
     )?;
     h.hold(voter, candidate, Hold::Wanted);
-    if !h
-        .within(h.pace.elections(2), |now| now.term(voter) > first_term)
-        .await?
-    {
-        return Err(Miss::Design(
-            "a voter ignores candidates while it hears from its leader".to_owned(),
-        ));
-    }
+    term_rises(h, "voter", voter, first_term, 2).await?;
     h.held(voter, candidate).await?;
     let term = h.seen.term(voter);
     h.link_only(&[old, voter])?;
     let leader = h.serve(&[old, voter]).await?;
-    let stands_again = h.within(h.pace.elections(3), |now| now.term(candidate) > term);
-    stands_again.await?.then_some(()).ok_or_else(has_pre_vote)?;
+    term_rises(h, "candidate", candidate, term, 3).await?;
     h.until("the candidate passes the leader's term", |now| {
         now.term(candidate) > now.term(leader)
     })
@@ -724,7 +723,7 @@ async fn leads_twice(h: &mut Harness, reply: Reply) -> Played {
     h.link_only(&[twice, witness])?;
     h.open_writes(twice, UNCOMMITTED).await?;
     let end = h.seen.last(twice);
-    h.until_led(twice, "the witness has the entries", |now| {
+    h.until_led(twice, "the connected follower has the entries", |now| {
         now.last(witness) >= end
     })
     .await?;

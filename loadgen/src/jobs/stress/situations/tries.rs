@@ -173,7 +173,7 @@ impl<'a> Runner<'a> {
                     Outcome::NotReached
                 }
                 Err(miss) => {
-                    tracing::info!("{}, try {}: {miss}", script.name, result.tries);
+                    tracing::info!("{}, attempt {}: {miss}", script.name, result.tries);
                     let _ = fs::remove_dir_all(data);
                     continue;
                 }

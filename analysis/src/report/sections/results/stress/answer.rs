@@ -58,7 +58,7 @@ pub(crate) fn gaps_in_sentences(context: &Context<'_>) -> Option<String> {
         .into_iter()
         .map(|it| format!(" {}.", capitalised(&it)));
     let sentences = sentences.reduce(|all, next| all + &next)?;
-    Some(format!("The tests under faults have gaps.{sentences}"))
+    Some(format!("Fault coverage is incomplete.{sentences}"))
 }
 
 /// Says in clauses what the stress runs left out or did not reach, as the summary of `stress` does.
@@ -70,7 +70,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     let missed = listed(distinct(missed.map(|it| format!("“{}”", it.text()))), "or");
     let mut found = Vec::new();
     if !missed.is_empty() {
-        found.push(format!("no stress run reached the situation {missed}"));
+        found.push(format!("no stress run reached the scenario {missed}"));
     }
     let runs = Vec::from_iter(data.stress.iter().filter_map(|it| data.run_of(it)));
     let kept_leader = |run: &&Run| run.any().replicas > 1 && run.leader_changes() == 0;
@@ -86,7 +86,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     found.extend(distinct(notes.map(|it| cut(it))));
     if let passed_over @ 1.. = verdicts(&data.stress).map(|it| it.passed_over.len()).sum() {
         let faults = counted(passed_over, "planned fault");
-        found.push(format!("{faults} did not begin"));
+        found.push(format!("{faults} did not start"));
     }
     found.extend(situations::gaps(data));
     found
@@ -188,22 +188,20 @@ fn answer(stress: &[Stress]) -> Text {
     Text::plain(match (violated, open) {
         (0, 0) => match staleness(stress, |it| it.milliseconds).map(|ms| ms.max) {
             None => format!("Consistent: {KEPT}."),
-            Some(0) => format!("Consistent: {KEPT}. No local read was behind either."),
+            Some(0) => format!("Consistent: {KEPT}. No local read was stale either."),
             Some(ms) => format!(
-                "Consistent, but not equal at all times: {KEPT}. A local read was up to {} behind.",
+                "Consistent, but replicas lag: {KEPT}. Local reads were stale by up to {}.",
                 duration_text(ms)
             ),
         },
         (0, open) => format!(
-            "{MARK} Inconclusive: {} {} less than {} to show ({}). No recorded answer breaks a promise.{}",
+            "{MARK} Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
             some_of(open, all, "stress run"),
-            if open == 1 { "shows" } else { "show" },
-            if open == 1 { "it was" } else { "they were" },
             cut(&distinct(stress.iter().flat_map(Stress::doubts)).join("; ")),
             others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
-            "{MARK} Violated: in {} the cluster broke a promise.{}",
+            "{MARK} Violated: in {} the cluster violated a guarantee.{}",
             some_of(violated, all, "stress run"),
             others(&[
                 (consistent, StressAnswer::Consistent),
@@ -241,7 +239,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
     sentences
 }
 
-/// For example `rules broken: lost (1), stale-read (2)`.
+/// For example `rules violated: lost (1), stale-read (2)`.
 fn broken(stress: &Stress) -> String {
     let Some(verdict) = &stress.verdict else {
         return String::new();
@@ -251,13 +249,16 @@ fn broken(stress: &Stress) -> String {
         .map(|(rule, n)| format!("{rule} ({})", count(*n)))
         .collect();
     if verdict.wrong_answers > 0 {
-        rules.push(format!("wrong answers ({})", count(verdict.wrong_answers)));
+        rules.push(format!(
+            "wrong responses ({})",
+            count(verdict.wrong_answers)
+        ));
     }
     if rules.is_empty() {
         // If no rule was broken, the verdict gives its own reason.
         verdict.reasons.first().cloned().unwrap_or_default()
     } else {
-        format!("rules broken: {}", rules.join(", "))
+        format!("rules violated: {}", rules.join(", "))
     }
 }
 
@@ -278,22 +279,22 @@ fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
     if linearizable.saturating_add(lease) == 0 {
         return Some(Text::plain(format!(
-            "{MARK} No linearizable read and no lease read was answered, so the run says nothing about them."
+            "{MARK} No linearizable or lease read succeeded, so they are untested."
         )));
     }
     let lease = String::from_iter((lease > 0).then(|| format!(" and {} lease", count(lease))));
     let reads = format!(
-        "The replicas answered {} linearizable{lease} reads",
+        "The replicas served {} linearizable{lease} reads",
         count(linearizable)
     );
     let stale = violated(stress, STALE);
     let is_violated = runs_with(stress, StressAnswer::Violated).next().is_some();
     Some(Text::plain(match (stale, is_violated) {
         (0, false) => {
-            format!("{reads}. Each had every message that was acknowledged before it began.")
+            format!("{reads}. Each reflected every message that was acknowledged before it began.")
         }
         (0, true) => {
-            format!("{MARK} {reads}. None was stale, but the cluster broke other promises.")
+            format!("{MARK} {reads}. None was stale, but the cluster violated other guarantees.")
         }
         (stale, _) => format!(
             "{MARK} {reads}. {} of them lacked a message that was acknowledged before they began ({STALE}).",
@@ -329,29 +330,26 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
     if reads == 0 {
         return verdicts(stress).next().is_some().then(|| {
             Text::plain(format!(
-                "{MARK} No local read of a room was answered: how far such reads are behind is not known."
+                "{MARK} No local read of a room succeeded, so their staleness is unknown."
             ))
         });
     }
     let ms = staleness(stress, |it| it.milliseconds)?;
-    let several = text_if(stress.len() > 1, " Each figure is that of the worst run.");
+    let several = text_if(stress.len() > 1, " Each value is from the worst run.");
     let messages = staleness(stress, |it| it.messages)?;
     let shares = [
         ("99 %", messages.p99),
         ("90 %", messages.p90),
         ("half", messages.p50),
     ];
-    let most = format!("99 % were at most {} behind", duration_text(ms.p99));
+    let (p50, p99) = (duration_text(ms.p50), duration_text(ms.p99));
     let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
         Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed no message"),
-        Some((share, _)) => format!("at least {share} missed no message, and {most}"),
-        None => format!(
-            "half were at most {} behind, and {most}",
-            duration_text(ms.p50)
-        ),
+        Some((share, _)) => format!("at least {share} missed no message (p99 staleness {p99})"),
+        None => format!("the p50 staleness was {p50} and the p99 {p99}"),
     };
     Some(Text::plain(format!(
-        "A local read returns what one replica has, which may be old. Of {} such reads, {behind}. A read \
+        "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. A read \
          missed up to {} of its room.{several}",
         count(reads),
         counted(messages.max as usize, "message"),
@@ -391,8 +389,8 @@ pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
     }
     let stored = appeared.saturating_add(implied).min(sends);
     Some(Text::plain(format!(
-        "{} sends got no definite answer, so their clients could not know the outcome. The cluster stored {} of them, and no \
-         read saw the other {}. Both outcomes are correct.",
+        "{} sends had an outcome unknown to the client. The cluster stored {} of them, and no read saw the other {}. \
+         Both outcomes are correct.",
         count(sends),
         count(stored),
         count(sends - stored),
@@ -406,7 +404,7 @@ fn digests(stress: &[Stress]) -> Option<Text> {
     Some(Text::plain(match (compared, violated(stress, DIGEST)) {
         (0, _) => format!("{MARK} The states of the replicas were never compared."),
         (compared, 0) => format!(
-            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests.",
+            "Replicas that had applied the same log entries had the same state, in all {} comparisons of their digests (state hashes).",
             count(compared)
         ),
         (compared, differ) => format!(
@@ -434,6 +432,6 @@ fn outage(stress: &[Stress]) -> Option<Text> {
         )
     });
     Some(Text::plain(format!(
-        "Writes stopped for {longest} at most. Some faults stop a majority, and then no write can succeed.{healed}"
+        "The longest write outage was {longest}. Some faults stop a majority, and then no write can succeed.{healed}"
     )))
 }

@@ -32,10 +32,10 @@ const LETTERS: [(FaultKind, char); 6] = [
 ];
 
 /// How to read the rows of a replica.
-const ROWS: &str = " Role and term are sampled once a second, with a gap where the replica did not answer. A partition cuts a \
-    replica off from some or all others. The third row counts the entries that it is behind the foremost replica, on the \
-    logarithmic scale at the right. Dark bars count those that its log lacks, and light bars all that it has not applied. Both \
-    leave out entries that no replica has applied yet.";
+const ROWS: &str = " Role and term are sampled once a second, with a gap where the replica did not respond. A partition cuts a replica off from \
+    some or all others. The third row shows its lag behind the most advanced replica, in entries (log scale, right axis). Dark \
+    bars count those that its log lacks, and light bars all that it has not applied. Both leave out entries that no replica has \
+    applied yet.";
 
 const OTHER_FAULTS: &str = " The other faults have a row each, below the replicas.";
 
@@ -54,8 +54,7 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
         if input.replicas.is_empty() {
             return Figure::from_plot(plot, "The faults by kind, above the successful sends.");
         }
-        let what =
-            "Each replica has three rows: its role and term, its faults, and how far it is behind.";
+        let what = "Each replica has three rows: its role and term, its faults, and its lag.";
         let lanes = text_if(!input.lanes.is_empty(), OTHER_FAULTS);
         Figure::from_plot(plot, what).noting(Text::plain(format!("{ROWS}{lanes}")))
     });
@@ -226,7 +225,7 @@ mod tests {
                 1.0,
                 "partition",
                 0,
-                &format!("partition: in silence: {links} (2 leads)"),
+                &format!("partition: silent drop: {links} (2 leads)"),
             );
             let shown: Vec<u64> = (1..=5).filter(|id| concerns(&cut, *id)).collect();
             assert_eq!(shown, expected, "{links}");
@@ -243,10 +242,10 @@ mod tests {
                 2.5,
                 "partition",
                 0,
-                "partition: a ring, in silence: 1–3 (3 leads)",
+                "partition: a ring, silent drop: 1–3 (3 leads)",
             ),
             event(3.0, "start", 2, ""),
-            event(3.5, "mend", 0, "partition: a ring, in silence"),
+            event(3.5, "mend", 0, "partition: a ring, silent drop"),
             event(4.0, "start", 1, ""),
             event(5.0, "pause", 3, "pause of the leader: replica 3 (3 leads)"),
         ];

@@ -24,15 +24,13 @@ use crate::report::wording::context::Context;
 
 /// What the check compares.
 const CHECKED: &str = "\
-*What is checked.* Clients record each operation before they send it and after it is answered. \
-At the end all faults are healed, and every room is read from every replica that can be read. The check looks for \
-one order of all messages that explains every answer. In this order each acknowledged message \
-appears exactly once, without gaps in its room, and after every message that was acknowledged \
-before it was sent. No read returns a message that nobody sent, or whose send had failed. Every \
-page and inbox is the part of the order that it claims to be. Linearizable and lease reads miss \
-nothing that was acknowledged before they began. The digests of replicas are equal at equal log \
-indexes. Local reads may be old; their age is measured. The threats to validity say what the \
-check cannot see.";
+*What is checked.* Clients record each request and response. At the end, all faults are healed and every room is \
+read from every readable replica. The checker tests whether all responses are consistent with one total order of \
+the messages. In this order each acknowledged message appears exactly once, without gaps in its room, and after \
+every message that was acknowledged before it was sent. No read returns a message that was never sent, or whose \
+send failed. Every page and inbox matches its range of the order. Linearizable and lease reads miss nothing that \
+was acknowledged before they began. The replicas' digests (state hashes) are equal at equal log indexes. Local \
+reads may be stale; their staleness is measured. The threats to validity list the checker's limits.";
 
 /// Returns the section, which is empty without stress runs and situations.
 pub(crate) fn section(context: &Context<'_>) -> Section {

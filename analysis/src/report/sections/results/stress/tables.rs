@@ -14,26 +14,25 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::counted;
 
 const RUNS_CAPTION: &str = "\
-*Operations*: all that were checked, answered or not. *Messages*: the acknowledged ones. \
-*Unknown*: sends whose outcome the client never learned; some of them were *read later*, others \
-are *in no read*. *Outage*: the longest time without a successful send. *Heal*: the time from \
-the end of the load and of the last fault until all replicas had applied the whole log.";
+*Operations*: all that were checked, with any outcome. *Messages*: the acknowledged ones. *Unknown*: sends \
+whose outcome the client never learned; some of them were *read later*, others are *in no read*. *Outage*: \
+the longest time without a successful send. *Recovery*: the time from the end of the load and of the last \
+fault until all replicas had applied the whole log.";
 
 const FAULTS_CAPTION: &str = "\
-Faults by kind, over all stress runs. *Had an effect* counts the faults whose effect was \
-observed: a process that was gone or stood still, frames that were cut, lost, delayed, doubled \
-or reordered, a replica that reported a full disk. *Seen* says what was counted; one fault can \
-hit several replicas. A run is inconclusive if a requested kind never had an effect.";
+Faults by kind, over all stress runs. *Had an effect* counts the faults whose effect was observed: a process \
+that exited or was paused, frames that were dropped by a partition, lost, delayed, duplicated or reordered, a \
+replica that reported a full disk. *Observed* says what was counted; one fault can hit several replicas. A \
+run is inconclusive if a requested kind never had an effect.";
 
 const OPERATIONS_CAPTION: &str = "\
-What the clients did, over all stress runs, by the promised consistency. *Failed* operations \
-certainly did not happen; *unknown* ones may have happened.";
+Operations by consistency level, over all stress runs. *Failed* operations had no effect; *unknown* ones may \
+have had one.";
 
 const STALENESS_CAPTION: &str = "\
-How far local reads of rooms were behind when they began: *messages* of the room and log \
-*entries* that were acknowledged before and that the replica had not applied, and the *ms* since \
-the first of these messages was acknowledged. Reads that missed nothing count as 0. Percentiles \
-are exact (nearest rank).";
+Measured at the start of each local read of a room: *messages* of the room and log *entries* that were \
+acknowledged before and that the replica had not applied, and the *ms* since the first of these messages was \
+acknowledged. Reads that missed nothing count as 0. Percentiles are exact (nearest rank).";
 
 fn verdicts<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a StressVerdict> {
     answer::verdicts(&context.data.stress)
@@ -59,7 +58,7 @@ pub(super) fn marked(stress: &Stress) -> String {
 pub(super) fn runs(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("run", "run"),
-        Column::text("answer", "answer"),
+        Column::text("answer", "verdict"),
         Column::number("violations", "violations", ""),
         Column::text("replicas", "replicas").page_only(),
         Column::text("seed", "seed").page_only(),
@@ -70,7 +69,7 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
         Column::number("unknown_read", "read later", "").page_only(),
         Column::number("unknown_unread", "in no read", "").page_only(),
         Column::number("outage_s", "outage", "s"),
-        Column::number("heal_s", "heal", "s"),
+        Column::number("heal_s", "recovery", "s"),
     ];
     let mut table = table(context, "stress-runs", RUNS_CAPTION, &columns);
     for stress in &context.data.stress {
@@ -128,7 +127,7 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         Column::number("scheduled", "scheduled", ""),
         Column::number("done", "done", ""),
         Column::number("happened", "had an effect", ""),
-        Column::text("seen", "seen"),
+        Column::text("seen", "observed"),
     ];
     let mut table = table(context, "stress-faults", FAULTS_CAPTION, &columns);
     let mut kinds: BTreeMap<FaultKind, (u64, u64, Tally)> = BTreeMap::new();
@@ -162,14 +161,14 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
     let frames = of_proxies(context, |it| it.frames);
     if frames > 0 {
         table.notes.push(Text::plain(format!(
-            "The replicas sent {} frames to each other in all.",
+            "The replicas sent {} frames to each other in total.",
             count(frames)
         )));
     }
     if verdicts(context).any(|verdict| in_namespaces(verdict) && !verdict.cuts_counted) {
         table.notes.push(Text::plain(format!(
-            "{MARK} Some runs in network namespaces could not count the packets that a cut stopped. Their cuts were \
-             set up, but not observed."
+            "{MARK} Some runs in network namespaces could not count the packets that a partition dropped. \
+             Their partitions were set up, but not observed."
         )));
     }
     table
@@ -199,14 +198,14 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
     };
     match kind {
         FaultKind::Kill => format!("{} killed", several(events(), "process")),
-        FaultKind::Pause => format!("{} stopped", several(events(), "process")),
-        FaultKind::Restart => format!("{} ended", several(events(), "process")),
+        FaultKind::Pause => format!("{} paused", several(events(), "process")),
+        FaultKind::Restart => format!("{} terminated", several(events(), "process")),
         FaultKind::DiskFull => format!("{} filled", several(events(), "disk")),
         FaultKind::Members => format!("{} removed", several(events(), "replica")),
         FaultKind::Partition => {
             let by_proxies = format!(
                 "{}, {} broken",
-                frames(|it| it.dropped_by_cuts, "vanished"),
+                frames(|it| it.dropped_by_cuts, "dropped"),
                 several(of_proxies(context, |it| it.broken), "connection")
             );
             let has_counts = |it: &&StressVerdict| in_namespaces(it) && it.cuts_counted;
@@ -216,7 +215,7 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
                     .map(|it| it.link_totals)
             };
             let by_kernel = format!(
-                "in network namespaces {} vanished, {} answered by a reset",
+                "in network namespaces {} dropped, {} rejected with a reset",
                 several(sum(kernels().map(|it| it.dropped_by_cuts)), "packet"),
                 several(sum(kernels().map(|it| it.broken)), "packet")
             );
@@ -231,11 +230,11 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
             }
         }
         FaultKind::Delay | FaultKind::Throttle => {
-            frames(|it| it.delayed, "late (delay and throttle)")
+            frames(|it| it.delayed, "delayed (delay and throttle)")
         }
         FaultKind::Loss => frames(|it| it.lost, "lost"),
-        FaultKind::Duplicate => frames(|it| it.duplicated, "doubled"),
-        FaultKind::Reorder => frames(|it| it.reordered, "overtaken"),
+        FaultKind::Duplicate => frames(|it| it.duplicated, "duplicated"),
+        FaultKind::Reorder => frames(|it| it.reordered, "reordered"),
     }
 }
 
@@ -247,7 +246,7 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         Column::number("ok", "ok", ""),
         Column::number("failed", "failed", ""),
         Column::number("unknown", "unknown", ""),
-        Column::text("promise", "what is promised"),
+        Column::text("promise", "guarantee"),
     ];
     let mut table = table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
     let mut found: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
@@ -261,18 +260,15 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
         let (name, promise) = match consistency {
             None if kind == Kind::Send => (
                 "–",
-                "an acknowledged message is stored once, and keeps its place",
+                "an acknowledged message is stored once, and keeps its position",
             ),
             None => ("–", ""),
             Some(Consistency::Linearizable) => (
                 "linearizable",
                 "has every message that was acknowledged before",
             ),
-            Some(Consistency::Lease) => ("lease", "the same, if the clocks run at the same speed"),
-            Some(Consistency::Local) => (
-                "local",
-                "has a state that the chat really had, which may be old",
-            ),
+            Some(Consistency::Lease) => ("lease", "the same, if the clocks run at the same rate"),
+            Some(Consistency::Local) => ("local", "returns a committed state, which may be stale"),
         };
         table.row(vec![
             Cell::text(kind.name()),
@@ -290,7 +286,7 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
 pub(super) fn staleness(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("run", "run"),
-        Column::text("behind_by", "behind by"),
+        Column::text("behind_by", "staleness in"),
         Column::number("reads", "local reads", ""),
         Column::number("p50", "p50", ""),
         Column::number("p90", "p90", ""),

@@ -26,7 +26,7 @@ the history.";
 
 /// Returns a section with a table of the broken rules, and the first violations of each run.
 pub(super) fn section(context: &Context<'_>) -> Section {
-    let mut section = Section::new("violations", "What was broken");
+    let mut section = Section::new("violations", "Violated guarantees");
     let stress = context.data.stress.iter();
     let violated = stress.filter(|stress| stress.answer() == StressAnswer::Violated);
     let violated = Vec::from_iter(violated.filter_map(|it| Some((it, it.verdict.as_ref()?))));
@@ -35,7 +35,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         if verdict.wrong_answers > 0 {
             let examples = verdict.wrong_examples.iter().take(MAX_SHOWN);
             let name = &stress.name;
-            let wrong = |text| warning(format!("{name}: a wrong answer: {text}"));
+            let wrong = |text| warning(format!("{name}: a wrong response: {text}"));
             let examples = examples.map(|text| wrong(first_line(text)));
             section.warnings(examples.collect());
         }
@@ -95,7 +95,7 @@ fn add_violation(stress: &Stress, nth: usize, violation: &Violation, section: &m
     section.blocks.extend(picture.map(|picture| {
         Block::Picture(Picture {
             file: picture.file.clone(),
-            alt: format!("The operations of this violation over time: {what}"),
+            alt: format!("Timeline of this violation: {what}"),
             svg: picture.svg.clone(),
         })
     }));

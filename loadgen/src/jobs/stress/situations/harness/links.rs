@@ -39,8 +39,8 @@ impl Harness {
         self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
         self.note_links(match ids.len() {
             0 => "cut all links".to_owned(),
-            all if all == self.inspectors.len() => "mend all links".to_owned(),
-            _ => format!("link only {}", list(ids)),
+            all if all == self.inspectors.len() => "heal all links".to_owned(),
+            _ => format!("connect only {}", list(ids)),
         });
         Ok(())
     }
@@ -60,7 +60,7 @@ impl Harness {
     pub(in super::super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
         let is_ray = |from, to| from == center && others.contains(&to);
         self.relink(|from, to| is_ray(from, to) || is_ray(to, from))?;
-        self.note_links(format!("link only {center} with each of {}", list(others)));
+        self.note_links(format!("connect only {center} to each of {}", list(others)));
         Ok(())
     }
 
@@ -104,7 +104,7 @@ impl Harness {
         for (from, to) in [(a, b), (b, a)] {
             (self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
         }
-        self.note_links(format!("let messages between {a} and {b} wait"));
+        self.note_links(format!("hold messages between {a} and {b}"));
         Ok(())
     }
 
@@ -120,7 +120,7 @@ impl Harness {
                 format!("deliver the held message from {from} to {to}")
             }
             Hold::Detached => {
-                format!("break the held connection at {from}, so that it dials again")
+                format!("break the held connection at {from}, so that it reconnects")
             }
             _ => format!("hold back the next message from {from} to {to}"),
         });
@@ -130,7 +130,7 @@ impl Harness {
     pub(in super::super) async fn held(&mut self, from: NodeId, to: NodeId) -> Played {
         let hold = self.hold_of(from, to);
         let is_held = self.within(self.pace.elections(4), |_| *hold.borrow() == Hold::Holding);
-        require(is_held.await?, "no message came that could be held")?;
+        require(is_held.await?, "no message arrived to hold back")?;
         self.look().await
     }
 }

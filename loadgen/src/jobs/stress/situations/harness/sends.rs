@@ -82,7 +82,7 @@ impl Harness {
         let (term, end) = (self.seen.term(leader), self.seen.last(leader));
         require(
             self.open.try_join_next().is_none(),
-            "the leader took no more sends",
+            "the leader accepted no more sends",
         )?;
         let has_ended = |now: &Seen| now.last(leader) > end || now.is_deposed(leader, term);
         if self
@@ -94,7 +94,7 @@ impl Harness {
         // A status that has counted uncommitted entries before is not the cause.
         let is_suspect = !self.has_shown_unapplied && self.silent.is_empty();
         let cause = conclusion(is_suspect.then_some(WRONG_LAST_INDEX));
-        let what = format!("the open sends raise the last_index of {leader} above {end}");
+        let what = format!("the pending sends raise the last_index of {leader} above {end}");
         Err(Miss::Timeout(what + &cause))
     }
 
@@ -125,7 +125,7 @@ impl Harness {
         let last = self.seen.last(leader);
         let sends = counted(opened, "send");
         self.note(format!(
-            "open {sends} at {leader}, whose log then ends at {last}"
+            "start {sends} at {leader}, whose log then ends at {last}"
         ));
         Ok(last > start)
     }
