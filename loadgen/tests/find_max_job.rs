@@ -228,7 +228,7 @@ async fn three_searches_find_a_known_capacity() {
         assert!((190.0..=210.0).contains(&found.max_rate), "{text}");
         assert_eq!(found.limited_by, Limit::Slo, "{text}");
         assert!(outcome.probes.iter().any(|probe| !probe.meets), "{text}");
-        assert!(text.contains("operations a second meet the SLO"), "{text}");
+        assert!(text.contains("ops/s meet the SLO"), "{text}");
         assert!(!outcome.interrupted && !outcome.violated);
     }
 }

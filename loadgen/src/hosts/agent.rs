@@ -107,7 +107,7 @@ pub(crate) async fn serve(
     });
     tokio::select! {
         _ = ended => {}
-        () = interrupt => drop(agent.command.end("the agent ends".to_owned())),
+        () = interrupt => drop(agent.command.end("the agent is shutting down".to_owned())),
     }
     blocking(move || {
         agent.clean_up();
@@ -138,7 +138,7 @@ impl Agent {
             Request::Install(name, batch) => {
                 // Under this lock, no file is written after the clean-up.
                 let slot = lock(&self.part);
-                slot.as_ref().ok_or("the agent has ended")?;
+                slot.as_ref().ok_or("the agent has stopped")?;
                 self.role()?.hosts.write_files(&name, &batch).map(json)
             }
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
@@ -208,7 +208,7 @@ impl Agent {
             let place = directory.parent().unwrap_or(directory).display();
             let (free, needed) = (free >> 20, needed >> 20);
             return Err(format!(
-                "{place} has {free} MiB free, and the runs need {needed}. Make room, or name another data_dir"
+                "{place} has {free} MiB free, and the runs need {needed}. Free some space, or set another data_dir"
             ));
         }
         let probed = Probed::measure(directory, &self.build, Some(Duration::ZERO));
@@ -247,7 +247,7 @@ impl Agent {
     fn echo(&self, replicas: usize) -> Result<Value, String> {
         let (role, mut echoes) = (self.role()?, lock(&self.echoes));
         self.runtime.block_on(echoes.shutdown());
-        let ip = role.address.ok_or("the generator does not listen")?;
+        let ip = role.address.ok_or("the generator is not listening")?;
         let pairs = free_addresses(ip, role.base_port, replicas).map_err(text)?;
         let public = |address| with_ip(address, role.public_address);
         let addresses = pairs.iter().map(|pair| pair.addresses().map(public));
@@ -285,7 +285,7 @@ impl Agent {
             ..spec.extras(role.certs.clone())
         };
         let mut slot = lock(&self.part);
-        let slot = slot.as_mut().ok_or("the agent has ended")?;
+        let slot = slot.as_mut().ok_or("the agent has stopped")?;
         let place = (Arc::clone(&role.hosts), role.own);
         let part = Part::reserve(
             (options, extras),
@@ -338,7 +338,7 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
         return resolve(given)
             .into_iter()
             .find(is_own)
-            .ok_or_else(|| format!("{given:?} is not an address of this host. If NAT leads from it to the host, write it as public_address"));
+            .ok_or_else(|| format!("{given:?} is not an address of this host. If it is the host's NAT address, set it as public_address"));
     }
     // The name may be an alias of ssh, or that of a pod.
     let name = &preparation.roster.names[preparation.own];

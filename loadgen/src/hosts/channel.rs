@@ -79,7 +79,7 @@ impl Calls {
             .map_or(0, |then| now_s.abs_diff(then));
         if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
             self.ended.get_or_insert(format!(
-                "this command stood still for {gap_s} s, as after Ctrl-Z or sleep, and the hosts do not wait so long"
+                "this command was suspended for {gap_s} s, as by Ctrl-Z or sleep, which exceeds the hosts' timeout"
             ));
         }
     }
@@ -139,9 +139,9 @@ impl Channel {
                 Ok(Err(error)) => break format!("its messages cannot be read: {error}"),
                 Err(RecvTimeoutError::Timeout) if heard.elapsed() < SILENCE_LIMIT => {}
                 Err(RecvTimeoutError::Timeout) => {
-                    break format!("nothing came from it for {} s", SILENCE_LIMIT.as_secs());
+                    break format!("it sent nothing for {} s", SILENCE_LIMIT.as_secs());
                 }
-                Err(RecvTimeoutError::Disconnected) => break "its connection has ended".to_owned(),
+                Err(RecvTimeoutError::Disconnected) => break "its connection closed".to_owned(),
             }
         };
         self.end(why)
@@ -180,7 +180,7 @@ impl Channel {
         match replied.recv_timeout(*limit) {
             Ok(reply) => reply.map_err(ChannelError::Refused),
             Err(_) => Err(ChannelError::Ended(
-                self.end(format!("it did not answer within {} s", limit.as_secs())),
+                self.end(format!("it did not respond within {} s", limit.as_secs())),
             )),
         }
     }
@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn a_process_that_has_stood_still_does_not_blame_the_other_end() {
-        for (pause_s, why) in [(0, "it is silent"), (13, "this command stood still for ")] {
+        for (pause_s, why) in [(0, "it is silent"), (13, "this command was suspended for ")] {
             let (channel, _queued) = Channel::new();
             lock(&channel.calls).awake_s = Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);
             let found = channel.end("it is silent".to_owned());

@@ -139,7 +139,7 @@ impl OnHosts {
             if Instant::now() >= deadline {
                 let limit = options.ready_timeout;
                 return Err(LocalError::NotServing(format!(
-                    "the cluster does not serve after {limit:?}: {why}"
+                    "the cluster is not ready after {limit:?}: {why}"
                 )));
             }
             sleep(READY_POLL).await;

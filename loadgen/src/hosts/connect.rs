@@ -252,9 +252,9 @@ impl Login {
             }
             let mut lines: Vec<String> = lock(&self.stderr.last_lines).drain(..).collect();
             if is_late {
-                lines.push(format!("no answer within {} s", limit.as_secs()));
+                lines.push(format!("no response within {} s", limit.as_secs()));
             } else if lines.is_empty() {
-                lines.push("the launcher ended without a message. It must pass its input on, as `kubectl exec -i` does".to_owned());
+                lines.push("the launcher exited without a message. It must forward stdin, as `kubectl exec -i` does".to_owned());
             }
             lines.join(" ")
         })
@@ -345,7 +345,7 @@ fn told(input: &mut impl BufRead) -> io::Result<String> {
             Some(("", told)) => return Ok(told.to_owned()),
             Some((label, told)) if told.starts_with("system ") => {
                 let why = format!(
-                    "the launcher puts {label:?} before each line, as `srun --label` does. It must pass the output on unchanged"
+                    "the launcher puts {label:?} before each line, as `srun --label` does. It must forward stdout unchanged"
                 );
                 return Err(io::Error::new(io::ErrorKind::InvalidData, why));
             }
@@ -366,22 +366,21 @@ fn login_error(launcher: &str, host: &str, why: &str) -> String {
     } else {
         String::new()
     };
-    format!("no login: {why}{advice}")
+    format!("login failed: {why}{advice}")
 }
 
 /// Explains a line with which the script has failed.
 fn problem(told: &str, data_dir: &str) -> String {
-    let other = "Name another data_dir in a hosts file";
+    let other = "Set another data_dir in a hosts file";
     match told.split_once(' ').unwrap_or((told, "")) {
         ("directory", why) => format!("{why}. {other}"),
         ("foreign", directory) => {
             format!("{directory} is a link, or belongs to another user. {other}")
         }
         ("copy", "") => {
-            "the copy of the program has the wrong length: the launcher must not use a terminal"
-                .to_owned()
+            "the copied binary has the wrong size: the launcher must not use a terminal".to_owned()
         }
-        ("copy", why) => format!("cannot copy the program into {data_dir}: {why}"),
+        ("copy", why) => format!("cannot copy the binary into {data_dir}: {why}"),
         ("run", why) if why.contains("Permission denied") => {
             format!(
                 "programs in {data_dir} cannot be executed, as on a file system with noexec. {other}"
@@ -392,7 +391,7 @@ fn problem(told: &str, data_dir: &str) -> String {
                 "this build of telegraft does not run there, perhaps because the C library differs: {why}"
             )
         }
-        _ => format!("unexpected answer: {told}"),
+        _ => format!("unexpected response: {told}"),
     }
 }
 
@@ -407,14 +406,14 @@ fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
                 .starts_with(env::consts::ARCH))
     {
         return Err(format!(
-            "it runs {kernel} on {machine}, and this program is for Linux on {}. {build}",
+            "it runs {kernel} on {machine}, but this binary is for Linux on {}. {build}",
             env::consts::ARCH
         ));
     }
     let installed = words.get(4).and_then(|text| version(text.as_bytes()));
     match (installed, needed) {
         (Some(has @ [major, minor]), Some(needs)) if has < needs => Err(format!(
-            "it has glibc {major}.{minor}, and this program needs {}.{}. {build}",
+            "it has glibc {major}.{minor}, but this binary needs {}.{}. {build}",
             needs[0], needs[1]
         )),
         _ => Ok(()),
@@ -452,7 +451,7 @@ mod tests {
         }
         let old = check_system(&format!("{own} glibc 2.28"), needed).unwrap_err();
         assert!(
-            old.starts_with("it has glibc 2.28, and this program needs 2.34"),
+            old.starts_with("it has glibc 2.28, but this binary needs 2.34"),
             "{old}"
         );
         for other in ["system Linux mips glibc 2.36", "system Darwin arm64"] {

@@ -29,7 +29,7 @@ pub(super) async fn serve(listener: TcpListener) {
 pub(super) fn round_trip_us(address: SocketAddr) -> Result<f64, String> {
     measure(address).map_err(|error| match error.kind() {
         ErrorKind::TimedOut | ErrorKind::WouldBlock => {
-            format!("no answer within {} s", TIMEOUT.as_secs())
+            format!("no response within {} s", TIMEOUT.as_secs())
         }
         _ => error.to_string(),
     })
@@ -45,7 +45,7 @@ fn measure(address: SocketAddr) -> io::Result<f64> {
         stream.write_all(&WORD)?;
         stream.read_exact(&mut echo)?;
         if echo != WORD {
-            return Err(io::Error::other("another program answers there"));
+            return Err(io::Error::other("another program is listening there"));
         }
         times.push(sent.elapsed());
     }

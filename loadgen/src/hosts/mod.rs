@@ -132,7 +132,7 @@ impl Hosts {
             .ask_for_json(host, request)
             .inspect_err(|error| self.note(error))?;
         T::deserialize(answer)
-            .map_err(|error| self.failed(host, format!("its answer cannot be read: {error}")))
+            .map_err(|error| self.failed(host, format!("invalid response: {error}")))
     }
 
     fn ask_for_json(&self, host: HostIndex, request: Request) -> Result<Value, HostError> {

@@ -13,7 +13,7 @@ use super::survey::Survey;
 /// machine.
 pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quiet: bool) {
     if !quiet {
-        say!("The load uses these addresses, with these round trips. A hosts file can set others.");
+        say!("Addresses and RTTs for the load (a hosts file can set other addresses):");
         for host in testbed.hosts.iter().take(replicas) {
             let links = testbed
                 .links(replicas)
@@ -25,7 +25,10 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
         }
     }
     for names in testbed.sharing_kernels(generator.as_ref()) {
-        say!("warning: these share one machine: {}", names.join(", "));
+        say!(
+            "warning: these hosts share one machine: {}",
+            names.join(", ")
+        );
     }
 }
 
@@ -40,7 +43,8 @@ pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, u
         let ([one, other], time) = between_hosts.max_by_key(|(_, time)| *time)?;
         let advice = timeout_advice(&systems, ((time * 3).as_millis() + 1).next_multiple_of(100));
         (timeout < time * 3).then(|| format!(
-            "the election timeout of {timeout:?} is below three round trips between {one} and {other} ({time:.1?} each), so elections may fail again and again: {advice}"
+            "the election timeout of {timeout:?} is below 3 RTTs between {one} and {other} ({time:.1?} each), so \
+             elections may fail repeatedly: {advice}"
         ))
     };
     for warning in BTreeSet::from_iter(clusters.iter().filter_map(warning)) {

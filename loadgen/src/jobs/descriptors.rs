@@ -44,11 +44,10 @@ fn enough(clients: u64, reserve: u64, allowed: u64) -> Result<(), String> {
     }
     let fewer = match allowed.saturating_sub(reserve) {
         0 => String::new(),
-        most => format!(", or take at most {most} clients (--clients)"),
+        most => format!(", or use at most {most} clients (--clients)"),
     };
     Err(format!(
-        "{clients} clients need {needed} open files, and a process here may have {allowed}: {} are \
-         missing. Raise the hard limit (ulimit -Hn){fewer}",
+        "{clients} clients need {needed} open files, but the limit is {allowed} ({} too few). Raise the hard limit (ulimit -Hn){fewer}",
         needed - allowed,
     ))
 }
@@ -64,8 +63,8 @@ mod tests {
         for part in [
             "1200 clients",
             "need 1328",
-            "have 1024",
-            "304 are missing",
+            "limit is 1024",
+            "304 too few",
             "at most 896",
         ] {
             assert!(error.contains(part), "{error}");

@@ -31,7 +31,7 @@ pub enum JobError {
         reason: ResumeError,
     },
     /// The system gives no random numbers for the nonce.
-    #[error("the system gives no random numbers: {0}")]
+    #[error("cannot get random numbers from the OS: {0}")]
     Random(SysError),
     /// A workload's recording cannot be read, or its operations cannot be drawn.
     #[error(transparent)]
@@ -109,12 +109,11 @@ pub enum ResumeError {
     #[error(transparent)]
     Results(#[from] ResultsError),
     /// No suite was begun in the directory.
-    #[error("there is no nonce in its suite.toml, so no suite was begun here")]
+    #[error("there is no nonce in its suite.toml, so no suite was started here")]
     NoNonce,
     /// Measured rows would be lost.
     #[error(
-        "measured rows would be lost, so nothing was changed:{}\n\
-         Mend these files, or begin anew with `telegraft bench {}`.",
+        "measured rows would be lost, so nothing was changed:{}\nFix these files, or start over with `telegraft bench {}`.",
         listed(problems),
         suite.display()
     )]
@@ -129,26 +128,24 @@ pub enum ResumeError {
     NotOurs(PathBuf),
     /// The suite has a system that is not built in, and the user gave no file for it.
     #[error(
-        "it measures {0:?}, and a result directory never starts a program by itself: give its --system-file again"
+        "it measures {0:?}, and commands stored in results are never executed: give its --system-file again"
     )]
     NoSystemFile(String),
     /// The suite ran on hosts, and the user named none.
-    #[error(
-        "it ran on {0}, and a result directory never starts a command by itself: give --hosts again"
-    )]
+    #[error("it ran on {0}, and commands stored in results are never executed: give --hosts again")]
     NoHosts(String),
     /// The suite ran on one machine, and the user named hosts.
-    #[error("it ran on one machine, so runs on hosts could not be compared: leave --hosts out")]
+    #[error("it ran on one machine, so runs on hosts would not be comparable: omit --hosts")]
     OtherMachines,
     /// The load would come from more or fewer hosts than before.
     #[error("its load came from {0}: keep the number of generator hosts, or start a new suite")]
     OtherTestbed(String),
     /// The user gave a system file that the suite was not begun with.
-    #[error("it does not measure {0}: leave that --system-file out")]
+    #[error("it does not measure {0}: omit that --system-file")]
     OtherSystem(String),
     /// A system file is not the one that the suite was begun with.
     #[error(
-        "{} has changed since the suite began, so the runs could not be compared. {} is the file as it was",
+        "{} has changed since the suite began, so the runs would not be comparable. {} is the original",
         given.display(),
         copy.display()
     )]
@@ -161,7 +158,7 @@ pub enum ResumeError {
     /// A recording is not the one that the suite was begun with.
     #[doc(hidden)]
     #[error(
-        "{} has changed since the suite began, so the runs could not be compared. Put the earlier file back, or start a new suite",
+        "{} has changed since the suite began, so the runs would not be comparable. Restore the original, or start a new suite",
         .0.display()
     )]
     RecordingChanged(PathBuf),
@@ -186,7 +183,7 @@ pub enum SearchError {
         bounds: RangeInclusive<f64>,
     },
     /// The workload replays a recording.
-    #[error("workload {0} is a recording, which has its own times: name one that has rates")]
+    #[error("workload {0} is a recording with fixed timing: choose one with an arrival rate")]
     Recording(String),
     /// The workload has faults.
     #[error("workload {0} has faults: find-max needs a workload without faults")]

@@ -66,7 +66,7 @@ pub(crate) fn judge(
             let trial = match Pool::read(results, rows, workload) {
                 Ok(trial) => trial,
                 Err(error) => {
-                    notes.push(format!("{}: SLO not judged: {error}", rows[0].run_id));
+                    notes.push(format!("{}: SLO not evaluated: {error}", rows[0].run_id));
                     goal_outcome = goal_outcome.max(GoalOutcome::Unjudged);
                     continue;
                 }
@@ -95,7 +95,7 @@ pub(crate) fn judge(
             0 => continue,
             _ => "too many operations failed".to_owned(),
         };
-        notes.push(format!("No run of {system} counts: {why}."));
+        notes.push(format!("No run of {system} is valid: {why}."));
         goal_outcome = GoalOutcome::NothingCounts;
     }
     Ok(goal_outcome)
@@ -169,7 +169,7 @@ impl Configuration<'_> {
         let name = self.name;
         let together = match counted.trials {
             1 => String::new(),
-            count => format!(" ({count} trials together)"),
+            count => format!(" ({count} trials pooled)"),
         };
         let misses = counted.misses(self.workload);
         for miss in &misses {
@@ -181,8 +181,8 @@ impl Configuration<'_> {
         }
         if !misses.is_empty() {
             notes.push(format!(
-                "{name}: the median is within that bound, so stalls of this machine may be the cause, and the default suite does \
-                 not fail for it. `telegraft bench {}` checks the goals strictly.",
+                "{name}: the median is within that bound, so stalls of this machine may be the cause, and the default \
+                 suite does not fail for it. `telegraft bench {}` checks the SLOs strictly.",
                 self.workload.name
             ));
         }
@@ -197,7 +197,7 @@ impl Configuration<'_> {
         let misses = every.misses(&deciding);
         let note = |miss| {
             format!(
-                "{name}: SLO not judged, because some runs are invalid. With them it would be missed: {miss}"
+                "{name}: SLO not evaluated, because some runs are invalid. With them it would be missed: {miss}"
             )
         };
         notes.extend(misses.iter().map(note));
@@ -300,7 +300,7 @@ mod tests {
             notes.starts_with("mine: SLO missed: send: response_p99"),
             "{notes}"
         );
-        assert!(notes.ends_with("(2 trials together)"), "{notes}");
+        assert!(notes.ends_with("(2 trials pooled)"), "{notes}");
     }
 
     #[test]
@@ -347,7 +347,7 @@ mod tests {
         assert_eq!(found, GoalOutcome::NothingCounts);
         assert_eq!(
             notes,
-            "No run of telegraft counts: invalid:generator-saturated."
+            "No run of telegraft is valid: invalid:generator-saturated."
         );
         assert_eq!(
             goal_outcome(&[(Errors, 0, 500), (Valid, 0, 0)]),

@@ -155,7 +155,7 @@ impl Machines {
         machines.survey = Some(survey);
         if replicas > serving {
             say!(
-                "warning: {replicas} replicas run on {}, so some share a processor and a disk",
+                "warning: {replicas} replicas run on {}, so some share CPUs and a disk",
                 counted(serving, "host")
             );
         }

@@ -141,7 +141,7 @@ pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError>
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
     if let Some(count) = suite.sweep.added().operations() {
         let count = counted(count as usize, "operation");
-        text += &format!("\nThe time is a limit: the run ends after {count}.\n");
+        text += &format!("\nThe duration is an upper limit: the run ends after {count}.\n");
     }
     Ok(text + &understood)
 }

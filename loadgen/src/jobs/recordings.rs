@@ -39,7 +39,7 @@ pub(super) fn check_record<'a>(
     let why = match replayed.find(is_same) {
         Some(file) => format!("{}, which this run replays", file.display()),
         None if record.extension().is_some_and(|it| it == "toml") => {
-            "a file with settings".to_owned()
+            "a configuration file".to_owned()
         }
         None if existing.is_file() => return Ok(()),
         None => "something that is not a regular file".to_owned(),

@@ -29,7 +29,7 @@ pub(super) async fn check(
     };
     let cluster = format!("{system} with {}", counted(replicas, "replica"));
     if !quiet {
-        say!("checking the answers of {cluster}");
+        say!("checking the responses of {cluster}");
     }
     let checking = interface::check(file, replicas, links, binary);
     let Some(checked) = stop.unless_stopped(checking).await else {

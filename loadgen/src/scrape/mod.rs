@@ -190,7 +190,7 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
             let scrape = timeout(limit_at(&replica, SCRAPE_TIMEOUT), scrape).await;
             (
                 place,
-                scrape.unwrap_or_else(|_| Err("no answer in time".to_owned())),
+                scrape.unwrap_or_else(|_| Err("no response in time".to_owned())),
             )
         });
     }
@@ -198,7 +198,7 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
     while let Some(asked) = asking.join_next().await {
         match asked {
             Ok((place, Ok(scrape))) => round[place] = Some(scrape),
-            Ok((place, Err(why))) => tracing::debug!(place, why, "a replica did not answer"),
+            Ok((place, Err(why))) => tracing::debug!(place, why, "a replica did not respond"),
             Err(error) => tracing::error!(%error, "a scrape failed"),
         }
     }

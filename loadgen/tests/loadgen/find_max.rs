@@ -334,7 +334,7 @@ rate/s  achieved/s     p50      p99     p99.9  meets
    400       400.0  850 µs  31.2 ms  >timeout  invalid  generator-saturated
 "
     );
-    assert_eq!(found.to_string(), "200 operations a second meet the SLO");
+    assert_eq!(found.to_string(), "200 ops/s meet the SLO");
     let rows = &found.probes;
     let order: Vec<(usize, f64)> = rows.iter().map(|row| (row.nth, row.rate_per_s)).collect();
     let expected = [(1, 100.0), (2, 200.0), (3, 400.0), (4, 400.0), (5, 282.8)];

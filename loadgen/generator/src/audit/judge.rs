@@ -192,7 +192,7 @@ impl MessageSink for ReplicaAudit<'_> {
         };
         if !self.seen[place].insert(number) {
             self.note(format_args!(
-                "message {number} of client {client} is there twice, again as seq {seq} of room {room_id}"
+                "message {number} of client {client} is stored twice, again as seq {seq} of room {room_id}"
             ));
         } else if ledger.acknowledged.contains(number) {
             let at = Receipt {
@@ -205,7 +205,7 @@ impl MessageSink for ReplicaAudit<'_> {
             self.hashes[place] = self.hashes[place].wrapping_add(hash);
         } else if !ledger.unknown.contains(number) {
             self.note(format_args!(
-                "message {number} of client {client} is there, and was refused"
+                "message {number} of client {client} was rejected but is stored"
             ));
         }
     }
@@ -251,7 +251,7 @@ impl ReplicaAudit<'_> {
             }
             if !lost && !dropped && self.hashes[place] != ledger.hash {
                 self.note(format_args!(
-                "a message of client {client} has another room, seq, author or size than was acknowledged"
+                "a message of client {client} has a different room, seq, author or size than was acknowledged"
             ));
             }
         }
@@ -449,7 +449,7 @@ mod tests {
                 held.truncate(last.expect("it is there"));
             },
         );
-        found("is there twice", &|held| {
+        found("is stored twice", &|held| {
             let (room, mut again) = held[3].clone();
             let last = held.iter().rposition(|(other, _)| *other == room);
             again.seq = held[last.expect("it is there")].1.seq + 1;
@@ -478,17 +478,20 @@ mod tests {
                 },
             ));
         });
-        found("message 7 of client 1 is there, and was refused", &|held| {
-            held.push((
-                1,
-                Message {
-                    seq: 7,
-                    author: 2,
-                    body: body(1, 7),
-                    sent_at: 1,
-                },
-            ));
-        });
+        found(
+            "message 7 of client 1 was rejected but is stored",
+            &|held| {
+                held.push((
+                    1,
+                    Message {
+                        seq: 7,
+                        author: 2,
+                        body: body(1, 7),
+                        sent_at: 1,
+                    },
+                ));
+            },
+        );
         found("was altered", &|held| {
             let altered = held[5].1.body.replace('-', "-0");
             held[5].1.body = altered.into();
@@ -499,16 +502,16 @@ mod tests {
         found("room 7 goes from seq 1 to 3", &|held| {
             held.remove(1);
         });
-        found("another room, seq, author or size", &|held| {
+        found("different room, seq, author or size", &|held| {
             held[6].1.author = 2
         });
-        found("another room, seq, author or size", &|held| {
+        found("different room, seq, author or size", &|held| {
             let (one, other) = (held[0].1.body.clone(), held[4].1.body.clone());
             held[0].1.body = other;
             held[4].1.body = one;
         });
         // The body is intact, but it was sent with another size.
-        found("another room, seq, author or size", &|held| {
+        found("different room, seq, author or size", &|held| {
             assert_eq!(held[6].1.body, body(0, 3));
             held[6].1.body = sized(0, 3, BYTES + 1);
         });
@@ -572,7 +575,7 @@ mod tests {
         assert_eq!(lost, [expected]);
         let twice = half_judged(|held| held.push((1, message(7, 1, 3))));
         assert_eq!(twice.len(), 1, "{twice:?}");
-        assert!(twice[0].contains("message 3 of client 1 is there twice"));
+        assert!(twice[0].contains("message 3 of client 1 is stored twice"));
         // Client 3 would be this machine's second client, but it has only one.
         let unknown = half_judged(|held| held.push((1, message(7, 3, 0))));
         assert_eq!(unknown.len(), 1, "{unknown:?}");

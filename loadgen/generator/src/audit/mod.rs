@@ -290,7 +290,7 @@ async fn settle(
 fn progress(urls: &[String], answers: &[Result<Option<Applied>, ReadBackError>]) -> String {
     let replicas = urls.iter().zip(answers).map(|(url, answer)| match answer {
         Ok(Some(applied)) => format!("{url}: {} of {}", applied.index, applied.last_index),
-        Ok(None) => format!("{url}: it cannot be read"),
+        Ok(None) => format!("{url}: unreadable"),
         Err(error) => format!("{url}: {error}"),
     });
     replicas.collect::<Vec<_>>().join("; ")

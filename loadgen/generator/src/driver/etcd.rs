@@ -34,7 +34,7 @@ use super::{
 
 const PACKAGE: Package = Package {
     program: "etcd",
-    origin: "Debian has it in the package etcd-server, and conda-forge in etcd",
+    origin: "Install the package etcd-server (Debian) or etcd (conda-forge)",
     oldest: |durability| match durability {
         Durability::Fsync => [3, 4, 0],
         // The first one with `--unsafe-no-fsync`.

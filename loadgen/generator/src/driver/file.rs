@@ -71,7 +71,7 @@ impl Program for FileProgram {
             let urls: Vec<String> = members.iter().map(|each| each.url.clone()).collect();
             let statuses = Inspector::new(&urls).statuses().await;
             if let Some(id) = (1..=urls.len() as u64).find(|id| !statuses.contains_key(id)) {
-                return Err(format!("replica {id} does not answer GET /v1/status").into());
+                return Err(format!("replica {id} does not respond to GET /v1/status").into());
             }
             let leads = leader(&statuses).map(drop);
             leads.ok_or_else(|| "no replica has the role \"leader\"".into())

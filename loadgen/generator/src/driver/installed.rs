@@ -62,7 +62,7 @@ pub struct Installed {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotInstalled {
     /// There is no such program.
-    #[error("{program} is not installed. {origin}, or name the program with {option}")]
+    #[error("{program} is not installed. {origin}, or give its path with {option}")]
     Missing {
         /// The program's name.
         program: &'static str,
@@ -84,7 +84,7 @@ pub enum NotInstalled {
     },
     /// The program lacks something that is used here.
     #[error(
-        "{} has version {version}, and {}.{}.{} is the oldest that works. {origin}, or name another one with {option}",
+        "{} has version {version}, but {}.{}.{} or newer is required. {origin}, or choose another binary with {option}",
         binary.display(), oldest[0], oldest[1], oldest[2]
     )]
     Old {
@@ -219,7 +219,7 @@ mod tests {
         };
         let old = refused(program("old", "#!/bin/sh\necho nats-server: v2.9.10\n"));
         assert!(
-            old.contains("has version 2.9.10, and 2.11.0 is the oldest"),
+            old.contains("has version 2.9.10, but 2.11.0 or newer is required"),
             "{old}"
         );
         assert!(old.contains("--nats-bin"), "{old}");

@@ -33,12 +33,12 @@ use super::{
 
 const PACKAGE: Package = Package {
     program: "nats-server",
-    origin: "Debian has it in the package nats-server from version 14 on, and github.com/nats-io/nats-server for all systems",
+    origin: "Install it from github.com/nats-io/nats-server or the package nats-server (Debian 14 or newer)",
     // The first one that returns several messages for one request, and lets a leader name its successor.
     oldest: |_| [2, 11, 0],
     warning: |version, durability| {
         (version < [2, 15, 0] && durability == Durability::Fsync)
-            .then_some("versions before 2.15 are several times slower when they sync every write")
+            .then_some("versions before 2.15 are several times slower when they fsync every write")
     },
 };
 

@@ -111,12 +111,10 @@ pub struct Populated {
 #[derive(Debug, thiserror::Error)]
 pub enum RoutesError {
     /// There is no address.
-    #[error("there is no replica to talk to")]
+    #[error("no target replica was given")]
     Empty,
     /// An address is a URL that requests cannot use.
-    #[error(
-        "{0:?} is not an address of a replica: it must look like http://HOST:PORT, or have https:// with --certs"
-    )]
+    #[error("{0:?} is not a replica address: use http://HOST:PORT, or https:// with --certs")]
     NotHttp(String),
     /// An address is not a URL.
     #[error("{url:?} is not a URL: {reason}")]
@@ -157,7 +155,7 @@ pub enum SetUpError {
         reason: Failed,
     },
     /// An answer is not the expected JSON.
-    #[error("{method} {path}: the answer cannot be read: {reason}")]
+    #[error("{method} {path}: invalid response: {reason}")]
     Answer {
         /// The request's method.
         method: Method,
@@ -168,8 +166,8 @@ pub enum SetUpError {
     },
     /// Another machine has not created something in time.
     #[error(
-        "GET {path}: another shard should have created it by now. Do all shards run the same workload with \
-         the same seed and --start-at, and is there time enough before it?"
+        "GET {path}: another shard should have created it by now. Do all shards run the same workload with the same seed \
+         and --start-at, and is there enough time before it?"
     )]
     Missing {
         /// The path of the look-up.

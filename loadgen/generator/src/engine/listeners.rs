@@ -176,7 +176,8 @@ async fn listen(
             Err(failed) if failed.trouble == Trouble::Status(410) => return,
             Err(failed) => {
                 let mut findings = locked(&shared.findings);
-                return findings.add(|| format!("listener {user} was told: {}", failed.detail));
+                return findings
+                    .add(|| format!("listener {user} got a bad response: {}", failed.detail));
             }
         }
     }
@@ -214,7 +215,7 @@ impl Listener<'_> {
             ..Trouble::Wrong.into()
         };
         let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
-        let page = page.map_err(|error| wrong(format!("a page cannot be read: {error}")))?;
+        let page = page.map_err(|error| wrong(format!("invalid page: {error}")))?;
         let InboxRead { messages, cursor } = page.into();
         let ids = self.inbox.next(&messages).map_err(wrong)?;
         if let Some(deliveries) = world.deliveries.get() {

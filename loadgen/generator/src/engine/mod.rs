@@ -73,10 +73,10 @@ pub enum LoadError {
     #[error("cannot start a runtime: {0}")]
     Runtime(io::Error),
     /// The system gives no timer.
-    #[error("cannot make a timer: {0}")]
+    #[error("cannot create a timer: {0}")]
     Timer(io::Error),
     /// A thread has panicked.
-    #[error("a thread of clients failed")]
+    #[error("a client thread failed")]
     ThreadPanicked,
     /// A client has panicked.
     #[error("a client failed: {0}")]

@@ -63,14 +63,14 @@ impl fmt::Display for Unsteady {
         };
         f.write_str(&match *self {
             Unsteady::ShortDuration(time) => format!(
-                "the measured time is too short for responses that take {} ms",
+                "the measured time is too short for a response time of {} ms",
                 ms(time)
             ),
             Unsteady::ShortWarmup(time) => format!(
-                "the warm-up is too short for responses that take {} ms",
+                "the warm-up is too short for a response time of {} ms",
                 ms(time)
             ),
-            Unsteady::Rate(change) => format!("the rate {} a second", moved(change, 1.0)),
+            Unsteady::Rate(change) => format!("throughput {} ops/s", moved(change, 1.0)),
             Unsteady::Response(change) => {
                 format!("the median response time {} ms", moved(change, 1e3))
             }
@@ -181,7 +181,7 @@ mod tests {
             |warmup, duration| Some(too_short(ms(1_280), ms(warmup), ms(duration))?.to_string());
         assert_eq!(
             said(100, 350).unwrap(),
-            "the measured time is too short for responses that take 1,280 ms"
+            "the measured time is too short for a response time of 1,280 ms"
         );
         assert!(
             said(100, 10_000)
@@ -193,6 +193,6 @@ mod tests {
             from: 88.2,
             to: 4.14,
         });
-        assert_eq!(fall.to_string(), "the rate fell from 88 to 4.1 a second");
+        assert_eq!(fall.to_string(), "throughput fell from 88 to 4.1 ops/s");
     }
 }

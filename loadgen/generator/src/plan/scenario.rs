@@ -48,9 +48,8 @@ pub enum ScenarioError {
     Draw(#[from] DrawError),
     /// The clients' room lists would need too much memory.
     #[error(
-        "workload {workload}: with popularity \"latest\", every client of a closed loop keeps a list \
-         of all rooms, and {clients} clients × {rooms} rooms are more than {MAX_LISTED}: take fewer, \
-         or an open arrival"
+        "workload {workload}: with popularity \"latest\", every client of a closed loop keeps a list of all rooms, and \
+         {clients} clients × {rooms} rooms exceed {MAX_LISTED}: use fewer, or an open loop"
     )]
     RoomLists {
         /// The workload's name.
@@ -61,7 +60,7 @@ pub enum ScenarioError {
         rooms: usize,
     },
     /// A closed loop has no timeline.
-    #[error("a closed loop has no timeline, because its times depend on the answers")]
+    #[error("a closed loop has no timeline, because its times depend on the responses")]
     NoTimeline,
 }
 

@@ -197,13 +197,19 @@ async fn the_finding_names_the_replica() {
     );
     assert!(text.contains("replicas 3 and 2 differ"), "{text}");
     let text = finding(|replica| replica.messages.swap(1_500, 1_501)).await;
-    assert!(text.contains("another room, seq, author or size"), "{text}");
+    assert!(
+        text.contains("different room, seq, author or size"),
+        "{text}"
+    );
     let text = finding(|replica| replica.messages.push(MESSAGES + 1)).await;
     assert!(text.contains("was never sent"), "{text}");
     let text = finding(|replica| replica.messages.push(3)).await;
-    assert!(text.contains("is there twice"), "{text}");
+    assert!(text.contains("is stored twice"), "{text}");
     let text = finding(|replica| replica.longer = 1).await;
-    assert!(text.contains("another room, seq, author or size"), "{text}");
+    assert!(
+        text.contains("different room, seq, author or size"),
+        "{text}"
+    );
     let text = finding(|replica| replica.lost_room = true).await;
     assert!(
         text.contains("replica 2: room 12 was acknowledged and is lost"),

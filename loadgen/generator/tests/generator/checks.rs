@@ -92,8 +92,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     let text = finding(&other);
-    let expected =
-        "client 1 was told: a page of room 11 ends with seq 2, but a client had already seen seq 3";
+    let expected = "client 1 got a wrong response: a page of room 11 ends with seq 2, but a client had already seen seq 3";
     assert_eq!(text, expected);
     assert!(one.findings.is_empty());
     assert_eq!(one.perform(&read).await, Ending::Ok);

@@ -231,7 +231,7 @@ async fn a_driver_that_loses_doubles_or_alters_one_message_fails_the_audit() {
             Bug::Loses,
             "message 4 of client 0 was acknowledged and is lost",
         ),
-        (Bug::Doubles, "message 4 of client 0 is there twice"),
+        (Bug::Doubles, "message 4 of client 0 is stored twice"),
         (Bug::Alters, "seq 50 of room 2 was altered"),
     ] {
         let verdict = audit_of(bug).await;

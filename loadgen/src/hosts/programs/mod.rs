@@ -87,7 +87,7 @@ impl Upload {
     pub(crate) fn explain(uploads: &[Upload]) -> String {
         let mut text = String::new();
         for upload in uploads {
-            text += &format!("\nThe hosts get {}:\n", upload.title());
+            text += &format!("\nTo upload to the hosts: {}\n", upload.title());
             for line in upload.selection.lines() {
                 text += &format!("  {line}\n");
             }
@@ -131,7 +131,7 @@ impl Description {
     fn into_system(self, parent: &Path) -> Result<System, String> {
         let directory = below(parent, Path::new(&self.name))?;
         fs::create_dir_all(&directory)
-            .map_err(|error| format!("cannot make {}: {error}", directory.display()))?;
+            .map_err(|error| format!("cannot create {}: {error}", directory.display()))?;
         let parts = OPTIONAL_PARTS.into_iter().map(|(_, promise)| promise);
         Ok(System::File(Box::leak(Box::new(SystemFile {
             has: parts.filter(|it| self.promises.has(*it)).collect(),

@@ -53,7 +53,7 @@ enum Omission {
     Missing,
     #[error("it is hidden")]
     Hidden,
-    #[error("Telegraft follows no links")]
+    #[error("Telegraft does not follow symlinks")]
     Link,
     #[error("it is neither a file nor a directory")]
     Special,
@@ -66,7 +66,7 @@ enum Omission {
 /// Why the files of a program cannot be uploaded.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
-    #[error("`files` lists {0}, which the hosts cannot get: {1}")]
+    #[error("`files` lists {0}, which cannot be uploaded: {1}")]
     Listed(String, String),
     #[error("cannot read {0}: {1}")]
     Unreadable(String, io::Error),
@@ -201,7 +201,7 @@ impl Selection {
     /// Returns a sentence for each path that the program may miss.
     pub(super) fn omissions(&self) -> impl Iterator<Item = String> {
         let all = self.omitted.iter();
-        all.map(|(path, why)| format!("The hosts do not get \"{}\": {why}.", shown(path)))
+        all.map(|(path, why)| format!("Not uploading \"{}\": {why}.", shown(path)))
     }
 }
 
@@ -376,8 +376,8 @@ pub(super) mod tests {
         for (files, why) in [
             ("'nothing'", "does not exist"),
             ("'.env'", "is hidden"),
-            ("'link.py'", "follows no links"),
-            ("'classes/up/secret.py'", "follows no links"),
+            ("'link.py'", "does not follow symlinks"),
+            ("'classes/up/secret.py'", "does not follow symlinks"),
             ("'.'", "with large, the program has more than 512"),
         ] {
             let refusal = select(&root, "chat", files).unwrap_err().to_string();

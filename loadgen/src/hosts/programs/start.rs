@@ -18,8 +18,8 @@ use crate::hosts::{HostIndex, Hosts};
 /// How often to ask the agents. Each question reads the ends of the logs.
 const POLL: Duration = Duration::from_millis(50);
 
-const MISSING: &str = "Interpreters and libraries must be installed on the hosts. Of your own files they get only those that \
-                       --explain lists, in `bench` or `stress`. The key `files` of the system file adds more.";
+const MISSING: &str = "Interpreters and libraries must be installed on the hosts. Only the files listed by --explain (of `bench` or `stress`) \
+ are uploaded. The key `files` of the system file adds more.";
 
 /// A starting replica, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ pub(in crate::hosts) async fn wait_until_ready(
             Err(LocalError::NotServing(hosts.failed(host, why).to_string()))
         };
         if let Some((ended, exit)) = all.iter().find_map(|it| Some((*it, it.1.exit.as_ref()?))) {
-            return failure(ended, &format!("has ended ({exit})"), MISSING);
+            return failure(ended, &format!("exited ({exit})"), MISSING);
         }
         let is_late = Instant::now() >= deadline;
         match all.iter().find(|(_, it)| it.leads.is_none()) {
@@ -84,11 +84,12 @@ pub(in crate::hosts) async fn wait_until_ready(
             _ if !is_late => sleep(POLL).await,
             Some(&silent) => {
                 let listen = silent.1.listen;
-                let what = format!("does not answer GET /v1/status at {listen} after {limit} s");
+                let what =
+                    format!("does not respond to GET /v1/status at {listen} after {limit} s");
                 return failure(silent, &what, &binding_advice("{listen}"));
             }
             None => {
-                let what = format!("does not lead after {limit} s, and no other replica does");
+                let what = format!("is not leader after {limit} s, nor is any other replica");
                 return failure(all[0], &what, &binding_advice("{peer_listen}"));
             }
         }
@@ -97,6 +98,6 @@ pub(in crate::hosts) async fn wait_until_ready(
 
 fn binding_advice(placeholder: &str) -> String {
     format!(
-        "The program must listen on the address in {placeholder}. Other hosts do not reach 127.0.0.1."
+        "The program must listen on the address in {placeholder}. Other hosts cannot reach 127.0.0.1."
     )
 }

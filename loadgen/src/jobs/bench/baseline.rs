@@ -50,11 +50,9 @@ impl Planned {
 pub(super) fn program<'a>(job: &'a Job, runs: &[Planned]) -> Result<Option<&'a Path>, SuiteError> {
     let why = match (&job.baseline, runs.iter().any(Planned::has_baseline)) {
         (None, false) | (Some(_), true) => return Ok(job.baseline.as_deref()),
-        (None, true) => {
-            "the suite has runs of a baseline: name its program with --baseline-bin FILE"
-        }
+        (None, true) => "the suite has baseline runs: give their binary with --baseline-bin FILE",
         (Some(_), false) if job.resume.is_some() => {
-            "the suite was begun without a baseline: leave --baseline-bin out"
+            "the suite was started without a baseline: omit --baseline-bin"
         }
         (Some(_), false) => "--baseline-bin is for runs of Telegraft, and the suite has none",
     };
@@ -72,7 +70,7 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
     let mut installed = identify(path).await.map_err(|why| unusable(path, why))?;
     if content_hash(&job.binary).ok() == content_hash(&installed.binary).ok() {
         say!(
-            "warning: the baseline {} is this very program, so the builds cannot differ",
+            "warning: the baseline {} is identical to this binary",
             path.display()
         );
         installed.version += SAME_BUILD;
@@ -81,7 +79,7 @@ pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed
         && let Some(earlier) = other_version(directory, &installed)
     {
         let why = format!(
-            "the finished runs had the baseline {}, and {} is {}: name the same program",
+            "the finished runs used the baseline {}, but {} is {}: use the same binary",
             printable(&earlier),
             path.display(),
             installed.version

@@ -112,7 +112,7 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
         (Promise::Inbox, "it has no inboxes"),
         (
             Promise::Subscriptions,
-            "only Telegraft measures when a message is seen",
+            "delivery latency is measured only for Telegraft",
         ),
         (Promise::Members, "Telegraft cannot add replicas to it"),
     ];
@@ -127,6 +127,6 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
             }
             _ => why.to_owned(),
         };
-        (!names.is_empty()).then(|| format!("{system} leaves out {}: {why}", names.join(" and ")))
+        (!names.is_empty()).then(|| format!("{system} skips {}: {why}", names.join(" and ")))
     })
 }

@@ -62,7 +62,7 @@ fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
     match setting.filter(|_| job.hosts.is_some()) {
         None => Ok(()),
         Some(setting) => Err(SuiteError::Override(format!(
-            "--hosts cannot be used with {}, because real hosts cannot have simulated sites or disks: leave one of them out",
+            "--hosts cannot be used with {}, because real hosts cannot have simulated sites or disks: omit one of them",
             setting.key()
         ))),
     }

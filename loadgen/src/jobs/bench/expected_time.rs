@@ -84,5 +84,7 @@ pub(super) fn describe(plan: &Plan) -> Option<String> {
         Some(shortest) => format!("from about {shortest} to {longest}"),
         None => format!("about {longest}"),
     };
-    Some(format!("With starts and audits, expect {time} in all.\n"))
+    Some(format!(
+        "Estimated total time: {time}, including start-up and audits.\n"
+    ))
 }

@@ -92,7 +92,7 @@ impl Bench {
             match self.own_leader(&run.planned, launcher).await {
                 Some(last) if last != first && !may_move && !run.stop.is_stopped() => {
                     let note = format!(
-                        "the leadership moved from replica {first} to replica {last} without a fault"
+                        "leadership moved from replica {first} to replica {last} without a fault"
                     );
                     audited.notes.push(note);
                 }

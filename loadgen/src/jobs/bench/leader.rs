@@ -51,7 +51,7 @@ pub(super) async fn move_to(
     timeout(limit, moving).await.map_err(|_| {
         let seconds = limit.as_secs();
         LocalError::NotServing(format!(
-            "replica {id} should lead, and did not within {seconds} s"
+            "replica {id} did not become leader within {seconds} s"
         ))
     })
 }
@@ -62,6 +62,6 @@ pub(super) fn has_left(id: NodeId, rows: &[ClusterRow], last: Option<NodeId>) ->
     let leaders = rows.iter().filter(leads).map(|row| row.replica);
     let other = leaders.chain(last).find(|it| *it != id)?;
     Some(format!(
-        "replica {other} led in place of replica {id}, so the run does not measure the requested placement"
+        "replica {other} was leader instead of replica {id}, so the run does not measure the requested placement"
     ))
 }

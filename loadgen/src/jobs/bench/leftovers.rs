@@ -37,7 +37,7 @@ impl Leftovers {
         }
         for entry in fs::read_dir(&data).map_err(ResultsError::io("read", &data))? {
             let entry = entry.map_err(ResultsError::io("read", &data))?;
-            if is_probe(&entry).map_err(ResultsError::io("look at", &entry.path()))? {
+            if is_probe(&entry).map_err(ResultsError::io("inspect", &entry.path()))? {
                 probes.push(entry.path());
             }
         }
@@ -89,7 +89,7 @@ impl Leftovers {
 fn check_run(path: &Path) -> Result<(), ResumeError> {
     for entry in fs::read_dir(path).map_err(ResultsError::io("read", path))? {
         let entry = entry.map_err(ResultsError::io("read", path))?;
-        let is_ours = is_of_cluster(&entry).map_err(ResultsError::io("look at", &entry.path()))?;
+        let is_ours = is_of_cluster(&entry).map_err(ResultsError::io("inspect", &entry.path()))?;
         if !is_ours && !is_mac_companion(&entry.file_name()) {
             return Err(ResumeError::NotOurs(entry.path()));
         }
@@ -103,7 +103,7 @@ fn is_directory(path: &Path) -> Result<bool, ResumeError> {
         Ok(found) if found.is_dir() => Ok(true),
         Ok(_) => Err(ResumeError::NotOurs(path.to_owned())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        Err(error) => Err(ResultsError::io("look at", path)(error).into()),
+        Err(error) => Err(ResultsError::io("inspect", path)(error).into()),
     }
 }
 

@@ -90,7 +90,7 @@ impl PilotList {
             }
             if !workplace.quiet {
                 say!(
-                    "pilot run {nth} of {}, to find the warm-up: {name}",
+                    "pilot run {nth} of {}, to calibrate the warm-up: {name}",
                     chosen.len()
                 );
             }
@@ -146,10 +146,10 @@ pub(super) async fn fit(
     let has_changed = apply(plan, found)?;
     match (workplace.quiet, has_changed, plan.is_own_exam) {
         (false, true, _) => say!(
-            "The pilot runs ask for longer times. This is the new plan of {}",
+            "The pilot runs show that longer runs are needed. New plan for {}",
             plan.outline()?
         ),
-        (false, false, true) => say!("This is the plan of {}", plan.outline()?),
+        (false, false, true) => say!("Plan for {}", plan.outline()?),
         _ => {}
     }
     Ok(())
@@ -166,7 +166,7 @@ fn apply(plan: &mut Plan, mut found: Found) -> Result<bool, JobError> {
         plan.options.needed_warmup = needed.filter(|it| *it > plan.suite.warmup);
         if let Some(needed) = plan.options.needed_warmup {
             say!(
-                "warning: the program needs {needed:?} to reach its speed, so the warm-up is too short. Leave --warmup out."
+                "warning: the warm-up is shorter than the program's ramp-up time of {needed:?}. Omit --warmup."
             );
         }
         return Ok(false);

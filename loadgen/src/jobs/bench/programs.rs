@@ -58,7 +58,7 @@ async fn check_own(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<(), JobErr
         {
             let _ = std::fs::remove_dir_all(kept);
             say!(
-                "the runs with 1 replica are left out, because {system} elects no leader alone. --replicas 1 shows its log"
+                "runs with 1 replica are skipped, because a single replica of {system} elects no leader. --replicas 1 shows its log"
             );
             let finished = &plan.finished;
             plan.runs
@@ -108,7 +108,7 @@ fn find_programs(
                 if programs.named(system).is_some() || plan.runs_left().next().is_none() {
                     return Err(JobError::NotInstalled(why));
                 }
-                say!("{system} is left out: {why}");
+                say!("{system} is skipped: {why}");
             }
         }
     }

@@ -85,7 +85,7 @@ fn read(
             let names = Vec::from_iter(testbed.generator.as_deref().into_iter().chain(further));
             if names.len() != list.generators() {
                 let before = match names[..] {
-                    [] => "the machine of the command".to_owned(),
+                    [] => "the local machine".to_owned(),
                     _ => printable(&names.join(", ")),
                 };
                 return Err(ResumeError::OtherTestbed(before));
@@ -152,7 +152,7 @@ fn make_room(
             leftovers.move_data(&repeated, &kept)?;
             if !job.quiet {
                 let kept = kept.display();
-                say!("The files that the resume replaces are kept in {kept}.");
+                say!("Files replaced on resume are kept in {kept}.");
             }
         }
         leftovers.clear()?;
@@ -208,8 +208,7 @@ fn record_environment(
     match before.map(|before| before.differences(now)) {
         Ok(differences) if differences.is_empty() => return Ok(()),
         Ok(differences) => say!(
-            "The suite is resumed on another machine or with another build. Do not compare the runs \
-             that are there with those that follow:\n  {}",
+            "The suite is resumed on another machine or with another build. Do not compare the earlier runs with the new ones:\n  {}",
             differences.join("\n  ")
         ),
         Err(error) => say!("The machine and build of the finished runs are unknown: {error}"),
@@ -234,12 +233,12 @@ fn record_hosts(workplace: &Workplace, plan: &Plan) -> Result<(), ResultsError> 
     let before = results.read_later("hosts")?.pop().unwrap_or(first);
     let mut changes = before.differences(&now);
     let advice = match changes[..] {
-        [] => "Their hardware and their round trips are alike",
-        _ => "Do not compare the runs that are there with those that follow",
+        [] => "Their hardware and RTTs are similar",
+        _ => "Do not compare the earlier runs with the new ones",
     };
     for (old, new) in before.hosts.iter().zip(&now.hosts) {
         let [old, new] = [old, new].map(|it| format!("{} at {}", it.name, it.address));
-        changes.extend((old != new).then(|| format!("{new} takes the place of {old}")));
+        changes.extend((old != new).then(|| format!("{new} replaces {old}")));
     }
     if changes.is_empty() {
         return Ok(());

@@ -40,7 +40,7 @@ pub(super) fn begin(suite: &mut Suite, options: &mut JobOptions, preheat: Durati
 
 pub(super) fn describe(preheat: Duration) -> String {
     format!(
-        "In each trial, the runs without faults share a cluster of each size, after {} of load.\n",
+        "In each trial, the runs without faults share one cluster per size, warmed up for {}.\n",
         rounded_duration_text(preheat)
     )
 }

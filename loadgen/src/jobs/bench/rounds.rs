@@ -45,8 +45,8 @@ impl Rounds {
         }
         if count * u64::from(most) > MAX_RUNS {
             return refused(format!(
-                "a precision may need {most} trials of all {count} configurations, and a result directory is meant for \
-                 {MAX_RUNS} runs at most: choose fewer, for example with --workload"
+                "--precision may need {most} trials of all {count} configurations, but a result directory is limited to \
+                 {MAX_RUNS} runs: choose fewer, for example with --workload"
             ));
         }
         suite.set_trials(most);
@@ -67,15 +67,18 @@ impl Rounds {
 
     pub(super) fn describe(self) -> String {
         if self.fewest == self.most {
-            return format!("The precision adds no rounds to {} trials.", self.most);
+            return format!(
+                "--precision adds no trials beyond the {} planned.",
+                self.most
+            );
         }
         format!(
-            "After {} rounds, more follow until the 95 % intervals are within ±{} %, up to {} rounds.{}",
+            "After {} trials, more follow until the 95 % CIs are within ±{} %, up to {} trials.{}",
             self.fewest,
             (self.goal * 1e8).round() / 1e6,
             self.most,
             if self.has_elections {
-                " The precision is that of the load, and does not cover the elections."
+                " This does not apply to election times."
             } else {
                 ""
             }
@@ -111,13 +114,13 @@ impl Rounds {
             let Some(width) = blocking(move || measure(&directory)).await else {
                 totals
                     .notes
-                    .push("No rounds are added, because no trial counts.".to_owned());
+                    .push("No trials are added, because none is valid.".to_owned());
                 break;
             };
             if width <= self.goal {
                 if !workplace.quiet {
                     say!(
-                        "The 95 % intervals are within ±{:.1} % after {round} rounds.",
+                        "The 95 % CIs are within ±{:.1} % after {round} trials.",
                         width * 100.0
                     );
                 }
@@ -131,7 +134,7 @@ impl Rounds {
                 reached: if width.is_finite() {
                     format!("±{:.1} % so far", width * 100.0)
                 } else {
-                    "a row has no interval yet".to_owned()
+                    "a row has no 95 % CI yet".to_owned()
                 },
             });
         }

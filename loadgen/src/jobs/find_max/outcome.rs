@@ -115,9 +115,7 @@ pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
     }
     if let Some(polling) = &workload.polling {
         let polls = polling.rate(&workload.population);
-        title.push_str(&format!(
-            ", with {polls} polls a second in addition to each rate"
-        ));
+        title.push_str(&format!(", with {polls} polls/s in addition to each rate"));
     }
     for (operation, slo) in &workload.slo {
         title.push_str(&format!("\nSLO of {operation}: {}", goals(slo).join(", ")));

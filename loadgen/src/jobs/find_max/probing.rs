@@ -104,7 +104,7 @@ impl Prober {
             );
             if is_limit || !is_overload && !told.iter().any(|it| it.is_like(cause)) {
                 let advice = cause.advice(ArrivalModel::Open);
-                warnings.push(format!("warning: at {rate}/s, {cause}. {advice}"));
+                warnings.push(format!("warning: at {rate} ops/s, {cause}. {advice}"));
                 told.push(cause);
             }
         }
@@ -117,7 +117,7 @@ impl Prober {
             (self.suite.warmup, self.suite.duration) = times;
             return Ok(());
         }
-        self.progress.done("pilot run, to find the warm-up");
+        self.progress.done("pilot run, to calibrate the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
         let found = match &mut self.on {
             On::Fresh(bench) if self.system.file().is_some() => {
@@ -128,7 +128,7 @@ impl Prober {
                     .map(|it| at_least(Duration::ZERO, it.warmup()));
                 self.log.preheat = bench.options.preheat;
                 if let Some(time) = bench.options.preheat {
-                    self.log.notes.push(format!("The program starts cold, so a closed loop of {time:?} came before each probe."));
+                    self.log.notes.push(format!("The program starts cold, so it was warmed up in a closed loop for {time:?} before each probe."));
                 }
                 found
             }
@@ -179,8 +179,10 @@ impl Prober {
         }
         let number = u32::try_from(nth).expect("probes are few");
         let planned = self.plan(workload, number);
-        self.progress
-            .begin(&format!("{} at {rate}/s", planned.id), planned.lengths());
+        self.progress.begin(
+            &format!("{} at {rate} ops/s", planned.id),
+            planned.lengths(),
+        );
         let done = match &self.on {
             On::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
             On::Target(cluster) => {
@@ -267,7 +269,7 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
         why.push(overload.to_string());
     } else if counts.completed < LEAST_IN_TIME * counts.ok as f64 {
         why.push(format!(
-            "it ended behind, at {:.1} a second",
+            "it ended with a backlog, at {:.1} ops/s",
             counts.completed / seconds
         ));
     } else if done.unsteady == Some(Flaw::QueueGrew) {
@@ -303,9 +305,9 @@ fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
 fn decision_text(probe: &ProbeRow) -> String {
     let (rate, why) = (probe.rate_per_s, &probe.why);
     match (probe.valid, probe.meets) {
-        (true, true) => format!("  {rate}/s meets the SLO"),
-        (true, false) => format!("  {rate}/s misses the SLO: {why}"),
-        (false, _) => format!("  {rate}/s could not be judged: {why}"),
+        (true, true) => format!("  {rate} ops/s meets the SLO"),
+        (true, false) => format!("  {rate} ops/s misses the SLO: {why}"),
+        (false, _) => format!("  {rate} ops/s is inconclusive: {why}"),
     }
 }
 

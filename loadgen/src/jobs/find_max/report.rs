@@ -10,24 +10,24 @@ use telegraft_formats::workload::{Slo, Workload};
 use super::{FoundMax, Limit, MAX_PROBES};
 
 /// The advice for a search that the generator limited.
-const MORE_GENERATOR: &str = "Leave it more of the machine: take fewer --replicas, or a cluster on \
-                              other machines (--target)";
+const MORE_GENERATOR: &str =
+    "Give it more CPU: use fewer --replicas, or a cluster on other machines (--target)";
 
 /// Formats the answer in one or two lines.
 impl fmt::Display for FoundMax {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let met = format!("{} operations a second meet the SLO", self.max_rate);
+        let met = format!("{} ops/s meet the SLO", self.max_rate);
         f.write_str(&match self.limited_by {
             Limit::Slo => met,
             Limit::Generator if self.max_rate == 0.0 => format!(
-                "no rate could be judged: at each the generator could not keep up, or nothing was \
-                 due. {MORE_GENERATOR}, or take a longer --duration"
+                "all rates were inconclusive: the load generator could not keep up, or no operation was scheduled. \
+                 {MORE_GENERATOR}, or a longer --duration"
             ),
             Limit::Generator => format!(
-                "at least {met}: above it the generator could not keep up. {MORE_GENERATOR}"
+                "at least {met}: above that, the load generator could not keep up. {MORE_GENERATOR}"
             ),
             Limit::Connections => {
-                format!("at least {met}: above it the generator had too few connections")
+                format!("at least {met}: above that, the load generator had too few connections")
             }
             Limit::MaxRate => format!("at least {met}: the search stops at --max-rate"),
             Limit::MinRate => "no rate meets the SLO".to_owned(),
@@ -60,7 +60,7 @@ pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[Ru
     let shown = BTreeSet::from_iter(limited.chain([500, 990, 999]));
     let mut probes: Vec<&ProbeRow> = probes.iter().collect();
     probes.sort_by(|a, b| a.rate_per_s.total_cmp(&b.rate_per_s));
-    let mut heads = vec!["rate/s".to_owned(), "achieved/s".to_owned()];
+    let mut heads = vec!["offered/s".to_owned(), "achieved/s".to_owned()];
     heads.extend(shown.iter().map(|at| Percentile::per_mille(*at).name()));
     let mut lines = vec![(heads, "meets", "")];
     for probe in probes {

@@ -123,14 +123,14 @@ pub(crate) fn check_seen(
     let why = if !workload.measures_seen() {
         return Ok(());
     } else if !system.promises().has(Promise::Subscriptions) {
-        format!("{system} has no subscriptions to measure that")
+        format!("{system} has no subscriptions")
     } else if share != Share::WHOLE {
-        "a shard does not know when the messages of the others were due".to_owned()
+        "a shard does not know when other shards' sends were scheduled".to_owned()
     } else {
         return Ok(());
     };
     Err(suite::SuiteError::Override(format!(
-        "workload {} measures when messages are seen, and {why}",
+        "workload {} measures delivery latency, but {why}",
         workload.name
     )))
 }
@@ -222,7 +222,7 @@ async fn load(
     // Shards must agree on their times without a message.
     if given.needs_pilot(job.system, &workload) && job.share == Share::WHOLE && start_at.is_none() {
         if !job.quiet {
-            say!("pilot run, to find the warm-up");
+            say!("pilot run, to calibrate the warm-up");
         }
         let piloted = pilot_on_target(run.clone()).await?;
         pilot_messages = piloted.messages;
@@ -254,7 +254,7 @@ async fn load(
             outcome.notes.extend(note);
         }
         if job.share != Share::WHOLE && workload.slo.values().any(|it| it.ok_per_s.is_some()) {
-            let note = "Only the report on all shards judges the goal for ok_per_s, and no exit code shows a miss.";
+            let note = "The ok_per_s SLO is checked only in the report on all shards, and affects no exit code.";
             outcome.notes.push(note.to_owned());
         }
         let configuration = Configuration {
@@ -278,7 +278,7 @@ fn unmeasured_note(of_pilot: u64, of_warmup: u64) -> Option<String> {
         _ => ("The pilot run and the warm-up", "both"),
     };
     Some(format!(
-        "{senders} sent {} further messages to the cluster. --warmup 0s turns {them} off.",
+        "{senders} sent {} extra messages to the cluster. --warmup 0s turns {them} off.",
         with_commas(&(of_pilot + of_warmup).to_string())
     ))
 }

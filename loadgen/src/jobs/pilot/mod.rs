@@ -40,7 +40,9 @@ pub(crate) fn outcome(
         Ok(found) => return Ok(found),
         Err(wrong @ RunError::WrongInPilot(_)) => return Err(JobError::in_run(id)(wrong)),
         Err(_) if stop.is_stopped() => {}
-        Err(error) => say!("warning: a pilot run failed, so the times may be too short: {error}"),
+        Err(error) => say!(
+            "warning: a pilot run failed, so the warm-up and duration may be too short: {error}"
+        ),
     }
     Ok(Piloted::default())
 }
@@ -81,7 +83,7 @@ impl Run {
         }
         if !ramp.is_over(planned) {
             say!(
-                "warning: the pilot run of {} was not steady after {LONGEST_PILOT:?}. Give a longer --warmup.",
+                "warning: the pilot run of {} reached no steady state in {LONGEST_PILOT:?}. Use a longer --warmup.",
                 self.planned.id
             );
         }

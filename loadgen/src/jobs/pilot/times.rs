@@ -52,9 +52,7 @@ impl Given {
     pub(crate) fn lengthen_single(self, suite: &mut Suite, found: Settling, quiet: bool) {
         if self.lengthen(suite, false, found) && !quiet {
             let (warmup, duration) = (suite.warmup, suite.duration);
-            say!(
-                "The system needs longer times: a warm-up of {warmup:?}, then {duration:?} of measuring."
-            );
+            say!("The system needs longer runs: warm-up {warmup:?}, duration {duration:?}.");
         }
     }
 

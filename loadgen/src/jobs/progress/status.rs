@@ -120,9 +120,9 @@ impl Status {
         let leader = leader.map_or_else(String::new, |id| format!(", leader {id}"));
         let queued = match tick.queued {
             0 => String::new(),
-            queued => format!(", {queued} waiting"),
+            queued => format!(", {queued} queued"),
         };
-        run.doing = format!("{rate}/s, p50 {p50}, p99 {p99}, {errors}{queued}{leader}");
+        run.doing = format!("{rate} ops/s, p50 {p50}, p99 {p99}, {errors}{queued}{leader}");
         if run.rates.len() == CHART_SECONDS {
             run.rates.pop_front();
         }
@@ -140,7 +140,7 @@ impl Status {
         self.before + self.begun.saturating_sub(1)
     }
 
-    /// Returns a text such as `1:05 to go`: for the job, or for this run if the number of runs is not known.
+    /// Returns a text such as `1:05 left`: for the job, or for this run if the number of runs is not known.
     pub(super) fn time_to_go(&self, now: Instant) -> Option<String> {
         let own = match self.run.ends {
             Some(ends) => ends.saturating_duration_since(now),
@@ -196,10 +196,10 @@ fn planned_load(lengths: Lengths) -> Option<Duration> {
     (lengths.duration < MAX_DURATION).then_some(lengths.warmup + lengths.duration)
 }
 
-/// Returns a text such as `1:05 to go`.
+/// Returns a text such as `1:05 left`.
 pub(in crate::jobs) fn to_go(left: Duration) -> String {
     let seconds = left.as_secs_f64().round() as u64;
-    format!("{}:{:02} to go", seconds / 60, seconds % 60)
+    format!("{}:{:02} left", seconds / 60, seconds % 60)
 }
 
 #[cfg(test)]
@@ -234,7 +234,7 @@ mod tests {
     fn the_time_counts_down_to_that_of_the_later_runs() {
         let (status, at) = loading(Duration::from_secs(40), None);
         let left = [0, 30, 50].map(|second| status.time_to_go(at(second)).unwrap());
-        assert_eq!(left, ["1:20 to go", "0:50 to go", "0:40 to go"]);
+        assert_eq!(left, ["1:20 left", "0:50 left", "0:40 left"]);
         assert_eq!([30, 50].map(|it| status.share(at(it))), [0.75, 1.0]);
     }
 
@@ -245,8 +245,8 @@ mod tests {
         tick(&mut status, 0, 50);
         tick(&mut status, 1, 50);
         assert_eq!(status.share(at(2)), 0.25);
-        assert!(status.run_text().starts_with("100 of 400, 50/s, p50 "));
-        assert_eq!(status.job_text(at(2)), "0:14 to go, first");
+        assert!(status.run_text().starts_with("100 of 400, 50 ops/s, p50 "));
+        assert_eq!(status.job_text(at(2)), "0:14 left, first");
     }
 
     #[test]

@@ -83,7 +83,7 @@ impl Run {
         let (quota, counts) = (self.quota()?, all(&measured.collected.total));
         (counts.due() < quota && measured.window.length() < self.settings().duration).then(|| {
             format!(
-                "the cluster stopped answering after {} of {quota} operations",
+                "the cluster stopped responding after {} of {quota} operations",
                 counts.ok
             )
         })

@@ -112,7 +112,7 @@ impl Run {
                     let why = if is_timed {
                         "the replicas did not catch up with a leader"
                     } else {
-                        "this command was suspended or stalled again and again"
+                        "this command was repeatedly suspended or stalled"
                     };
                     loaded
                         .notes
@@ -124,7 +124,7 @@ impl Run {
         if slept_through > 0 {
             let elections = counted(slept_through, "election");
             loaded.notes.push(format!(
-                "this command stood still during {elections}; it repeated each"
+                "this command was suspended or stalled during {elections}; each was repeated"
             ));
         }
         let (mut client, _) = series.writer;

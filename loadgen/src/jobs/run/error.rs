@@ -40,18 +40,18 @@ pub enum RunError {
     /// Answers in a pilot run broke a consistency guarantee.
     #[doc(hidden)]
     #[error(
-        "the pilot run got wrong answers, {} in all:\n  {}\nNothing was measured. To measure without pilot runs, give --warmup.",
+        "the pilot run got wrong responses, {} in total:\n  {}\nNothing was measured. To measure without pilot runs, give --warmup.",
         .0.count(),
         .0.examples().join("\n  ")
     )]
     WrongInPilot(Findings),
     /// The preheat of a cluster broke a consistency guarantee, and the run after it has no results.
     #[doc(hidden)]
-    #[error("the load that preheated its cluster got wrong answers, {} in all:\n  {}", .0.count(), .0.examples().join("\n  "))]
+    #[error("the cluster's warm-up load got wrong responses, {} in total:\n  {}", .0.count(), .0.examples().join("\n  "))]
     WrongInPreheat(Findings),
     /// Clients got wrong answers, and then the run failed.
     #[doc(hidden)]
-    #[error("the load got wrong answers, {} in all:\n  {}\nThen the run failed: {}", .0.count(), .0.examples().join("\n  "), .1)]
+    #[error("the load got wrong responses, {} in total:\n  {}\nThen the run failed: {}", .0.count(), .0.examples().join("\n  "), .1)]
     WrongBeforeFailure(Findings, Box<RunError>),
     /// A fault could not be carried out.
     #[error(transparent)]

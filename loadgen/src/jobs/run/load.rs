@@ -226,7 +226,7 @@ impl Run {
         let settings = self.settings();
         let limiter = launcher.zip(settings.added.cpus());
         let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus, settings.duration));
-        let failed = |error| format!("cannot limit the processors of the replicas: {error}");
+        let failed = |error| format!("cannot set the replicas' CPU limit: {error}");
         limiter.transpose().map_err(failed)
     }
 
@@ -302,8 +302,7 @@ impl Run {
 
 fn unknown_leader_note(leader: &str) -> String {
     format!(
-        "{leader} led during the run and is none of the targets: they passed writes on to it, \
-         and the results say targets=any"
+        "{leader} was leader during the run but is not a target: writes were forwarded to it, and the results record targets=any"
     )
 }
 

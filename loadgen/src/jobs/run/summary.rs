@@ -34,14 +34,14 @@ pub(crate) fn summary(run: &Run, done: &Done) -> String {
         let at = |per_mille| LatencyUs::at(&seen.response, per_mille, seen.missed());
         let [p50, p99] = [500, 990].map(at).map(latency_text);
         line.push_str(&format!(
-            "; seen: p50 {p50}, p99 {p99}, {} missed",
+            "; delivery: p50 {p50}, p99 {p99}, {} missed",
             seen.unfinished
         ));
     }
     if let Some((_, times)) = elections::operations(&facts.elections).first() {
         let median = latency_text(elections::median(&facts.elections));
         line.push_str(&format!(
-            "; elections: {} of {} within their limit, p50 {median}",
+            "; elections: {} of {} within the time limit, p50 {median}",
             times.ok,
             times.due()
         ));
@@ -84,10 +84,7 @@ fn caveat(
     let flaw = judgement.flaw?;
     let (what, measured) = match flaw {
         Flaw::NothingDue => ("measured nothing", String::new()),
-        _ => (
-            "does not count",
-            format!(" It measured {}.", numbers(measured)),
-        ),
+        _ => ("is invalid", format!(" It measured {}.", numbers(measured))),
     };
     let (because, advice) = match why_invalid(line) {
         Some(cause) => (
@@ -118,7 +115,7 @@ fn delay_warning(line: &RunLine) -> Option<String> {
     let because = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
     let (id, ms) = (&line.run_id, delay as f64 / 1e3);
     Some(format!(
-        "warning: {id} counts, but the generator was {ms:.1} ms late (99th percentile){because}."
+        "warning: {id} is valid, but the load generator was {ms:.1} ms late at p99{because}."
     ))
 }
 
@@ -126,7 +123,7 @@ fn numbers(measured: &Measured) -> String {
     let counts = all(&measured.collected.total);
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(
-        "{:.0}/s, p50 {}, p99 {}, {} missed",
+        "{:.0} ops/s, p50 {}, p99 {}, {} unsuccessful",
         counts.completed / measured.seconds(),
         at(500),
         at(990),

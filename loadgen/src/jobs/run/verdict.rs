@@ -74,9 +74,9 @@ impl Flaw {
     /// Says what to change so that the next run of the workload does not have this flaw.
     pub fn advice(self, workload: &Workload) -> &'static str {
         match self {
-            Flaw::NotAudited => "All replicas must run and answer until the audit is over.",
+            Flaw::NotAudited => "All replicas must stay up and respond until the audit is over.",
             Flaw::QueueGrew => {
-                "Take a lower --rate: telegraft find-max finds the highest rate that the cluster sustains."
+                "Lower --rate: telegraft find-max finds the highest rate that the cluster sustains."
             }
             Flaw::NotSteady => verdict_advice(RunVerdict::NotSteady, (&workload.arrival).into()),
             _ => verdict_advice(self.verdict(), (&workload.arrival).into()),
@@ -130,7 +130,7 @@ pub(super) fn judge(
         Some((Flaw::AuditFailed, audited.audit.text()))
     } else if is_interrupted {
         // This comes before a failed audit, because a resumed suite repeats an interrupted run.
-        Some((Flaw::Interrupted, "it was ended early".to_owned()))
+        Some((Flaw::Interrupted, "it was stopped early".to_owned()))
     } else if matches!(audited.audit, audit::Verdict::Impossible(_)) {
         Some((Flaw::NotAudited, audited.audit.text()))
     } else if let Some(reason) = run.abandoned(measured) {
@@ -207,19 +207,18 @@ fn nothing_due(run: &Run) -> String {
     let seconds = |length: Duration| format!("{} s", length.as_millis() as f64 / 1e3);
     let [warmup, duration] = [settings.warmup, settings.duration].map(seconds);
     match &run.workload().arrival {
-        Arrival::Closed { .. } => format!(
-            "no client had an operation open in the {duration} that counted: each was thinking"
-        ),
+        Arrival::Closed { .. } => {
+            format!("all clients were in their think time throughout the measured {duration}")
+        }
         Arrival::Open { .. } => {
             let offered = run
                 .scenario
                 .offered_per_s(settings.warmup, settings.duration);
             let own = offered.unwrap_or(0.0) / f64::from(run.options.share.of);
-            format!("nothing was due in the {duration} that counted, at {own} operations a second")
+            format!("no operation was scheduled in the measured {duration}, at {own} ops/s")
         }
         Arrival::Trace { .. } => format!(
-            "the recording has no operation in the {duration} that counted, after a warm-up of \
-             {warmup}"
+            "the recording has no operation in the measured {duration}, after a warm-up of {warmup}"
         ),
     }
 }
@@ -289,7 +288,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
     let least = measured.totals.clients as u64 * u64::from(steady::LEAST_RESPONSE_TIMES);
     let too_few = |why| {
         (
-            format!("the count is too low for {why}"),
+            format!("the operation count is too low for {why}"),
             Some(Flaw::NotSteady),
         )
     };
@@ -358,7 +357,7 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
     let share = all.missed() as f64 / all.due() as f64;
     (share > most).then(|| {
         format!(
-            "{} of {} operations ({:.2} %) failed, are unknown or unfinished: more than {:.2} %",
+            "{} of {} operations ({:.2} %) failed, did not finish or have an unknown outcome: the limit is {:.2} %",
             all.missed(),
             all.due(),
             share * 100.0,
@@ -386,7 +385,7 @@ fn late(timing: &Timing, all: &Counts) -> Option<String> {
     let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
     much.then(|| {
         format!(
-            "operations started {:.1} ms late (99th percentile) although connections were free",
+            "operations started {:.1} ms late at p99, although connections were free",
             lag as f64 / 1e3
         )
     })

@@ -47,7 +47,7 @@ pub type Statuses = BTreeMap<u64, Status>;
 
 pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, ReadBackError> {
     let body = client.get(url, "/v1/status").await?;
-    let unreadable = |error| format!("GET /v1/status: the answer cannot be read: {error}").into();
+    let unreadable = |error| format!("GET /v1/status: invalid response: {error}").into();
     serde_json::from_slice(&body).map_err(unreadable)
 }
 

@@ -19,7 +19,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The error for a page whose JSON does not follow the HTTP interface.
 #[derive(Debug, thiserror::Error)]
-#[error("GET {path}: the answer cannot be read: {reason}")]
+#[error("GET {path}: invalid response: {reason}")]
 struct Unreadable {
     path: String,
     reason: serde_json::Error,

@@ -237,7 +237,7 @@ fn parsed<'a, T: serde::Deserialize<'a>>(
     serde_json::from_slice(bytes).map_err(|error| {
         tries.troubles.push(Trouble::Malformed);
         Failed {
-            detail: format!("the answer to a {what} cannot be read: {error}"),
+            detail: format!("invalid response to a {what}: {error}"),
             ..Trouble::Malformed.into()
         }
     })

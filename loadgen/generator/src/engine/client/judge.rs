@@ -101,7 +101,7 @@ impl Client {
         self.tries.troubles.push(Trouble::Wrong);
         let client = self.number;
         self.findings
-            .add(|| format!("client {client} was told: {text}"));
+            .add(|| format!("client {client} got a wrong response: {text}"));
         Failed {
             trouble: Trouble::Wrong,
             // If the answer acknowledges a write, the ledger has it already.

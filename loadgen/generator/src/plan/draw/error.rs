@@ -15,10 +15,10 @@ pub enum DrawError {
         max: usize,
     },
     /// The median of a log-normal distribution is not positive and finite.
-    #[error("the median {0}: it must be finite and above 0")]
+    #[error("the median {0} must be finite and above 0")]
     Median(f64),
     /// The standard deviation of a log-normal distribution's logarithm is negative or not finite.
-    #[error("the sigma {0}: it must be finite and not negative")]
+    #[error("sigma {0} must be finite and not negative")]
     Sigma(f64),
 }
 

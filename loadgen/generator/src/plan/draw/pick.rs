@@ -110,7 +110,7 @@ impl Zipf {
     pub fn new(n: usize, exponent: f64) -> Result<Self, String> {
         if !(exponent.is_finite() && exponent >= 0.0) {
             return Err(format!(
-                "the exponent {exponent}: it must be finite and not negative"
+                "the exponent {exponent} must be finite and not negative"
             ));
         }
         if n == 0 || n > MOST_ITEMS {
@@ -150,7 +150,7 @@ impl Hot {
     /// fall on.
     pub fn new(n: usize, hot: usize, share: f64) -> Result<Self, String> {
         if !(0.0..=1.0).contains(&share) {
-            return Err(format!("the hot share {share}: it must be 0 to 1"));
+            return Err(format!("the hot share {share} must be between 0 and 1"));
         }
         if hot > n {
             return Err(format!(

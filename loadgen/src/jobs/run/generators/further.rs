@@ -123,7 +123,7 @@ impl FurtherGenerator {
                 let (clients, outcome) = loading.await.map_err(LoadError::from)??;
                 (Stage::SetUp(run, clients), json(outcome))
             }
-            _ => return Err("it got an order out of turn".to_owned().into()),
+            _ => return Err("it received an unexpected command".to_owned().into()),
         })
     }
 }

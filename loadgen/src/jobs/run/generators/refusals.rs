@@ -17,7 +17,7 @@ pub(crate) fn check<'a>(
     match of_job.or_else(|| runs.into_iter().find_map(obstacle)) {
         None => Ok(()),
         Some(why) => Err(SuiteError::Override(format!(
-            "the hosts have several generators, and {why}. Leave that out, or keep one generator"
+            "the hosts have several generators, and {why}. Omit that, or use one generator"
         ))),
     }
 }
@@ -32,7 +32,7 @@ fn obstacle(settings: &RunSettings) -> Option<String> {
         ))
     } else if workload.measures_seen() {
         Some(format!(
-            "workload {name} measures when messages are seen, which needs a single clock"
+            "workload {name} measures delivery latency, which needs a single clock"
         ))
     } else if has_gaps && workload.kinds().contains(&Kind::Read) {
         Some(format!(

@@ -24,7 +24,7 @@ pub enum AddressError {
     #[error("{0:?} is not an HTTP address: {EXAMPLE}")]
     NotHttp(String),
     /// The URL has a path, a query or a user, too.
-    #[error("{0:?} has more in it than a host and a port: {EXAMPLE}")]
+    #[error("{0:?} must have only a host and a port: {EXAMPLE}")]
     NotBare(String),
     /// The URL has no host.
     #[error("{0:?} has no host: {EXAMPLE}")]
@@ -92,12 +92,9 @@ mod tests {
             ("http://", "not a URL"),
             ("http://h:99999", "invalid port"),
             ("ftp://h", "not an HTTP address"),
-            (
-                "http://h:8351/v1/status",
-                "more in it than a host and a port",
-            ),
-            ("http://h:8351?x=1", "more in it"),
-            ("http://me:secret@h:8351", "more in it"),
+            ("http://h:8351/v1/status", "only a host and a port"),
+            ("http://h:8351?x=1", "only a host"),
+            ("http://me:secret@h:8351", "only a host"),
         ] {
             let error = parse_target(written).expect_err(written).to_string();
             assert!(error.contains(why), "{error}");

@@ -21,7 +21,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, thiserror::Error)]
 pub enum TargetError {
     /// There is no target.
-    #[error("there is no replica to talk to")]
+    #[error("no target replica was given")]
     Empty,
     /// A target does not report its status.
     #[error(
@@ -41,7 +41,7 @@ pub enum TargetError {
     SeveralNulls,
     /// The targets belong to different clusters.
     #[error(
-        "the targets belong to different clusters, and a run loads one: {} belongs to {}, {} to {}",
+        "the targets belong to different clusters: {} belongs to {}, {} to {}",
         .0[0].0, .0[0].1, .0[1].0, .0[1].1
     )]
     DifferentClusters(
@@ -59,15 +59,14 @@ pub enum TargetError {
         cluster: String,
     },
     /// The target is the null system, and the user wants to measure a cluster.
-    #[error("{0} is the null system, which keeps no messages: say --system null to measure it")]
+    #[error("{0} is the null system, which stores no messages: use --system null to measure it")]
     IsNull(String),
     /// Another system cannot be a target.
     #[error("{0} can be measured only by `telegraft bench`, which starts its cluster")]
     Other(System),
     /// The target is a replica, and the user wants to measure the null system.
     #[error(
-        "{url} is replica {id} of a cluster, and not the null system: leave --system null out to \
-         measure it"
+        "{url} is replica {id} of a cluster, not the null system: omit --system null to measure it"
     )]
     IsReplica {
         /// The target.
@@ -84,7 +83,7 @@ pub enum StatusError {
     #[error("{}", refusal(.0))]
     Request(#[from] AskError),
     /// The answer is not a replica's status.
-    #[error("its answer to GET /v1/status is not that of a telegraft replica")]
+    #[error("its response to GET /v1/status is not that of a telegraft replica")]
     NotReplica,
 }
 
@@ -203,8 +202,7 @@ impl TargetCluster {
         );
         if let (Targets::Leader, Some(leader)) = (wanted, &self.outside_leader) {
             text.push_str(&format!(
-                ", and not the leader (replica {}): the clients talk to followers, which pass \
-                 writes on, and the results say targets=any",
+                ", but not the leader (replica {}): followers forward the writes, and the results record targets=any",
                 leader.id
             ));
         }
@@ -334,7 +332,7 @@ mod tests {
             System::Telegraft,
             "http://a:1 belongs to c, http://b:1 to d",
         );
-        refused(&all, System::Null, "leave --system null out");
+        refused(&all, System::Null, "omit --system null");
     }
 
     #[test]
