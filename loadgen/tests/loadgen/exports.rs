@@ -296,7 +296,7 @@ fn a_skipped_row_settles_the_order_and_is_never_an_error() {
     let rows = "time,user\n3/4/2026 9:00,ada\n3/20/2026 9:00,\nnever,\n";
     assert!(span(rows, None).unwrap().starts_with("2026-03-04 "));
     let error = span(&format!("{rows}20/3/2026 9:00,\n"), None).unwrap_err();
-    assert!(error.contains("can be ambiguous"), "{error}");
+    assert!(error.contains("is ambiguous"), "{error}");
     let iso = span(&rows.replace("3/4/2026", "2026-04-03"), None);
     assert!(iso.unwrap().starts_with("2026-04-03 "));
     let footer = "time,user\n28.01.24 9:00,ada\n29.01.24 9:00,ada\n2024-02-01 9:00,\n";
@@ -309,8 +309,9 @@ fn dates_with_several_readings_need_the_option() {
     let error = span_of(&times, None).unwrap_err();
     assert_eq!(
         error.split_once("export.csv:").unwrap().1,
-        "2: column time: the date of \"03/04/05 12:00\" can be ambiguous, and no other row settles the order: choose \
-         --date-order dmy (day, month, year) or --date-order mdy (month, day, year) or --date-order ymd (year, month, day)"
+        "2: column time: the date of \"03/04/05 12:00\" is ambiguous, and no other row shows the order: choose \
+         --date-order dmy (day, month, year) or --date-order mdy (month, day, year) or --date-order ymd (year, month, \
+         day)"
     );
     for (order, first) in [
         (DateOrder::Dmy, "2005-04-03 "),
@@ -320,7 +321,7 @@ fn dates_with_several_readings_need_the_option() {
         assert!(span_of(&times, Some(order)).unwrap().starts_with(first));
     }
     for (times, reason) in [
-        (["01/01/2026 9:00", "03.04.2026 9:00"], "can be ambiguous"),
+        (["01/01/2026 9:00", "03.04.2026 9:00"], "is ambiguous"),
         // The year may be first.
         (["25-03-13 9:00", "25-03-14 9:00"], "or --date-order ymd"),
         (["24-12-31 9:00", "25-01-01 9:00"], "or --date-order ymd"),
@@ -491,9 +492,9 @@ fn one_refusal_names_every_problem_of_the_columns() {
         (
             "Date,ts,user,author",
             "",
-            "both \"Date\" and \"ts\" could be the time: choose one, as with --columns time=date; both \
-             \"user\" and \"author\" could be the user: choose one, as with --columns user=user. The \
-             columns are: Date, ts, user, author",
+            "both \"Date\" and \"ts\" could be the time: choose one, for example with --columns time=date; both \"user\" \
+             and \"author\" could be the user: choose one, for example with --columns user=user. The columns are: Date, \
+             ts, user, author",
         ),
         (
             "ts,user,\u{1b}[31m",
@@ -538,18 +539,12 @@ fn the_explanation_says_what_was_understood() {
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).unwrap();
     assert_eq!(
-        text.split_once("What the file has\n").unwrap().1,
-        "  Columns: time=sent, user=username, room=room, text=text.
-  Ignored columns: id.
-  Every row is a send.
-  Skipped: 1 row without a user, first in line 5.
-  The recording has 5 operations of 3 users in 3 rooms.
-  They span 55.1 days, from 2026-01-05 09:00:00 UTC to 2026-03-01 12:15:00 UTC.
-  Only its busiest stretch of 10m is replayed. That has 3 operations of 2 users in 2 rooms.
-  They span 10.0 minutes, from 2026-03-01 12:00:00 UTC to 2026-03-01 12:09:59 UTC.
-  The median message has 45 bytes.
-  Raised to 32 bytes, which an id needs: 1 message.
-"
+        text.split_once("Recording\n").unwrap().1,
+        "  Columns: time=sent, user=username, room=room, text=text.   Ignored columns: id.   Every row is a send. \
+         Skipped: 1 row without a user, first in line 5.   The recording has 5 operations of 3 users in 3 rooms.   They \
+         span 55.1 days, from 2026-01-05 09:00:00 UTC to 2026-03-01 12:15:00 UTC.   Only its busiest window of 10m is \
+         replayed. That has 3 operations of 2 users in 2 rooms.   They span 10.0 minutes, from 2026-03-01 12:00:00 UTC to \
+         2026-03-01 12:09:59 UTC.   The median message has 45 bytes.   Padded to 32 bytes to fit an id: 1 message. "
     );
 }
 

@@ -193,14 +193,14 @@ fn errors_name_the_line_and_the_column() {
         ("0,a,join,,\n", "2: column room: it is empty"),
         (
             "0,a,send,r,61441\n",
-            "2: column size: 61441 is out of range: a send has bytes from 0 to 61440",
+            "2: column size: 61441 is out of range: give 0 to 61440 bytes per send",
         ),
         (
             "0,a,send,r,-1\n",
             "column size: \"-1\" is not a whole number",
         ),
         ("0,a,send,r,1KiB\n", "column size: \"1KiB\" is not a number"),
-        ("0,a,read,r,0\n", "a page has messages from 1 to 1000, or"),
+        ("0,a,read,r,0\n", "give 1 to 1000 messages per page, or"),
         ("0,a,inbox,,1001\n", "column size: 1001 is out of range"),
         ("0,a,send,r\n", "2: it has 4 fields, but the header has 5"),
         ("", "1: there are no lines below the header"),
@@ -208,10 +208,7 @@ fn errors_name_the_line_and_the_column() {
             "0,a,send,r,40\n0,a,send,r",
             "3: the last line is half-written, or lacks the line break at its end",
         ),
-        (
-            "0,a,send,\"r,40\n",
-            "2: a quotation mark in it is not closed",
-        ),
+        ("0,a,send,\"r,40\n", "2: a quote is not closed"),
     ];
     for (text, expected) in cases {
         let error = lines(text).expect_err(text).to_string();
@@ -227,7 +224,7 @@ fn errors_name_the_line_and_the_column() {
         ),
         (
             b"offset,operation,size,room,user\n0,send,40,r,a\n1,send,40,r,\"b\n2,send,40,r,a\n",
-            "3: a quotation mark in it is not closed",
+            "3: a quote is not closed",
         ),
         (
             b"offset,user,operation,room,size\r\n0,a,send,r,40\r\n0,a,send,r,-\r\n",
@@ -239,7 +236,7 @@ fn errors_name_the_line_and_the_column() {
         ),
         (
             b"offset,operation,size,room,user\r\n0,send,40,r,\"b\r\n",
-            "2: a quotation mark in it is not closed",
+            "2: a quote is not closed",
         ),
     ];
     for (text, expected) in whole {
@@ -320,7 +317,7 @@ fn quotation_marks_after_a_backslash_are_refused() {
     );
     let error = error.unwrap_err().to_string();
     assert!(
-        error.contains("chat.csv:2: a quotation mark stands inside a field"),
+        error.contains("chat.csv:2: stray quote inside a field"),
         "{error}"
     );
 }
