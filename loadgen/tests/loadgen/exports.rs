@@ -540,11 +540,17 @@ fn the_explanation_says_what_was_understood() {
     let text = jobs::explain(&suite, &overrides).unwrap();
     assert_eq!(
         text.split_once("Recording\n").unwrap().1,
-        "  Columns: time=sent, user=username, room=room, text=text.   Ignored columns: id.   Every row is a send. \
-         Skipped: 1 row without a user, first in line 5.   The recording has 5 operations of 3 users in 3 rooms.   They \
-         span 55.1 days, from 2026-01-05 09:00:00 UTC to 2026-03-01 12:15:00 UTC.   Only its busiest window of 10m is \
-         replayed. That has 3 operations of 2 users in 2 rooms.   They span 10.0 minutes, from 2026-03-01 12:00:00 UTC to \
-         2026-03-01 12:09:59 UTC.   The median message has 45 bytes.   Padded to 32 bytes to fit an id: 1 message. "
+        "  Columns: time=sent, user=username, room=room, text=text.
+  Ignored columns: id.
+  Every row is a send.
+  Skipped: 1 row without a user, first in line 5.
+  The recording has 5 operations of 3 users in 3 rooms.
+  They span 55.1 days, from 2026-01-05 09:00:00 UTC to 2026-03-01 12:15:00 UTC.
+  Only its busiest window of 10m is replayed. That has 3 operations of 2 users in 2 rooms.
+  They span 10.0 minutes, from 2026-03-01 12:00:00 UTC to 2026-03-01 12:09:59 UTC.
+  The median message has 45 bytes.
+  Padded to 32 bytes to fit an id: 1 message.
+"
     );
 }
 
