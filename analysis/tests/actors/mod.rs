@@ -134,17 +134,17 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
     };
     let section = report_of(&[USUAL, single, small, fifo]);
     for sentence in [
-        "Group commit pays off: with batches of up to 1,024 instead of 1 (64 clients), the cluster handles 2,960 operations a second instead of 295.",
-        "A small mailbox backfires: with a mailbox of 64 instead of 4,096 (64 clients), the cluster handles 1,480 operations",
-        "A mailbox with lanes pays off: with lanes instead of one queue (64 clients), the delay of heartbeats is 2.00 ms instead of 8.00.",
-        "operations a second instead of 2,960, which is no difference that matters (0 to 0 %).",
-        "The leader refuses 200 requests a second instead of 0.",
-        "The reasons are a state machine that is behind (25.0 %) and a full mailbox (75.0 %).",
+        "For group commit, the hypothesis is supported. With batches of up to 1,024 instead of 1 (64 clients), throughput is 2,960 ops/s, compared with 295.",
+        "For a small mailbox, the hypothesis is contradicted. With a mailbox size of 64 instead of 4,096 (64 clients), throughput is 1,480 ops/s",
+        "For the priority mailbox, the hypothesis is supported. With a priority mailbox instead of a FIFO mailbox (64 clients), heartbeat delay is 2.00 ms, compared with 8.00.",
+        "ops/s, compared with 2,960, a negligible difference (95 % CI 0 to 0 %)",
+        "the rejection rate is 200 requests/s, compared with 0.",
+        "The reasons are apply lag (25.0 %) and a full mailbox (75.0 %).",
         "Neither mailbox causes an election.",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
-    for absent in ["far behind", "does not show the rare moments"] {
+    for absent in ["replication lag reached", "does not show the rare moments"] {
         assert!(!section.contains(absent), "{absent}\n{section}");
     }
 }
@@ -173,20 +173,20 @@ fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
     for (controls, lesson) in [
         (
             [single(100), small(1_000, 4_000.0), fifo(1_000, 2_000)],
-            "group commit pays off; a small mailbox backfires; a mailbox with lanes remains unproven.",
+            "group commit raises throughput; a small mailbox raises p99 latency; the result for the priority mailbox is inconclusive.",
         ),
         (
             [single(2_000), small(1_000, 250.0), fifo(1_000, 500)],
-            "group commit backfires; a small mailbox pays off; a mailbox with lanes backfires.",
+            "group commit lowers throughput; a small mailbox lowers p99 latency; the priority mailbox raises heartbeat delay.",
         ),
         (
             [single(1_000), small(1_000, 1_000.0), fifo(1_000, 8_000)],
-            "group commit remains unproven; a small mailbox remains unproven; a mailbox with lanes pays off.",
+            "the result for group commit is inconclusive; the result for a small mailbox is inconclusive; the priority mailbox lowers heartbeat delay.",
         ),
         // Both improve what they should, but cost throughput.
         (
             [single(100), small(500, 250.0), fifo(2_000, 8_000)],
-            "a small mailbox backfires; a mailbox with lanes backfires.",
+            "a small mailbox lowers throughput; the priority mailbox lowers throughput.",
         ),
     ] {
         let results = results_of(&[&[USUAL][..], &controls].concat());
@@ -215,7 +215,7 @@ fn a_new_leader_gets_a_warning_only_among_replicas_with_a_share_of_a_processor()
         .append_events(&events)
         .unwrap();
     let markdown = report::write(&path).unwrap().markdown;
-    let warning = "In 2 of 6 runs, the replicas held an election that nobody planned";
+    let warning = "In 2 of 6 runs, there was an unplanned election";
     assert!(markdown.contains(warning), "{markdown}");
 }
 
@@ -229,13 +229,13 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
     for (sends, name, factors) in [
         (
             500,
-            "Group commit pays off",
-            "of 2, and the shared sync a further factor of 5.",
+            "group commit raises throughput",
+            "of 2, and the shared fsync a further factor of 5.",
         ),
         (
             200,
-            "Batching pays off",
-            "of 5, and the shared sync a further factor of 2.",
+            "batching raises throughput",
+            "of 5, and the shared fsync a further factor of 2.",
         ),
     ] {
         let section = report_of(&[USUAL, single(100), unsynced(USUAL), unsynced(single(sends))]);
@@ -248,7 +248,7 @@ fn the_pair_without_syncs_divides_the_gain_between_batches_and_group_commit() {
     assert!(section.contains("No run here separates"), "{section}");
     let section = report_of(&[USUAL, single(100)].map(unsynced));
     assert!(
-        section.contains("Batching pays off") && !section.contains("shared sync"),
+        section.contains("batching raises throughput") && !section.contains("shared fsync"),
         "{section}"
     );
 }
@@ -261,11 +261,11 @@ fn without_controls_and_reasons_the_section_claims_neither() {
         ..USUAL
     }]);
     for sentence in [
-        "in one batch: 20.0 on average with 64 clients.",
-        "It refuses none in 2 of 3 trials",
+        "a mean batch size of 20.0 with 64 clients.",
+        "It rejects none in 2 of 3 trials",
         "These results do not record the reason.",
         "In 3 of 3 trials of",
-        "it lacked up to 5,000 entries",
+        "replication lag reached 5,000 entries",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
@@ -280,6 +280,6 @@ fn refusals_of_a_mailbox_that_seems_to_have_room_are_explained() {
         refused: &[(Some("mailbox"), 30)],
         ..USUAL
     }]);
-    let why = "The reason is always a full mailbox. The depth of 60.0 is a p99";
+    let why = "The reason is always a full mailbox. The queue depth of 60.0 is a p99";
     assert!(section.contains(why), "{section}");
 }

@@ -28,7 +28,11 @@ fn variant(system: System, transport: Transport, sends: u64) -> Variant {
 pub(crate) fn paper(results: &Path) -> impl Fn(&str) -> String + use<> {
     let out = tempfile::tempdir().unwrap();
     write_paper(&[results.to_owned()], out.path()).unwrap();
-    move |name| fs::read_to_string(out.path().join(format!("generated/{name}.tex"))).unwrap()
+    move |name| {
+        fs::read_to_string(out.path().join(format!("generated/{name}.tex")))
+            .unwrap()
+            .replace("\\allowbreak{}", "")
+    }
 }
 
 #[test]
@@ -46,21 +50,21 @@ fn each_transport_has_its_own_ceiling() {
     for (name, expected) in [
         (
             "speed-answer",
-            "8,250 operations a second (95\\,\\% interval 6,580--10,300) from 64 clients on a WebSocket",
+            "64 clients over WebSocket (90\\,\\% sends), peak closed-loop throughput is 8,250 ops/s (95\\,\\% CI 6,580--10,300)",
         ),
         ("abstract", "No stress run was made."),
         (
             "abstract",
-            "from 64 clients over HTTP (mostly sends), at a median",
+            "64 clients over HTTP (mostly sends), throughput is 2,750 ops/s, at a median",
         ),
         (
             "speed-answer",
-            "reaches 50\\,\\% of it. On a WebSocket, the ceiling is",
+            "reaches 50\\,\\% of it. Over WebSocket, the ceiling is",
         ),
         ("speed-table", "tab:transports"),
         (
             "conclusions",
-            "over HTTP (90\\,\\% sends), consensus with its log lowers the throughput by 50\\,\\%.",
+            "over HTTP (90\\,\\% sends), consensus (including the log) lowers throughput by 50\\,\\%.",
         ),
         ("method", "& 64 clients & HTTP, WebSocket & 90\\,\\% sends"),
     ] {
@@ -102,7 +106,7 @@ fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
     // One replica is faster, but it is another cluster.
     let answer = generated("speed-answer");
     assert!(
-        answer.contains("Three replicas handle a closed-loop peak of 27,500 operations"),
+        answer.contains("3 replicas and 256 clients over HTTP (90\\,\\% sends), peak closed-loop throughput is 27,500 ops/s"),
         "{answer}"
     );
     // A sweep has no main configuration, so the abstract has the peak of all rows.
@@ -112,10 +116,7 @@ fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
         "{in_short}"
     );
     let figures = generated("speed-figure");
-    assert!(
-        figures.contains("Response time against throughput"),
-        "{figures}"
-    );
+    assert!(figures.contains("Response time vs throughput"), "{figures}");
     let tables = generated("speed-table");
     let rows = tables.split("\\bottomrule").next().unwrap();
     assert_eq!(rows.matches("write-heavy &").count(), 9, "{tables}");
@@ -145,36 +146,36 @@ fn the_data_select_the_lessons() {
         vec![Box::new(delayed)]
     };
     for (trials, variants, lesson) in [
-        (1, replicas(3, 465), "(one trial, too few for a test)."),
+        (1, replicas(3, 465), "(1 trial, too few for a CI)."),
         (
             3,
             replicas(3, 465),
-            "from one to three replicas lowers the throughput by 50",
+            "from 1 to 3 replicas lowers throughput by 50",
         ),
         (
             3,
             replicas(3, 465),
-            "A cluster of three keeps a majority after the loss of one.",
+            "A cluster of 3 replicas tolerates the failure of 1.",
         ),
         (
             3,
             replicas(3, 1_860),
-            "to three replicas raises the throughput by 100",
+            "to 3 replicas raises throughput by 100",
         ),
         (
             3,
             replicas(3, 930),
-            "to three replicas leaves the throughput about the same (0 to 0",
+            "to 3 replicas leaves throughput about the same (95\\,\\% CI 0 to 0",
         ),
         (
             3,
             ceiling(9_300),
-            "consensus with its log lowers the throughput by 90",
+            "consensus (including the log) lowers throughput by 90",
         ),
         (
             3,
             ceiling(930),
-            "consensus with its log leaves the throughput about the same",
+            "consensus (including the log) leaves throughput about the same",
         ),
         (
             3,
@@ -186,7 +187,11 @@ fn the_data_select_the_lessons() {
             outage(6_000.0),
             "stop for much longer than an election timeout",
         ),
-        (3, far(81.0), "In the first simulated case, users would"),
+        (
+            3,
+            far(81.0),
+            "In the first emulated configuration, users would",
+        ),
         (
             3,
             far(81.0),
@@ -195,18 +200,22 @@ fn the_data_select_the_lessons() {
         (
             3,
             far(400.0),
-            "Network and disk alone do not explain the wait.",
+            "Network and disk alone do not explain the latency.",
         ),
         (
             3,
             vec![load(3, 64, 930, 1.0)],
             "Over loopback, users would hardly notice",
         ),
-        (3, vec![load(3, 64, 930, 200.0)], "would notice the slowest"),
+        (
+            3,
+            vec![load(3, 64, 930, 200.0)],
+            "would notice the tail latency",
+        ),
         (
             3,
             vec![load(3, 64, 930, 1.0)],
-            "no stress run has checked them",
+            "no stress run has checked consistency",
         ),
     ] {
         let conclusions = paper_of(trials, &variants)("conclusions");
@@ -217,22 +226,26 @@ fn the_data_select_the_lessons() {
 #[test]
 fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_lessons() {
     let exam = crate::committed("exam");
-    let generated = paper(&exam);
-    let plain = |name| generated(name).replace("\\allowbreak{}", "");
+    let plain = paper(&exam);
     let directory = exam.file_name().unwrap().to_str().unwrap();
-    for expected in [directory, "machine with", "over loopback", "an outage of"] {
+    for expected in [
+        directory,
+        "machine with",
+        "over loopback",
+        "writes are unavailable for",
+    ] {
         assert!(plain("abstract").contains(expected), "{expected}");
     }
     let words = plain("abstract");
     let words = words.split([' ', '~']);
     let numbers = Vec::from_iter(words.filter(|it| it.contains(char::is_numeric)));
-    assert!(numbers.len() <= 10, "{numbers:?}");
+    assert!(numbers.len() <= 14, "{numbers:?}");
     let threats = plain("threats");
     let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();
     assert_eq!(titles.len(), 5, "{threats}");
     for (title, expected) in titles
         .iter()
-        .zip(["One machine", "Short trials", "Simulated"])
+        .zip(["One machine", "Short trials", "Emulated"])
     {
         assert!(title.starts_with(expected), "{threats}");
     }
@@ -240,7 +253,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     let conclusions = plain("conclusions");
     assert_eq!(conclusions.matches("\\item").count(), 6, "{conclusions}");
     for condition in [
-        "After a kill of the leader",
+        "After a leader crash",
         "faults of the stress test",
         "slowest case",
     ] {
@@ -248,35 +261,38 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     }
 
     for (name, reason) in [
-        ("abstract", "consensus with its log lowers the throughput"),
+        (
+            "abstract",
+            "consensus (including the log) lowers throughput",
+        ),
         (
             "consistency-answer",
-            "one order of the messages that explains every answer",
+            "a total order of the messages that is consistent with every response",
         ),
-        ("consistency-answer", "The kinds of faults were kill, "),
+        ("consistency-answer", "The fault types were kill, "),
         ("method", "follows a warm-up of "),
         ("replicas-answer", "In the workload write-heavy"),
         ("replicas-answer", "In the workload read-heavy"),
         ("replicas-table", "read-heavy &"),
         (
             "elections-answer",
-            "a fresh cluster of three replicas without added delays",
+            "a fresh, loaded cluster of 3 replicas without added delays",
         ),
         (
             "elections-answer",
-            "an idle cluster of five replicas with round trips of 1",
+            "an idle cluster of 5 replicas with 1~ms RTT",
         ),
         (
             "elections-answer",
-            "splits the votes: an election takes 1.95 terms",
+            "split votes: on average, an election takes 1.95 terms",
         ),
     ] {
         assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
     }
     // In this run, only the intervals of the first two steps include 1.
     let steps = plain("replicas-answer");
-    for (from, is_named) in [("one", true), ("three", true), ("five", false)] {
-        let step = format!("From {from} to ");
+    for (from, is_named) in [(1, true), (3, true), (5, false)] {
+        let step = format!("from {from} to ");
         assert_eq!(steps.contains(&step), is_named, "{steps}");
     }
     assert!(!plain("elections-table").contains("p99"));
@@ -297,7 +313,7 @@ fn the_first_of_several_directories_is_named_as_the_source_of_the_numbers() {
     let origin = write_paper(&paths, &dir.path().join("paper"))
         .unwrap()
         .origin;
-    let (first, others) = origin.split_once("where that has no answer").unwrap();
+    let (first, others) = origin.split_once("for experiments that it lacks").unwrap();
     assert!(
         first.contains("ours (host ") && others.contains("mine (host "),
         "{origin}"
@@ -311,7 +327,7 @@ fn the_paper_leaves_out_experiments_that_did_not_run() {
     let conclusions = generated("conclusions");
     assert_eq!(conclusions.matches("\\item").count(), 1, "{conclusions}");
     assert!(
-        conclusions.contains("does not keep its promises"),
+        conclusions.contains("violates its guarantees"),
         "{conclusions}"
     );
     assert!(generated("speed-answer").contains("do not answer"));
@@ -327,8 +343,8 @@ fn a_comparison_names_its_change_once() {
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
     for expected in [
-        "- With 4,096 clients instead of 1, the cluster handles 2 times as many operations a second, and the p99 is",
-        "(write-heavy, three replicas).",
+        "- With 4,096 clients instead of 1, throughput is 2 times as high, and p99 is",
+        "(write-heavy, 3 replicas).",
         "1 client in a closed loop",
     ] {
         assert!(markdown.contains(expected), "{expected} in {markdown}");
@@ -345,7 +361,8 @@ fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
         })
     };
     let generated = paper_of(3, &[disturbed(1, 930), disturbed(3, 465)]);
-    let caveat = "In 3 of 3 trials of write-heavy (three replicas, 64 clients), the virtual machine's host took up to 40";
+    let caveat =
+        "In 3 of 3 trials of write-heavy (3 replicas, 64 clients), CPU steal reached up to 40";
     for name in ["speed-answer", "replicas-answer", "conclusions"] {
         let text = generated(name);
         assert!(text.contains(caveat), "{name}: {text}");
@@ -354,7 +371,7 @@ fn a_figure_takes_its_caveat_into_the_answer_the_lesson_and_the_abstract() {
     // An examiner cannot measure again.
     let threats = generated("threats");
     assert!(
-        threats.contains("host took") && !threats.contains("Measure again"),
+        threats.contains("CPU steal reached") && !threats.contains("Measure again"),
         "{threats}"
     );
 }

@@ -106,7 +106,7 @@ fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
     let paths = [yours, mine];
     assert!(summary(&paths).notes.concat().contains("are about yours"));
     assert!(summary(&paths).verdict.contains("audited runs of yours"));
-    assert!(paper(&paths)["systems-answer.tex"].contains("mine handles 1,370"));
+    assert!(paper(&paths)["systems-answer.tex"].contains("mine reaches 1,370"));
 }
 
 #[test]
@@ -149,15 +149,12 @@ fn a_later_directory_of_a_program_adds_only_new_experiments_and_violations() {
     assert_eq!(summary(&paths[..1]).rows[0], summary(&paths).rows[0]);
     let files = paper(&paths);
     for (name, expected) in [
-        ("abstract.tex", "handle 5,500 operations"),
+        ("abstract.tex", "throughput is 5,500 ops/s"),
         // Both sizes are those of the oldest version.
-        (
-            "abstract.tex",
-            "to three replicas lowers the throughput by 50",
-        ),
+        ("abstract.tex", "to 3 replicas lowers throughput by 50"),
         ("abstract.tex", "old-leader (mine, in v1)"),
         ("consistency-table.tex", "tab:situations"),
-        ("conclusions.tex", "does not keep its promises"),
+        ("conclusions.tex", "violates its guarantees"),
     ] {
         assert!(
             files[name].contains(expected),
@@ -210,8 +207,18 @@ fn repetitions_are_counted_and_only_a_violation_changes_the_verdict() {
     edit_rows(&paths[1], ",ok,", ",not possible: no leader,");
     let found = summary(&paths);
     assert_eq!(found.consistent, Some(true), "{}", found.verdict);
-    assert!(found.notes.concat().contains("repetitions: 3 runs"));
-    assert!(found.notes.concat().contains("repetitions: 1 situation"));
+    assert!(
+        found
+            .notes
+            .concat()
+            .contains("excluded from the findings: 3 runs")
+    );
+    assert!(
+        found
+            .notes
+            .concat()
+            .contains("excluded from the findings: 1 situation")
+    );
 
     // No row of the other program can be read whole.
     edit_rows(&paths[2], ",ok,", ",a message is lost,");
@@ -249,7 +256,7 @@ fn the_paper_explains_a_delayed_ack_once() {
     };
     assert_eq!(files_with("delayed ACK"), ["latency-answer.tex"]);
     assert_eq!(
-        files_with("may limit these figures"),
+        files_with("may limit these results"),
         ["replicas-answer.tex", "speed-answer.tex"]
     );
 }

@@ -25,17 +25,14 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
         uneven(3, 8, [1_860, 837, 465]),
     ];
     sweep(dir.path(), 3, &variants);
-    let others = "Over the trials of three loads, three replicas were slower than one in 8 of 9 comparisons. The change is clear under one of them: ";
+    let others = "Across 3 loads, 3 replicas were slower than 1 in 8 of 9 paired trials. The change is significant for 1 of these loads: ";
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     let mut answers = draft.summary().answers.iter();
     let answer = &answers
         .find(|it| it.question == Question::Replicas)
         .unwrap()
         .text;
-    assert!(
-        answer.contains("that only more trials can settle"),
-        "{answer}"
-    );
+    assert!(answer.contains("an inconclusive change"), "{answer}");
     assert!(
         answer.contains(&format!("{others}−50 % in write-heavy (4 clients).")),
         "{answer}"
@@ -46,8 +43,8 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
         for expected in [
             // The estimate has a sign, as its interval does.
             "estimated $-$4",
-            "interval $-$",
-            "more trials",
+            "CI $-$",
+            "inconclusive",
             others,
         ] {
             assert!(text.contains(expected), "{expected} in {text}");

@@ -47,25 +47,25 @@ fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
     let answer = answers.iter().find(|it| it.question == Question::Systems);
     let answer = &answer.unwrap().text;
     assert!(
-        answer.contains("new handles 5,500 operations a second and old 1,370, in 3 trials"),
+        answer.contains("new reaches 5,500 ops/s and old 1,370, in 3 trials"),
         "{answer}"
     );
     let files = paper(&paths);
     for (name, expected) in [
-        ("abstract.tex", "handle 2,750 operations"),
+        ("abstract.tex", "throughput is 2,750 ops/s"),
         ("abstract.tex", "64 clients), new handles 4 times as many"),
         (
             "conclusions.tex",
             "64 clients), new handles 4 times as many",
         ),
-        ("versions-answer.tex", "(ratio 4.00, 95\\,\\% interval "),
-        (
-            "versions-answer.tex",
-            "median response time is 75\\,\\% lower",
-        ),
+        ("versions-answer.tex", "(ratio 4.00, 95\\,\\% CI "),
+        ("versions-answer.tex", "median latency is 75\\,\\% lower"),
         ("versions-answer.tex", "No stress run has tested it."),
         ("versions-table.tex", "& 1370 & 5500 & 4.00"),
-        ("versions-table.tex", "(the load generator sent late)"),
+        (
+            "versions-table.tex",
+            "(the load generator missed its schedule)",
+        ),
         ("versions-figure.tex", "generated/versions.pdf"),
         ("values.tex", "\\VersionsThroughputRatio}{\\num{4.00}}"),
         (
@@ -85,11 +85,11 @@ fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
 #[test]
 fn a_version_that_loses_messages_is_not_praised() {
     for (failing, name, expected) in [
-        (4, "abstract.tex", "But new did not keep its promises."),
+        (4, "abstract.tex", "However, new violated its guarantees."),
         (
             1,
             "systems-answer.tex",
-            "new has its own verdict. Inconsistent",
+            "new was checked separately. Inconsistent",
         ),
     ] {
         let dir = tempfile::tempdir().unwrap();
@@ -110,7 +110,7 @@ fn programs_that_did_not_take_turns_are_no_versions() {
     let paths = ["old", "new"].map(|name| program(dir.path(), name, name, &[(3, 930)]));
     let files = paper(&paths);
     assert!(!files["values.tex"].contains("HasVersions"));
-    assert!(files["systems-answer.tex"].contains("did not take turns"));
+    assert!(files["systems-answer.tex"].contains("were not interleaved"));
 }
 
 #[test]
@@ -138,9 +138,6 @@ fn round_trips_get_a_plot_and_no_table_only_repeats_the_next() {
     sweep(dir.path(), 3, &variants);
     let files = paper(&[dir.path().to_owned()]);
     let (figures, tables) = (&files["latency-figure.tex"], &files["speed-table.tex"]);
-    assert!(
-        figures.contains("Response time by added round trip"),
-        "{figures}"
-    );
+    assert!(figures.contains("Response time by added RTT"), "{figures}");
     assert_eq!(tables.matches("\\toprule").count(), 1, "{tables}");
 }

@@ -12,11 +12,7 @@ use crate::report::sections::warnings;
 use crate::report::wording::context::Context;
 use crate::report::wording::{caveats, site};
 
-/// Explains the words of the verdicts on the actors.
-const BETS: &str = "The actors are meant to gain from writes that share a sync (group commit), from a small mailbox that refuses \
-    load early, and from lanes that put heartbeats before clients.";
-
-const CAVEATS: &str = "Some figures have caveats, and the results name them.";
+const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
 /// Returns the paragraphs of the abstract. It answers the title's question first, for the load of a chat.
 pub(super) fn paragraphs(
@@ -27,18 +23,20 @@ pub(super) fn paragraphs(
     let data = context.data;
     let subject = match &data.subject {
         Subject::Program(name) => format!("the author's own chat server, {name}, with Telegraft"),
-        Subject::Peer(name) => format!("a chat on {name}, with the load generator of Telegraft"),
+        Subject::Peer(name) => {
+            format!("a chat workload on {name}, with Telegraft's load generator")
+        }
         Subject::Telegraft => {
-            "Telegraft, an existing chat that is replicated with Raft and built from actors"
+            "Telegraft, an existing chat server that is replicated with Raft and built from actors"
                 .to_owned()
         }
     };
     let site = data.runs.first().map(|run| site::sentence(data, run));
     // An audit after the load says nothing about the time before it.
     let question = if conclusions::has_faults(context) {
-        "Are all replicas really consistent at any time?"
+        "Are the replicas consistent at all times?"
     } else {
-        "No stress run was made. What did the audits after the load find?"
+        "No stress run was made. Only post-run audits test consistency."
     };
     let usual = speed::usual(context).or(latency::loads(context).first().copied());
     let lessons = [on_sweep, on_consensus, on_replicas, on_bets].map(|it| it(context));
@@ -53,7 +51,8 @@ pub(super) fn paragraphs(
         .or(speed);
     let gaps = conclusions::on_gaps(context);
     let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
-    let first = format!("What does consensus cost a chat? This report measures {subject}.");
+    let first =
+        format!("What does consensus cost a chat service? This report evaluates {subject}.");
     [
         paragraph(present([warnings::draft(context), Some(first), site])),
         paragraph(present([
@@ -66,7 +65,7 @@ pub(super) fn paragraphs(
             Some(format!("{question} {}", summary.verdict)),
             gaps,
             failover::outage_for_abstract(context),
-            bets.map(|it| format!("{BETS} {}", it.lesson)),
+            bets.map(|it| it.lesson),
         ])),
         paragraph(present([
             Some(directories(context, versions)),

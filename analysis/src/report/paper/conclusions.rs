@@ -11,7 +11,6 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
-use crate::input::system::Subject;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, percent_off, sig3, signed_percent};
 use crate::report::sections::results::speed::share_of_ceiling;
@@ -22,7 +21,7 @@ use crate::report::sections::results::{
 use crate::report::sections::summary::{self, Summary};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op, number};
+use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{caveats, site};
 
 /// People do not notice a shorter wait.
@@ -32,7 +31,7 @@ const IMMEDIATE_MS: f64 = 100.0;
 const MUCH: f64 = 1.5;
 
 /// What the cluster has, and its ceiling lacks.
-const CONSENSUS: &str = "consensus with its log";
+const CONSENSUS: &str = "consensus (including the log)";
 
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
@@ -97,13 +96,13 @@ fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
 /// Gives the verdict on each bet of the actors' design.
 pub(super) fn on_bets(context: &Context<'_>) -> Option<Conclusion> {
     let verdicts = actors::verdicts(context);
-    let judgements = Vec::from_iter(verdicts.iter().map(|it| it.judgement.to_lowercase()));
+    let judgements = Vec::from_iter(verdicts.iter().map(|it| it.judgement.as_str()));
     let groups = Vec::from_iter(verdicts.iter().flat_map(|it| it.groups));
     groups.first()?;
     let lesson = format!("Under overload, {}.", judgements.join("; "));
     let reasons = verdicts
         .into_iter()
-        .map(|it| it.reason.or(Some(phrases::capitalised(&it.evidence))));
+        .map(|it| it.reason.or(Some(it.evidence)));
     Conclusion::new(context, &groups, lesson, reasons)
 }
 
@@ -114,7 +113,7 @@ pub(super) fn has_faults(context: &Context<'_>) -> bool {
 
 /// Points to the gaps of the tests under faults, if they have any.
 pub(super) fn on_gaps(context: &Context<'_>) -> Option<String> {
-    let text = "These tests have gaps, which stand beside the results.";
+    let text = "These tests have coverage gaps, which the evaluation lists.";
     (!stress::gaps(context).is_empty()).then(|| text.to_owned())
 }
 
@@ -124,23 +123,13 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
             "No check found a violation, but some checks could not be completed."
         }
         (None, _) => "These runs do not show whether the replicas are consistent.",
-        (Some(false), _) => "The cluster does not keep its promises.",
+        (Some(false), _) => "The cluster violates its guarantees.",
         (Some(true), true) => {
-            "The audits found all acknowledged messages after a load, but no stress run has checked them during one."
+            "Post-run audits found all acknowledged messages, but no stress run has checked consistency under load."
         }
-        (Some(true), false) => "Under the faults that were tried, one order explains every answer.",
+        (Some(true), false) => "No consistency violation was found under the injected faults.",
     };
-    // The results do not show how another system elects and reads.
-    let is_known = context.data.subject == Subject::Telegraft;
-    let is_shown = is_known && summary.consistent == Some(true) && has_faults(context);
-    let why = "A replica votes only for a log that is as up to date as its own, and any two majorities share a replica. \
-               So a new leader has every acknowledged message. But a follower learns of a commit later than its leader, \
-               and not at all while it is cut off. So only a read that asks a majority is sure to be fresh.";
-    let reasons = [
-        is_shown.then(|| why.to_owned()),
-        Some(summary.verdict.clone()),
-        on_gaps(context),
-    ];
+    let reasons = [Some(summary.verdict.clone()), on_gaps(context)];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
@@ -154,17 +143,16 @@ fn throughput_change(found: Difference) -> String {
     };
     match found.change() {
         Change::Inconclusive(range) => format!(
-            "changes the throughput by an estimated {} % (95 % interval {}), which {}",
+            "changes throughput by an estimated {} % (inconclusive, 95 % CI {})",
             signed_percent(found.ratio.value),
-            range.as_changes(),
-            phrases::UNSETTLED
+            range.as_changes()
         ),
         Change::Small(range) | Change::Negligible(range) => format!(
-            "leaves the throughput about the same ({})",
+            "leaves throughput about the same (95 % CI {})",
             range.as_changes()
         ),
         Change::Untested | Change::Significant(_) => {
-            format!("{verb} the throughput by {percent} %")
+            format!("{verb} throughput by {percent} %")
         }
     }
 }
@@ -215,8 +203,9 @@ pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
     let (change, found) = more_replicas(&sizes)?;
     let own = effect_for_abstract(context, sizes[0], &change, found);
-    let capped = caveats::waits_for_ack(sizes[0])
-        .then(|| "A wait in the HTTP server may limit the smallest cluster, and so hide a part of that cost.".to_owned());
+    let capped = caveats::waits_for_ack(sizes[0]).then(|| {
+        "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.".to_owned()
+    });
     Some(present([Some(own), replicas::by_other_loads(context, &sizes), capped]).join(" "))
 }
 
@@ -244,7 +233,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let (group, found) = beside_ceiling(context)?;
     let [with, without] = found.figures.map(sig3);
     let rates = format!(
-        "With {}, the cluster handles {with} operations a second, and the same server without consensus and log {without}.",
+        "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
         phrases::mix(context, group)
     );
     let is_alone = |it: &&Group<'_>| it.any().replicas == 1 && same_but_replicas(it, group);
@@ -253,10 +242,10 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let alone = alone
         .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
     let parts = alone.map(|it| {
-        let shared = ", and from followers that take the same processors";
+        let shared = " and from CPU contention with the followers";
         let shared = text_if(sharing::competed(group), shared);
         format!(
-            "A single replica, which stores its log but agrees with no one, handles {}, and so loses {} % already. The rest \
+            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a loss of {} %. The rest \
              comes from replication{shared}.",
             sig3(it.figures[0]),
             percent_off(it.ratio.value)
@@ -293,14 +282,14 @@ fn other_losses<'c, 'a>(
 fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
     let group = *loads(context).first()?;
     let place = match group.runs[0] {
-        run if site::is_simulated(run) => "In the first simulated case",
+        run if site::is_simulated(run) => "In the first emulated configuration",
         run if site::is_local(run) => "Over loopback",
         _ => "In this set-up",
     };
     let notice = match cells::response(group, main_op(group), 990) {
-        LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the wait for an answer",
+        LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the latency",
         LatencyUs::None => return None,
-        _ => "notice the slowest answers",
+        _ => "notice the tail latency",
     };
     let mut lesson = format!("{place}, users would {notice}.");
     let mut reasons = vec![sentence(context, group)];
@@ -312,11 +301,10 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
         lesson += if p50.value < floor.value * MUCH {
             " A slow network or disk matters more than the software."
         } else {
-            " Network and disk alone do not explain the wait."
+            " Network and disk alone do not explain the latency."
         };
         reasons.push(Some(format!(
-            "No software can answer before the round trips and the sync that a request needs. In the slowest case, these take {floor} ms, \
-             and the median is {p50} ms."
+            "In the slowest case, RTT and fsync set a lower bound of {floor} ms, and the measured median is {p50} ms."
         )));
     } else {
         reasons.push(floor::answer(context));
@@ -329,19 +317,18 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
     let ms = failover::outage_ms(group)?.value;
     let is_long = failover::election_ms(group.any()).map(|[_, most]| ms > most.value * MUCH);
-    let why = "The followers notice a lost leader only when their timeout expires, so a shorter timeout shortens the gap, if its range is wide enough to avoid split votes.";
-    let (effect, why) = match is_long {
-        _ if failover::unended(group) > 0 => ("did not always resume before the trial ended", None),
-        _ if !failover::is_outage(group) => ("continue without an outage", None),
+    let effect = match is_long {
+        _ if failover::unended(group) > 0 => "did not always resume before the trial ended",
+        _ if !failover::is_outage(group) => "continue without an outage",
         _ if failover::early_leader_ms(group).is_some() => {
-            ("resume well after a new leader is elected", None)
+            "resume well after a new leader is elected"
         }
-        None => ("resume by themselves", None),
-        Some(true) => ("stop for much longer than an election timeout", None),
-        Some(false) => ("resume within about one election timeout", Some(why)),
+        None => "resume automatically",
+        Some(true) => "stop for much longer than an election timeout",
+        Some(false) => "resume within about one election timeout",
     };
     let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
-        format!("Under the faults of the stress test, which may also stop a majority, writes stopped for up to {longest}.")
+        format!("Under the faults of the stress test, which may include a loss of quorum, writes were unavailable for up to {longest}.")
     });
     let lesson = format!(
         "After {}, writes {effect}.",
@@ -351,7 +338,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
         context,
         &[group],
         lesson,
-        [why.map(str::to_owned), failover::answer(context), stressed],
+        [failover::answer(context), stressed],
     )
 }
 
@@ -359,7 +346,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 fn more_replicas(sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
     let (small, large) = (sizes.first()?, sizes.last()?);
     let found = difference(large, small, main_op(large), Metric::OkPerS)?;
-    let [from, to] = [small, large].map(|it| number(it.any().replicas));
+    let [from, to] = [small, large].map(|it| it.any().replicas);
     Some((format!("going from {from} to {to} replicas"), found))
 }
 
@@ -369,24 +356,20 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         return None;
     };
     let (change, found) = more_replicas(&[small, large])?;
-    let more = number(large.any().replicas);
+    let more = large.any().replicas;
     // With a slow network, the loss is mostly the round trip.
     let is_work = found.is_seen() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
     let why = match [small, large].map(sharing::leader_us) {
         _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
             let [from, to] = [from, to].map(sig3);
-            format!("The leader sends each entry to every follower, and its own time for an operation grows from {from} to {to} µs.")
+            format!("The leader's CPU time per operation grows from {from} to {to} µs.")
         }),
         _ => None,
     };
-    let spare = Some((large.any().replicas - 1) / 2).filter(|it| *it > 0);
-    let spare = spare.map(|it| {
-        format!(
-            "A cluster of {more} keeps a majority after the loss of {}.",
-            number(it)
-        )
-    });
+    let spare = Some((more - 1) / 2).filter(|it| *it > 0);
+    let spare =
+        spare.map(|it| format!("A cluster of {more} replicas tolerates the failure of {it}."));
     let lesson = effect(context, large, &change, found);
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),

@@ -11,13 +11,13 @@ use crate::report::wording::cells;
 use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::mix;
 
-const CAPTION: &str = "Percentiles of the response time, over all trials together.";
+const CAPTION: &str = "Response time percentiles, pooled over all trials.";
 
 const COLUMNS: [Column; 5] = [
     Column::text("workload", "workload"),
     Column::text("op", "operation"),
     Column::text("replicas", "replicas"),
-    Column::text("rtt", "added round trip"),
+    Column::text("rtt", "added RTT"),
     Column::number("ops_per_s", "rate", "ops/s"),
 ];
 

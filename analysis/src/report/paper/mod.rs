@@ -87,7 +87,7 @@ pub fn write_paper_with(
     let parts = questions::parts(&context, &summary, &document, &all, versions);
     let mut others = Vec::from_iter(
         read.of_others()
-            .map(|it| format!("The paper has {} only in comparisons.", it.subject.name())),
+            .map(|it| format!("The paper uses {} only in comparisons.", it.subject.name())),
     );
     let values = if others.is_empty() {
         values::values(&context, &summary)
@@ -241,12 +241,12 @@ fn limits(context: &Context<'_>) -> String {
 /// Names the result directories, so that nobody takes another's measurements for their own.
 fn origin(data: &Data) -> String {
     let named = |source: &Source| match &source.environment {
-        Some(it) => format!("{} (host {}, {})", source.name, it.host, it.started_at),
+        Some(it) => format!("{} (host “{}”, {})", source.name, it.host, it.started_at),
         None => source.name.clone(),
     };
     match &Vec::from_iter(data.sources.iter().map(named))[..] {
         [first, others @ ..] if !others.is_empty() => format!(
-            "The numbers come from the directory {first} and, where that has no answer, from {}.",
+            "The numbers come from the directory {first} and, for experiments that it lacks, from {}.",
             listed(others, "and")
         ),
         one => format!("The numbers come from the directory {}.", one.concat()),
@@ -305,8 +305,7 @@ fn method(
             *extent += &format!("Each trial follows a warm-up of {seconds}~s.\n");
         }
         if context.data.has_failed_runs() {
-            *extent +=
-                "Further runs were planned, but failed; the threats to validity name them.\n";
+            *extent += "Further runs were planned, but failed; see the threats to validity.\n";
         }
         let workloads = workloads::table(context);
         if !workloads.is_empty() {
@@ -321,13 +320,15 @@ fn method(
         (TableId::Environment, "the machine and the build"),
     ] {
         let name: &str = id.into();
-        let table = document.table(id).map(Table::latex_on_wide_page);
+        let table = document
+            .table(id)
+            .map(|it| it.for_readers().latex_on_wide_page());
         paragraphs
             .extend(table.map(|it| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{it}")));
     }
     let versions = versions.map_or(String::new(), |it| {
         format!(
-            " The comparison of two versions takes all its runs from the directory {}, whose report has their machine and disturbances.",
+            " The comparison of two versions takes all its runs from the directory {}, whose report describes their machine and noise.",
             it.directory()
         )
     });
@@ -337,7 +338,7 @@ fn method(
 fn answer(part: &Part, data: &Data) -> String {
     let advised = |lack: &str| match part.command(&data.subject) {
         Some(_) if data.has_failed_runs() => paragraph(&Text::parse(&format!(
-            "{lack} The experiment was either not planned, or is among the failed runs that the threats to validity name."
+            "{lack} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
         ))),
         Some(command) => paragraph(&Text::parse(&format!("{lack} `{command}` measures this."))),
         None => paragraph(&Text::parse(lack)),

@@ -18,7 +18,7 @@ pub(super) fn split_off(paths: &[PathBuf]) -> Result<(Option<&Path>, Vec<PathBuf
     let (criterion, results): (Vec<_>, Vec<_>) = paths.iter().partition(|it| is_criterion(it));
     match criterion[..] {
         [.., last] if results.is_empty() || criterion.len() > 1 => {
-            let reason = "a paper needs results, and takes one directory of criterion beside them";
+            let reason = "a paper needs results, plus at most one criterion directory";
             Err(unreadable(last, reason.to_owned()).into())
         }
         _ => Ok((
@@ -31,7 +31,7 @@ pub(super) fn split_off(paths: &[PathBuf]) -> Result<(Option<&Path>, Vec<PathBuf
 /// Tells the author how to show more, or how to show the section at all in a `main` from an earlier version.
 pub(super) fn advice(main: &Path) -> String {
     if fs::read_to_string(main).is_ok_and(|it| !it.contains("generated/parts")) {
-        return "main.tex has no section on the parts. Add \\input{generated/parts} to it."
+        return "main.tex has no section on microbenchmarks. Add \\input{generated/parts} to it."
             .to_owned();
     }
     "\\input{generated/part-GROUP} adds the plot and the table of a group of benchmarks.".to_owned()
@@ -44,7 +44,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
         |name: &str, text: String| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes());
     let sentences = Vec::from_iter(document.summary().sentences().map(Text::terminal));
     let section = format!(
-        "{} Table~\\ref{{tab:parts}} has the fastest and the slowest benchmark of each group.\n\n{}",
+        "{} Table~\\ref{{tab:parts}} lists the fastest and the slowest benchmark of each group.\n\n{}",
         paragraph(&Text::plain(sentences.join(" "))).trim_end(),
         document
             .table(TableId::Parts)

@@ -17,12 +17,13 @@ use crate::report::wording::context::Context;
 use crate::report::wording::reader::Reader;
 use crate::report::wording::{caveats, english, phrases, site};
 
-const NO_STRESS: &str = "These results do not answer this question, because an audit after the load says nothing about the time \
-    before it.";
+const NO_STRESS: &str =
+    "These results do not answer this question, because an audit checks only the final state.";
 
-const ONE_ORDER: &str = "The checker found one order of the messages that explains every answer.";
+const ONE_ORDER: &str =
+    "The checker found a total order of the messages that is consistent with every response.";
 
-const NO_CONDITIONS: &str = "These results have no slower network or disk.";
+const NO_CONDITIONS: &str = "These results include no run with a slower network or disk.";
 
 /// What the paper says on a question.
 #[derive(Default)]
@@ -109,7 +110,7 @@ fn on_actors(context: &Context<'_>, document: &Document) -> Part {
             paragraph(actors::answer(context)),
             actors::findings(context),
         ),
-        evidence => (joined(evidence), actors::details(context)),
+        evidence => (evidence, Vec::new()),
     };
     if !answer.is_empty() || !details.is_empty() {
         answer.extend(overload(context));
@@ -126,17 +127,20 @@ fn on_actors(context: &Context<'_>, document: &Document) -> Part {
 
 fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document) -> Part {
     let runs = &context.data.stress;
-    let outage =
-        stress::longest_outage(runs).map(|time| format!("Writes stopped for up to {time}."));
+    let outage = stress::longest_outage(runs)
+        .map(|time| format!("Writes were unavailable for up to {time}."));
     let is_ordered = summary.consistent == Some(true) && outage.is_some();
     let order = is_ordered.then(|| ONE_ORDER.to_owned());
     let kinds = listed(stress::effective_faults(runs), "and");
-    let kinds = (!kinds.is_empty()).then(|| format!("The kinds of faults were {kinds}."));
+    let kinds = (!kinds.is_empty()).then(|| format!("The fault types were {kinds}."));
     // The first sentence is a part of the summary's verdict.
-    let evidence = (stress::main_findings(context).into_iter().skip(1))
-        .chain(stress::on_unknown_sends(runs))
-        .chain(paragraph(present([kinds, outage])))
-        .chain(consistency::findings(context));
+    let evidence =
+        (stress::main_findings(context).into_iter().skip(1)).chain(stress::on_unknown_sends(runs));
+    let further = [
+        paragraph(present([kinds, outage])),
+        consistency::findings(context),
+    ]
+    .concat();
     // A list has the findings, so that the table fits the page.
     let situations = table(document, TableId::Situations)
         .map(|table| table.without_columns(|column, _| column.key == "finding"));
@@ -152,7 +156,7 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let gaps = paragraph(stress::gaps_in_sentences(context));
     Part {
         name: "consistency",
-        answer: [verdict, joined(evidence), gaps].concat(),
+        answer: [verdict, joined(evidence), joined(further), gaps].concat(),
         lack: is_open.then_some(NO_STRESS),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
@@ -264,14 +268,13 @@ fn on_elections(context: &Context<'_>, document: &Document) -> Part {
 fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> Part {
     let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
         .chain(results::replicas::explanation(context))
-        .chain(replicas::unseen_steps(context))
-        .chain(replicas::by_load(context));
+        .chain(replicas::unseen_steps(context));
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = Some(replicas::table(context)).filter(|table| !table.is_empty());
     let steps = steps.or_else(|| table(document, TableId::Replicas));
     Part {
         name: "replicas",
-        answer: paragraph(sentences),
+        answer: [paragraph(sentences), paragraph(replicas::by_load(context))].concat(),
         figures: present(plots.map(|name| figure(document, name))),
         tables: with_ack_caveat(context, present([steps])),
         ..Part::default()
@@ -330,7 +333,7 @@ fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String>
         let is_tested = conclusions::has_faults(&context);
         let lack = text_if(!is_tested, " No stress run has tested it.");
         let verdict = summary.verdict;
-        is_wanted.then(|| format!("The program {name} has its own verdict. {verdict}{lack}"))
+        is_wanted.then(|| format!("The program {name} was checked separately. {verdict}{lack}"))
     };
     let others = all.data.of_others().filter(|it| it.subject.is_program());
     others.filter_map(check).collect()

@@ -6,30 +6,29 @@ use super::speed;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
-use crate::groups::pairing::difference;
-use crate::lists::{grouped_by, text_if};
-use crate::number::Number;
+use crate::groups::pairing::{Change, difference};
+use crate::lists::{grouped_by, join_filled, listed, text_if};
+use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::replicas::{curves, further_evidence, sizes_of};
 use crate::report::sections::results::sharing::leader_us;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, main_op, number, share_of_sends};
+use crate::report::wording::phrases::{self, main_op, share_of_sends};
 
-const CAPTION: &str = "\
-*Ratio*: the throughput divided by that of the row above, in the trials that both have.";
+const CAPTION: &str = "*Ratio*: throughput relative to the row above, over paired trials.";
 
-const LEADER: &str = " *Leader*: the leader's own processor time for an operation.";
+const LEADER: &str = " *Leader*: the leader's CPU time per operation.";
 
 const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
     Column::text("settings", "settings"),
-    Column::text("cpus", "processors each"),
+    Column::text("cpus", "CPU limit"),
     Column::text("replicas", "replicas"),
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::number("ops_per_s_ratio", "ratio", ""),
-    Column::interval("ops_per_s_ratio_95", "95 % interval", ""),
+    Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("leader_cpu_us", "leader", "µs"),
@@ -39,17 +38,25 @@ const COLUMNS: [Column; 11] = [
 pub(super) fn unseen_steps(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let sizes = curves.first().filter(|it| it.len() > 3)?;
-    let shares = text_if(sizes[0].any().cpus().is_some(), " with a share each");
+    let limited = text_if(sizes[0].any().cpus().is_some(), " under CPU limits");
     let steps = sizes.windows(2).filter_map(|pair| {
         let found = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
-        let [from, to] = [pair[0], pair[1]].map(|it| number(it.any().replicas));
-        let change = phrases::unseen_change(found)?;
-        Some(format!(
-            "From {from} to {to} replicas{shares}, the throughput shows {change}."
-        ))
+        let (outcome, range) = match found.change() {
+            Change::Inconclusive(range) => ("inconclusive", range),
+            Change::Negligible(range) => ("negligible", range),
+            Change::Small(range) => ("not significant", range),
+            Change::Untested | Change::Significant(_) => return None,
+        };
+        let [from, to] = [pair[0], pair[1]].map(|it| it.any().replicas);
+        let (percent, range) = (signed_percent(found.ratio.value), range.as_changes());
+        let step = format!("from {from} to {to} replicas ({percent} %, 95 % CI {range})");
+        Some((outcome, step))
     });
-    let steps = Vec::from_iter(steps);
-    (!steps.is_empty()).then(|| steps.join(" "))
+    let sentences = grouped_by(steps, |step| step.0).into_iter().map(|same| {
+        let (outcome, steps) = (same[0].0, listed(same.iter().map(|step| &step.1), "and"));
+        format!("The change in throughput{limited} is {outcome} {steps}.")
+    });
+    Some(join_filled(sentences, " ")).filter(|text| !text.is_empty())
 }
 
 /// Returns the clusters of each size under a write-heavy load, and under a read-heavy one.

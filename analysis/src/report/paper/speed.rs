@@ -9,9 +9,9 @@ use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{self, PER_SECOND, main_op, mix, replicas};
+use crate::report::wording::phrases::{self, main_op, mix, replicas};
 
-const CAPTION: &str = "Each client begins its next operation when the last one is answered.";
+const CAPTION: &str = "All clients run in a closed loop.";
 
 const COLUMNS: [Column; 9] = [
     Column::text("workload", "workload"),
@@ -20,7 +20,7 @@ const COLUMNS: [Column; 9] = [
     Column::text("replicas", "replicas"),
     Column::number("clients", "clients", ""),
     Column::number("ops_per_s", "throughput", "ops/s"),
-    Column::interval("ops_per_s_95", "95 % interval", "ops/s"),
+    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
 ];
@@ -75,7 +75,7 @@ pub(super) fn answer(context: &Context<'_>) -> Option<String> {
 /// Gives the same rate with fewer numbers.
 pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = usual(context)?;
-    let rate = rate(group)? + PER_SECOND;
+    let rate = format!("throughput is {} ops/s", rate(group)?);
     Some(sentence(context, group, &rate, mostly(context, group)))
 }
 
@@ -84,16 +84,16 @@ pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
     let usual = usual(context)?;
     let fastest = Some(fastest(context, usual)).filter(|it| *it != usual)?;
-    handles(context, fastest, "a closed-loop peak of ")
+    handles(context, fastest, "peak closed-loop ")
 }
 
 /// Gives a rate with its interval, its load and its median response time.
 fn handles(context: &Context<'_>, group: &Group<'_>, prefix: &str) -> Option<String> {
     let interval = match estimate(group.throughput(main_op(group))) {
         [_, Cell::Unknown] => String::new(),
-        [_, interval] => format!(" (95 % interval {})", interval.shown()),
+        [_, interval] => format!(" (95 % CI {})", interval.shown()),
     };
-    let rate = format!("{prefix}{}{PER_SECOND}{interval}", rate(group)?);
+    let rate = format!("{prefix}throughput is {} ops/s{interval}", rate(group)?);
     Some(sentence(context, group, &rate, mix(context, group)))
 }
 
@@ -101,10 +101,10 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
     let mut said = context.constant(group, &[Setting::MessageBytes]);
     said.extend([Setting::Clients, Setting::Transport]);
     let load = [vec![mix], phrases::settings(context, group, &said)].concat();
-    let median = median(group).map(|it| format!(", at a median response time of {it}"));
+    let median = median(group).map(|it| format!(", at a median latency of {it}"));
     let text = format!(
-        "{} {rate} from {} {} ({}){}",
-        phrases::with_verb(context, group, "handle"),
+        "with {} and {} {} ({}), {rate}{}",
+        replicas(context, group),
         clients(group),
         phrases::over_transport(group),
         load.join(", "),
@@ -120,7 +120,7 @@ pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
     let with = phrases::with_clause(&phrases::settings(context, ends[0], &said));
     change(
         ends,
-        &format!("of {}{with}", replicas(context, ends[0])),
+        &format!("on {}{with}", replicas(context, ends[0])),
         clients,
     )
 }
@@ -132,8 +132,8 @@ pub(super) fn change(
     name: impl Fn(&Group<'_>) -> String,
 ) -> Option<String> {
     Some(format!(
-        "In the workload {}, the throughput {shared} goes from {} operations a second with {} to {} with {}. \
-         The median response time goes from {} to {}.",
+        "In the workload {} {shared}, throughput goes from {} ops/s with {} to {} with {}, \
+         and median latency from {} to {}.",
         few.any().workload,
         rate(few)?,
         name(few),

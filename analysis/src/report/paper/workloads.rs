@@ -13,10 +13,9 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, plural, share_of, share_of_sends};
 
 const CAPTION: &str = "\
-A number of clients means a *closed loop*: each client waits for an answer before it goes on. A rate means an *open loop*: \
-operations are due at their own times. A *read* asks for the messages of a room, and an *inbox read* for those of all rooms of \
-a user. Reads are linearizable unless the text says otherwise. A size with “about” is a median. The shares of a stress run \
-count only its successful operations.";
+The load is a number of clients (closed loop) or an arrival rate (open loop). A *send* posts a message, a *read* fetches the \
+messages of a room, and an *inbox read* those of all rooms of a user. Reads are linearizable unless stated otherwise. “About” \
+marks a median size. The mix of a stress run counts only successful operations.";
 
 /// A load with a smaller share of sends has many more reads than writes.
 const MOSTLY_READS: f64 = 0.25;
@@ -62,7 +61,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Cell::text(listed(loops.iter().map(|it| load(it)), "or")),
             Cell::text(transports.join(", ")),
             match same.iter().find_map(|it| mix(context, it)) {
-                Some(_) if has_several_mixes => Cell::text("several shares of reads"),
+                Some(_) if has_several_mixes => Cell::text("several read ratios"),
                 mix => mix.map_or(Cell::Unknown, Cell::Text),
             },
             count(workload.map(|it| it.population.users)),
@@ -92,7 +91,7 @@ pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
     }
 }
 
-/// For example `64 or 256 clients`, or `400 a second`.
+/// For example `64 or 256 clients`, or `400 ops/s`.
 fn load(groups: &[&Group<'_>]) -> String {
     let amount = |group: &&Group<'_>| {
         let row = group.any();
@@ -105,8 +104,8 @@ fn load(groups: &[&Group<'_>]) -> String {
         _ => listed(amounts.into_iter().map(all_digits), "or"),
     };
     match (groups[0].is_open(), amounts.as_str()) {
-        (true, _) if Setting::Rate.of(groups[0].any()).is_none() => "a changing rate".to_owned(),
-        (true, _) => format!("{amounts} a second"),
+        (true, _) if Setting::Rate.of(groups[0].any()).is_none() => "a variable rate".to_owned(),
+        (true, _) => format!("{amounts} ops/s"),
         (false, "1") => "1 client".to_owned(),
         (false, _) => format!("{amounts} clients"),
     }

@@ -42,67 +42,62 @@ fn title(data: &Data) -> String {
 
 /// The method of `telegraft bench`.
 const FRESH: &str = "\
-Each run starts a fresh cluster of real processes, prepares it for its workload, and puts \
-load on it: first for the warm-up, then for the measured time. An audit then compares what it reads \
-back with what was acknowledged.";
+Each run starts a fresh cluster of real processes, populates it, and applies load for a warm-up and then a measurement window. \
+An *audit* then reads the messages back, and compares them with the acknowledged writes.";
 
 /// The method of an exam whose clusters get a preheat of so many seconds.
 fn reused(preheat_s: &str) -> String {
     format!(
-        "Each trial of the exam starts fresh clusters of real processes: one for each size, and one for any added round trips. A closed loop \
-         loads each for {preheat_s} s, so that the program reaches its speed. The cluster then serves its runs one after the other, \
-         so later runs meet a longer log, and any work that a slow follower still has. That can raise the response times of light loads. \
-         Every second trial runs them backwards. Each run has rooms of its own, a warm-up and a \
-         measured time. An audit then compares what it reads back with what was acknowledged. No two trials share a cluster. \
-         Every other run, such as one with faults or elections, has a fresh cluster of its own, without that first load."
+        "Each trial of the exam starts fresh clusters of real processes: one per size, and one for any added RTTs. A closed loop \
+         warms each up for {preheat_s} s. The cluster then serves its runs in sequence, so later runs see a longer log, and any \
+         backlog of a slow follower. That can raise latency under light load. Every second trial reverses the order. Each run has \
+         its own rooms, warm-up and measurement window. An *audit* then reads the messages back, and compares them with the \
+         acknowledged writes. No two trials share a cluster. All other runs, such as those with faults or elections, get a fresh, \
+         cold cluster."
     )
 }
 
 /// The method of `telegraft load`.
 const EXTERNAL_CLUSTER: &str = "\
-These runs put load on a cluster that was already running: first for the warm-up, then for the measured \
-time. An audit then compared what the replicas hold with what was acknowledged, as far as it could reach \
-them. The result files do not say where the cluster ran and how it kept its logs.";
+These runs applied load to a cluster that was already running, for a warm-up and then a measurement window. An audit then \
+compared the reachable replicas with the acknowledged writes. The result files do not record where the cluster ran or how \
+it stored its logs.";
 
 /// How systems that are compared get their delays.
 const PROXIES: &str = "\
-In runs with an added round trip, proxies between the replicas hold the bytes back. They are the same for every \
-system, and they use the same processors as the replicas.";
+Any added RTT comes from delay proxies between the replicas. They are the same for every system, and share the replicas' CPUs.";
 
 /// The method of `telegraft stress`.
 const STRESSED: &str = "\
-Each stress run starts a fresh cluster of real processes, whose links can be made faulty. The clients send writes and reads to all \
-replicas, one operation at a time, and record each request and its answer. Meanwhile, faults follow a schedule that the seed \
-decides, with quiet times between them. At the end, all faults are healed, every room is read again, and the record is checked.";
+Each *stress run* injects faults into a fresh cluster, on a seeded schedule with fault-free periods in between. Clients issue \
+writes and reads to all replicas, one operation at a time, and record a history of requests and responses. At the end, all \
+faults are healed, every room is read again, and the history is checked.";
 
 /// How the numbers are computed.
 const METHOD: [&str; 3] = [
-    "*Response time* counts from the moment when an operation was due, *service time* from the moment when \
-     a connection took it up. In a closed loop, a client's next operation is due as soon as its last one is \
-     answered, so the two are equal. In an open loop, operations are due at their own times, however long \
-     others take, so a stall shows in all operations that were due meanwhile.",
-    "Each figure comes from all trials together. A throughput is all operations divided by all measured time, and a \
-     percentile is that of all response times. Operations without success count as the slowest (`>timeout`). \
-     Slow trials count like the others. The 95 % intervals come from the \
-     logarithms of the trials' figures, by Student's t, and need three trials. A run without faults or a planned overload has *stalled* if an \
-     operation waited at least 100 ms, and 20 times the best median. A percentile's interval is wider the further \
-     slow trials move the percentile. Numbers have three digits.",
-    "Two configurations are compared in pairs of trials that ran close together, so a slow moment of the machine hits both. \
-     Trials without a partner are left out; if there are no pairs at all, the interval is Welch's. One stall can move a percentile \
-     far, so percentiles are compared for a *typical trial*, which is the geometric mean of the trials. Where a ratio therefore \
-     differs from the quotient of the tables, its own two figures stand beside it. A difference counts as clear exactly if the \
-     95 % interval of the ratio excludes 1 and does not lie wholly within 2 % of it. So one in 20 ratios of equal \
-     configurations shows a difference by chance. An interval that includes 1 allows at most a *small* difference if it lies within \
-     10 % of it, and otherwise leaves the question open.",
+    "Latency is *response time*, measured from an operation's scheduled start. *Service time* is measured from when it gets a \
+     connection. In a closed loop, each client waits for a response before its next request, so the two are equal. In an open \
+     loop, requests are scheduled independently of responses, which avoids coordinated omission.",
+    "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all valid trials, including slow ones. \
+     Unsuccessful operations count as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
+     logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
+     pooled value. A run without faults or planned overload has *stalled* if an operation took at least 100 ms and 20 times the \
+     median of the best trial. Measured rates and times are rounded to 3 significant digits.",
+    "Comparisons pair trials that ran close together in time, to control for machine drift. Unpaired trials are dropped; without \
+     any pairs, Welch's interval is used. Because one stall can dominate a pooled percentile, percentiles are compared by their \
+     geometric mean over trials. Where a ratio therefore differs from that of the table values, its own two values are given. \
+     A difference is *significant* if the 95 % CI of the ratio excludes 1 and is not entirely within 2 % of 1 (*negligible*). So 1 in 20 \
+     comparisons of identical configurations is a false positive. A result is *inconclusive* if its CI includes 1 and extends \
+     more than 10 % from it.",
 ];
 
 /// Where readers find what the report leaves out.
 const FILES: &str = "\
-The tables of this page show all operations together. The files in `tables/` also have a row for each kind of operation.";
+These tables aggregate all operations. The files in `tables/` also have a row per operation type.";
 
 /// Follows the name of the baseline.
-const BASELINE: &str = "is the same HTTP server without consensus and log. It parses the same requests and sends answers \
-     of the same size, so its throughput is the ceiling that the transport and the load generator set on this \
+const BASELINE: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \
+     of the same size. Its throughput is the *ceiling*: the upper bound that the transport and the load generator set on this \
      machine, for the same clients and workload.";
 
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
@@ -135,7 +130,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let problems = data.problems.iter();
     missing.warnings(problems.map(|p| warning(p.to_string())).collect());
     threats.section(missing);
-    let mut validity = Section::question("validity", "Which runs count");
+    let mut validity = Section::question("validity", "Valid and invalid runs");
     validity.table(not_counted::table(context));
     validity.appendix(runs::validity(context));
     validity.appendix(runs::runs(context));

@@ -36,9 +36,9 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    columns.extend(Aspect::all().map(|it| Column::text(it.key(), it.name())));
+    columns.extend(Aspect::all().map(|it| Column::text(it.key(), it.title())));
     columns.extend([
-        Column::text("duration_s", "counted (s)"),
+        Column::text("duration_s", "measured (s)"),
         Column::text("trials", "trials"),
     ]);
     let mut table = Table::new(TableId::Configurations, Text::default(), &columns);
@@ -87,9 +87,9 @@ pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
         pair[0].any().trial != pair[1].any().trial || places.is_none_or(|(one, next)| one <= next)
     };
     Some(if runs.windows(2).all(keeps_order) {
-        "Configurations take turns: trial 1 of each, then trial 2 of each."
+        "Trials are interleaved: trial 1 of each configuration, then trial 2 of each."
     } else {
-        "Configurations take turns, in an order that changes from trial to trial."
+        "Trials are interleaved, in an order that changes from trial to trial."
     })
 }
 
@@ -124,7 +124,10 @@ fn take_common(table: &mut Table) -> Vec<String> {
 /// The machines on which the runs were measured.
 pub(super) fn environment(data: &Data) -> Table {
     let columns = [
-        Column::text("condition", "condition"),
+        Column::text("condition", "condition").labelled(&[
+            ("processor", "CPU"),
+            ("fdatasync of 4 KiB, alone", "4 KiB fdatasync, no load"),
+        ]),
         Column::text("value", "value"),
     ];
     let is_external = data.runs.iter().any(Run::is_external);
@@ -160,8 +163,8 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
     let replicas = match &Vec::from_iter(counts)[..] {
         [] => String::new(),
-        [1] => ", of 1 replica".to_owned(),
-        counts => format!(", of {} replicas", listed(counts, "and")),
+        [1] => " on 1 replica".to_owned(),
+        counts => format!(" on {} replicas", listed(counts, "and")),
     };
     (!runs.is_empty()).then(|| {
         Text::plain(format!(

@@ -30,16 +30,14 @@ const CAPTION: &str = "\
 *Original*: written in Scala with Akka and gRPC, loaded by Gatling; its published run of \
 2023-02-22. All replicas ran on one laptop under docker-compose and kept their journals in \
 memory; reads were local and could be stale; 100 closed-loop users each read and then sent. \
-*Here*: logs on disk, synced before a write is acknowledged, and linearizable reads, unless the \
-configuration says otherwise. The machines differ, so the gap between the figures is not a \
+*Here*: logs on disk, with an fsync before a write is acknowledged, and linearizable reads, unless the \
+configuration says otherwise. The machines differ, so the difference is not a \
 speed-up.";
 
 const NOTE: &str = "\
 Rates and latencies cover reads and sends together. The original counts failed requests in its \
 rates and latencies. Here, rates count successes only; failed, unknown and unfinished operations \
-are in *failed*, and count in percentiles as slower than all others. Values from here are \
-those of all trials together. A \
-cell is empty if the original published nothing.";
+are in *failed*, and count in percentiles as slower than all others. Our values are pooled over all trials. A cell is empty if the original published nothing.";
 
 /// A published result.
 #[derive(Debug, PartialEq)]

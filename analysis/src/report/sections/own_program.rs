@@ -38,10 +38,9 @@ pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
         );
         found.extend(warmup.map(|warmup| {
             format!(
-                "The warm-up of {warmup} s was too short: in a pilot run, a cluster needed {} s to reach its speed. So the figures \
-                 are those of a cold program.{}",
+                "The warm-up of {warmup} s was too short: in a pilot run, a cluster needed {} s to warm up. These are cold-start results.{}",
                 all_digits(needed_s),
-                reader.advice("Leave --warmup out.")
+                reader.advice("Omit --warmup.")
             )
         }));
     }
@@ -103,9 +102,16 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let disk = context.source(group).environment.as_ref();
     let disk = disk.filter(|_| site::is_local(group.runs[0]));
     let sync_ms = disk.map(|it| sig3(it.fdatasync.p50_us / 1e3));
-    let sync = sync_ms.map(|ms| format!(", and one sync of the disk {ms} ms"));
+    let sync = sync_ms.map(|ms| format!(", and one fsync {ms} ms"));
+    let cluster = (&group.any().system, group.any().replicas);
+    let alike = context.select(|it| (&it.any().system, it.any().replicas) == cluster);
+    let statuses = alike
+        .iter()
+        .flat_map(|it| it.per_trial(|run| run.any().measures.value(Measurement::StatusUs)));
+    let range = span(statuses, |us| sig3(us / 1e3))?;
     Some(format!(
-        "With one client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {} ms{}.",
+        "With 1 client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {} ms \
+         ({range} ms over all runs of this cluster size){}.",
         phrases::replicas(context, group),
         sig3(send_ms),
         sig3(status_us / 1e3),
@@ -128,8 +134,7 @@ fn unshared_syncs(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let loaded = flushes_per_op(group)?;
     (alone >= SYNCED && loaded >= UNSHARED * alone).then(|| {
         format!(
-            "Sends share few syncs or none: with {} clients and {}, the disk flushes {} times for each operation, and with one \
-             client {} times.",
+            "Little or no group commit: with {} clients and {}, the disk flushes {} times per operation, compared with {} for 1 client.",
             group.any().clients,
             phrases::replicas(context, group),
             sig3(loaded),

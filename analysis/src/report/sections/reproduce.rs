@@ -85,8 +85,8 @@ pub(super) fn section(context: &Context<'_>) -> Section {
 
 /// The text before a command with system files.
 const SYSTEM_FILES: &str = "\
-The result directory has a copy of each system file, but not its program. Read the file's command, and put the file \
-beside that program.";
+The result directory has a copy of each system file, but not its program. Review the file's command, and put the file \
+in that program's directory.";
 
 /// Returns the options that name the systems of a directory, if one of them has a system file.
 fn system_options(runs: &[&Run]) -> String {
@@ -109,8 +109,8 @@ fn system_options(runs: &[&Run]) -> String {
 
 /// The text before the commands of stress runs.
 const STRESS: &str = "\
-The same seed gives the same faults at the same times (`--explain` prints them without running anything), but \
-the machine behaves differently each time, so the history differs. `telegraft check`, run in the result \
+The same seed gives the same fault schedule (`--explain` prints it without running anything), but \
+execution is not deterministic, so the history differs. `telegraft check`, run in the result \
 directory, checks the recorded history again.";
 
 /// Returns the commands of a directory's stress runs. Returns `None` if the directory has other
@@ -129,7 +129,7 @@ fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Op
 fn command(source: &Source, runs: &[&Run]) -> (&'static str, &'static str) {
     if source.is_search() {
         let preface = "This was a search for the highest rate. Save the suite.toml below and run single rates in its \
-                       directory. The files do not have the limits and steps of the search.";
+                       directory. The files do not record the limits and steps of the search.";
         return (preface, "telegraft bench suite.toml --rate RATE");
     }
     let preface = if runs.iter().any(|run| run.is_external()) {

@@ -22,13 +22,14 @@ use crate::stats::MIN_TRIALS;
 const SPREAD: f64 = 1.1;
 
 const SIMULATED: &str = "\
-Any slow network, far site or slow disk in these runs is a delay that Telegraft adds. It lacks the congestion and the stalls of a real one.";
+Telegraft emulates any slow network, WAN link or slow disk in these runs by adding delay, without the congestion and stalls of a real one.";
 
 const SHARES: &str = "\
-A replica with a share of a processor is stopped whenever it has used that up, and all its measured times include these stops. \
-No run on separate machines has confirmed the ratios that such shares give.";
+A replica with a CPU limit is throttled whenever it exhausts its quota, and all its measured times include the throttling. \
+Ratios measured under CPU limits have not been validated on separate machines.";
 
-const CLOCKS: &str = "Lease reads are safe only if all clocks run at nearly the same speed, and no fault changed a clock.";
+const CLOCKS: &str =
+    "Lease reads are safe only if clock drift is small, and no clock fault was injected.";
 
 /// A title, and the sentences below it. A threat without sentences does not apply to the results.
 type Threat = (&'static str, Vec<String>);
@@ -40,7 +41,7 @@ pub(crate) fn threats(context: &Context<'_>) -> Vec<Text> {
     let mut all = vec![
         machines(context),
         short_trials(context),
-        ("Simulated networks and disks", simulated),
+        ("Emulated networks and disks", simulated),
         faults(context),
         checks(context),
     ];
@@ -56,7 +57,10 @@ fn machines(context: &Context<'_>) -> Threat {
     let mut found = distinct(runs.iter().map(|run| site::sentence(data, run)));
     let has_local = runs.iter().any(is_local);
     if has_local {
-        found.push("So the numbers do not predict a cluster on several machines.".to_owned());
+        found.push(
+            "The results therefore do not predict the performance of a multi-machine cluster."
+                .to_owned(),
+        );
     }
     if runs.iter().any(|run| run.any().cpus().is_some()) {
         found.push(SHARES.to_owned());
@@ -82,7 +86,7 @@ fn generator(runs: &[Run]) -> Option<String> {
     let most = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
     let percent = sig3(most * 100.0);
     Some(format!(
-        "The generator took up to {percent} % of the used processor time."
+        "The load generator accounted for up to {percent} % of the CPU time used."
     ))
 }
 
@@ -94,8 +98,8 @@ pub(super) fn stalling_disk(context: &Context<'_>) -> Option<String> {
     // A single stall may be an accident.
     let stalls = probes.find(|stalls| stalls.count() > 1)?;
     Some(format!(
-        "This disk stalls by itself: a bare loop of syncs stood still {} times in {} s, for about {} ms each. Such stalls can set \
-         the p99 of every system that syncs.",
+        "This disk stalls even without a cluster: a bare fsync loop stalled {} times in {} s, for about {} ms each. Such stalls can \
+         dominate the p99 of any system that uses fsync.",
         stalls.count(),
         sig3(stalls.seconds()),
         sig3(stalls.median_us()? / 1e3)
@@ -114,8 +118,7 @@ fn directories(runs: &[Run]) -> Option<&'static str> {
     }
     // The shards of a run count for the directory of the first.
     runs.iter().any(|run| run.source != first.source).then_some(
-        "The directories were measured at different times. If a number combines or compares several of them, it includes \
-         what changed on the machine in between.",
+        "The directories were measured at different times. Any result that combines or compares them includes machine drift.",
     )
 }
 
@@ -132,7 +135,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
     if are_young && !found.is_empty() {
         found.push(
-            "Effects that grow slowly (logs, memory, caches) do not show so soon.".to_owned(),
+            "That is too short to show long-term effects (log growth, memory, caches).".to_owned(),
         );
     }
     found.extend(noise(&groups));
@@ -142,7 +145,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
         let verb = if few == 1 { "has" } else { "have" };
         let few = capitalised(&some_of(few, groups.len(), "configuration"));
         found.push(format!(
-            "{few} {verb} fewer than {MIN_TRIALS} valid trials and therefore no interval."
+            "{few} {verb} fewer than {MIN_TRIALS} valid trials and therefore no CI."
         ));
     }
     let title = if are_young {
@@ -160,7 +163,7 @@ fn noise(groups: &[&Group<'_>]) -> Option<String> {
     let ratios = rates.filter(|it| it.min > 0.0).map(|it| it.max / it.min);
     let widest = sig3(ratios.filter(|it| *it >= SPREAD).reduce(f64::max)?);
     Some(format!(
-        "Trials of one configuration differ in their rates by a factor of up to {widest}."
+        "Throughput varies between trials of one configuration by a factor of up to {widest}."
     ))
 }
 
@@ -171,8 +174,8 @@ fn faults(context: &Context<'_>) -> Threat {
     if !stress.is_empty() {
         let runs = counted(stress.len(), "stress run");
         found.push(format!(
-            "The results have {runs}, and other seeds give other faults. No machine lost power or corrupted a write, so a \
-             missing sync would not show."
+            "The results cover {runs}; other seeds give other fault schedules. No power loss or disk corruption was injected, so a \
+             missing fsync would go undetected."
         ));
         let mut rows = context.data.runs.iter().map(Run::any);
         let has_lease = rows.any(|row| row.promises().has(Promise::Lease));
@@ -182,10 +185,12 @@ fn faults(context: &Context<'_>) -> Threat {
         let absent = absent.map(|it| it.name().to_owned());
         let absent = absent.reduce(|all, next| all + ", " + &next);
         found.extend(absent.map(|it| {
-            format!("These kinds of faults were in no stress run, or had no effect: {it}.")
+            format!(
+                "These fault types were not injected in any stress run, or had no effect: {it}."
+            )
         }));
     }
-    ("Untried faults", found)
+    ("Fault coverage", found)
 }
 
 /// Says what audits and stress runs cannot see.
@@ -195,8 +200,8 @@ fn checks(context: &Context<'_>) -> Threat {
     let mut found = Vec::new();
     if !clusters.is_empty() {
         found.push(
-            "An audit compares what it reads back after the load with what was acknowledged. It does not check \
-             the order of all operations, as a stress run does under faults."
+            "An audit compares only the final state with the acknowledged writes. Unlike a stress run, it does not check \
+             the order of all operations."
                 .to_owned(),
         );
     }
@@ -207,13 +212,13 @@ fn checks(context: &Context<'_>) -> Threat {
     let without = listed(distinct(without.map(|row| row.system.to_string())), "and");
     if !without.is_empty() {
         found.push(format!(
-            "The audit compares no digests of replicas for {without}."
+            "The audit does not compare the replicas' state digests for {without}."
         ));
     }
     if !context.data.stress.is_empty() {
         found.push(
-            "A stress run misses a wrong state that no read showed, unless the replicas have digests that reveal it.".to_owned(),
+            "A stress run misses incorrect state that no read observed, unless the replicas' state digests reveal it.".to_owned(),
         );
     }
-    ("Gaps in the checks", found)
+    ("Limits of the checks", found)
 }

@@ -11,9 +11,9 @@ use super::{
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
-use crate::groups::pairing::{Difference, Shared, difference};
-use crate::lists::listed;
-use crate::number::times;
+use crate::groups::pairing::{Change, Difference, Shared, difference};
+use crate::lists::{listed, text_if};
+use crate::number::{signed_percent, times};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::Figure;
@@ -25,18 +25,14 @@ use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
 use crate::stats::{self, NOISE};
 
-/// A metric, with the words that a sentence puts before and after its value.
+/// A metric, with its name and unit.
 type Observation = (&'static str, RunMetric, &'static str);
 
-const RATE: Observation = (
-    "the cluster handles",
-    RunMetric::Throughput,
-    "operations a second",
-);
-const TAIL: Observation = ("the p99 is", RunMetric::P99, "ms");
-const SYNCING: Observation = ("the leader syncs", SYNCS, "times a second");
-const REFUSING: Observation = ("the leader refuses", REFUSALS, "requests a second");
-const DELAY: Observation = ("the delay of heartbeats is", HEARTBEAT, "ms");
+const RATE: Observation = ("throughput", RunMetric::Throughput, "ops/s");
+const TAIL: Observation = ("p99 latency", RunMetric::P99, "ms");
+const SYNCING: Observation = ("the leader's fsync rate", SYNCS, "per second");
+const REFUSING: Observation = ("the rejection rate", REFUSALS, "requests/s");
+const DELAY: Observation = ("heartbeat delay", HEARTBEAT, "ms");
 
 #[derive(Clone, Copy, PartialEq)]
 enum Bet {
@@ -75,14 +71,14 @@ impl Bet {
 
 /// The conclusion from one control: whether its design choice pays off, and the evidence.
 pub(crate) struct Verdict<'c, 'a> {
-    /// For example `A small mailbox backfires`.
+    /// For example `a small mailbox lowers throughput`.
     pub(crate) judgement: String,
-    /// For example ` (59 % fewer operations a second than with one queue)`. It is empty unless a clear change of the throughput decides.
+    /// The change in throughput, in parentheses. It is empty unless that change is significant and decides.
     pub(super) gain: String,
-    /// The sentences with the figures that decide. The first begins in lower case.
+    /// The sentences with the figures that decide.
     pub(crate) evidence: String,
-    /// The sentences with the other figures.
-    pub(super) details: String,
+    /// The outcome of the hypothesis, the evidence, and the other metrics.
+    pub(super) paragraph: String,
     /// Why the bet ended so, if the measurements show it.
     pub(crate) reason: Option<String>,
     /// The two configurations of the control.
@@ -156,16 +152,22 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 
     /// Gives both figures, and says if the trials do not show that they differ. Returns `None` if both are 0.
-    fn clause(&self, (subject, measure, unit): Observation) -> Option<String> {
+    /// A caveat that the paragraph has already `said` is left out.
+    fn clause(&self, (name, measure, unit): Observation, said: &str) -> Option<String> {
         let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
-        let doubt = |it| phrases::unseen(it).unwrap_or_else(|| phrases::limits(&[it]));
-        let doubt = self.difference(measure).map(doubt).unwrap_or_default();
-        let is_percentile = matches!(measure, RunMetric::P99);
-        let typical = self
-            .difference(measure)
-            .filter(|it| is_percentile && !it.is_seen());
+        let once = |caveat: &str| text_if(!said.contains(caveat), caveat);
+        let doubt = |found: Difference| match found.change() {
+            Change::Inconclusive(range) if said.contains("is inconclusive") => {
+                let percent = signed_percent(found.ratio.value);
+                format!(" ({percent} %, 95 % CI {})", range.as_changes())
+            }
+            _ => phrases::unseen(found).unwrap_or_else(|| once(&phrases::limits(&[found]))),
+        };
+        let found = self.difference(measure);
+        let doubt = found.map(doubt).unwrap_or_default();
+        let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_seen());
         let basis = typical.map(phrases::basis).unwrap_or_default();
-        let text = format!("{subject} {with} {unit} instead of {without}{doubt}{basis}.");
+        let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
 
@@ -175,30 +177,30 @@ impl<'c, 'a> Control<'c, 'a> {
         let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
             let own = gain(&unsynced)?;
-            Some((unsynced.clause(RATE)?, own, gain(self)? / own))
+            Some((unsynced.clause(RATE, "")?, own, gain(self)? / own))
         });
         match parts {
             Some((rates, own, shared)) => {
                 let [of_batches, of_sync] = [own, shared].map(times);
                 let text = format!(
-                    " With syncs off in both configurations, {rates} So the batches themselves give a factor of {of_batches}, and the \
-                     shared sync a further factor of {of_sync}."
+                    " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {of_batches}, and the \
+                     shared fsync a further factor of {of_sync}."
                 );
                 (
                     if shared > own {
-                        "Group commit"
+                        "group commit"
                     } else {
-                        "Batching"
+                        "batching"
                     },
                     text,
                 )
             }
             None if self.is_synced() => {
                 let text =
-                    " No run here separates the gain of the batches from that of the shared sync.";
-                ("Group commit", text.to_owned())
+                    " No run here separates the effect of batching from that of the shared fsync.";
+                ("group commit", text.to_owned())
             }
-            None => ("Batching", String::new()),
+            None => ("batching", String::new()),
         }
     }
 
@@ -213,32 +215,49 @@ impl<'c, 'a> Control<'c, 'a> {
         });
         let [deciding, others @ ..] = observations;
         let reason = self.reason(outcome(deciding.1), is_slower);
-        let outcome = match outcome(deciding.1) {
-            Some(stats::Verdict::Faster) => "pays off",
-            Some(stats::Verdict::Slower) => "backfires",
-            _ => "remains unproven",
-        };
         let (name, parts) = match self.bet {
             Bet::Batches => self.batches(context),
-            Bet::SmallMailbox => ("A small mailbox", String::new()),
-            Bet::Lanes => ("A mailbox with lanes", String::new()),
+            Bet::SmallMailbox => ("a small mailbox", String::new()),
+            Bet::Lanes => ("the priority mailbox", String::new()),
+        };
+        let (metric, measure, _) = deciding;
+        let [better, worse] = match measure {
+            RunMetric::Throughput => ["raises", "lowers"],
+            _ => ["lowers", "raises"],
+        };
+        let (outcome, judgement) = match outcome(measure) {
+            Some(stats::Verdict::Faster) => (
+                "hypothesis is supported",
+                format!("{name} {better} {metric}"),
+            ),
+            Some(stats::Verdict::Slower) => (
+                "hypothesis is contradicted",
+                format!("{name} {worse} {metric}"),
+            ),
+            _ => (
+                "result is inconclusive",
+                format!("the result for {name} is inconclusive"),
+            ),
         };
         let setting = self.bet.setting();
         let change = english::change(&[setting], self.with.any(), self.without.any());
         let load = conditions(self.with, Some(setting));
-        let mut details: Vec<_> = others
-            .into_iter()
-            .filter_map(|it| self.clause(it))
-            .collect();
-        if let Some(first) = details.first_mut() {
-            *first = format!("{change}, {first}");
-        }
-        details.extend((self.bet == Bet::Lanes).then(|| self.elections()));
+        let lead = format!("For {name}, the {outcome}.");
+        let clause = self.clause(deciding, &lead)?;
+        let result = phrases::capitalised(&format!("{change} ({load}), {clause}."));
+        let said = format!("{lead} {result}");
+        let details = others.into_iter().filter_map(|it| self.clause(it, &said));
+        let details = Vec::from_iter(details);
+        let details = text_if(
+            !details.is_empty(),
+            format!(" In the same runs, {}.", details.join("; ")),
+        );
+        let elections = text_if(self.bet == Bet::Lanes, self.elections());
         let by_rate = self.difference(deciding.1);
         let by_rate =
             by_rate.filter(|it| matches!(deciding.1, RunMetric::Throughput) && it.is_seen());
         Some(Verdict {
-            judgement: format!("{name} {outcome}"),
+            judgement,
             gain: by_rate.map_or(String::new(), |it| {
                 let other = english::with(setting, self.without.any());
                 format!(
@@ -246,8 +265,8 @@ impl<'c, 'a> Control<'c, 'a> {
                     phrases::throughput(it, phrases::PER_SECOND, Some(&other))
                 )
             }),
-            evidence: format!("{change} ({load}), {}{parts}", self.clause(deciding)?),
-            details: Vec::from_iter(details.iter().map(|it| phrases::capitalised(it))).join(" "),
+            evidence: result + &parts,
+            paragraph: format!("{said}{details}{parts}{elections}"),
             reason,
             groups: [self.with, self.without],
         })
@@ -260,19 +279,19 @@ impl<'c, 'a> Control<'c, 'a> {
         let is_open = !pays && outcome != Some(stats::Verdict::Slower);
         Some(match self.bet {
             Bet::Batches if pays && self.is_synced() => format!(
-                "Sends that wait share one sync: the leader needs only {} syncs a second for {} operations. Its actor takes \
-                 {} messages at once on average, and one sync can cover several such batches.",
+                "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
+                 {} messages, and one fsync can cover several batches.",
                 of(SYNCS)?,
                 of(RunMetric::Throughput)?,
                 of(BATCH)?
             ),
             Bet::SmallMailbox if is_slower => format!(
-                "A small mailbox sheds no load here, because refused clients try again: the leader spends time on {} refusals a second.{}",
+                "A small mailbox sheds no load here, because rejected clients retry: the leader rejects {} requests/s.{}",
                 of(REFUSALS)?,
                 self.quicker_heartbeats().unwrap_or_default()
             ),
             Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
-                "Even in one queue, the delay of heartbeats is only {} ms. No election began, so this load cannot show whether lanes prevent one.",
+                "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether priorities prevent one.",
                 shown(self.without, HEARTBEAT)?
             ),
             _ => return None,
@@ -282,15 +301,15 @@ impl<'c, 'a> Control<'c, 'a> {
     /// Names what a small mailbox gains although it loses throughput, if the trials show it.
     fn quicker_heartbeats(&self) -> Option<String> {
         let is_quicker = self.difference(HEARTBEAT)?.verdict() == stats::Verdict::Faster;
-        let clause = self.clause(DELAY).filter(|_| is_quicker)?;
-        Some(format!(" It does keep the queue short: {clause}"))
+        let clause = self.clause(DELAY, "").filter(|_| is_quicker)?;
+        Some(format!(" It does keep the queue short: {clause}."))
     }
 
     /// Says how many elections began with lanes and with one queue. Late heartbeats may cause them.
     fn elections(&self) -> String {
         match [self.with, self.without].map(elections) {
-            [0, 0] => "Neither mailbox causes an election.".to_owned(),
-            [lanes, fifo] => format!("Elections: {lanes} with lanes, {fifo} with one queue."),
+            [0, 0] => " Neither mailbox causes an election.".to_owned(),
+            [lanes, fifo] => format!(" Elections: {lanes} with priorities, {fifo} with FIFO."),
         }
     }
 }
@@ -336,18 +355,19 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
         }
     };
     let rows = [
-        ("operations/s", RunMetric::Throughput),
+        ("ops/s", RunMetric::Throughput),
         ("p99 (ms)", RunMetric::P99),
     ];
     let panels =
         rows.map(|(axis, measure)| controls.iter().map(move |it| panel(it, axis, measure)));
     let plot = sweep::draw(&sweep::Sweep {
         heading: heading("actors", "The consensus actor under overload"),
-        what: "Throughput and p99 response time, with a pair of bars for each control".to_owned(),
+        what: "Throughput and p99 response time, with a pair of bars for each hypothesis"
+            .to_owned(),
         bars: true,
         series: vec![
-            ("with syncs".to_owned(), Colour::Hue(0)),
-            ("without syncs".to_owned(), Colour::Hue(1)),
+            ("with fsync".to_owned(), Colour::Hue(0)),
+            ("without fsync".to_owned(), Colour::Hue(1)),
         ],
         quantities: panels.into_iter().flatten().collect(),
         ..sweep::Sweep::default()
@@ -355,7 +375,7 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
     let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
     let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
     let what = format!(
-        "The bars of one colour in a column differ in one setting. From left to right, the columns have {} clients.",
+        "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {} clients.",
         listed(loads, "and")
     );
     Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))

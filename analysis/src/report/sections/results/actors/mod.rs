@@ -30,15 +30,15 @@ const VARIED: [Setting; 5] = [
 ];
 
 const CAPTION: &str = "\
-Clients send without a pause, and at least four threads of each replica take their requests. By default, the mailbox has `lanes`: \
-the actor takes the messages of its peers and its log before those of clients. The alternative, `fifo`, is one queue for all. *Batch*: the \
-messages that the leader's actor takes at once. *Heartbeat*: from sending one until the first answer is handled, as the p99 of a \
-trial's worst second. Batch, refusals, heartbeat and the leader's syncs are means of the trials.";
+Closed loop without think time; each replica serves requests on at least 4 threads. The default priority mailbox (`lanes`) puts peer \
+and log messages before client requests; `fifo` is a single queue. *Batch*: messages that the leader's actor dequeues at once. \
+*Heartbeat*: delay from sending one until the first response is processed (p99 of a trial's worst second). Batch, rejections, \
+heartbeat and the leader's fsyncs are means over trials.";
 
 /// Explains the columns that the table in a paper leaves out.
 const DETAILS: &str = " \
-*Depth*: the messages in the mailbox when the actor wakes up, measured like the heartbeat. Elections are summed. *Lag*: the most \
-entries that a replica lacked in any trial.";
+*Depth*: queue depth when the actor wakes up, aggregated like the heartbeat delay. Elections are summed. *Lag*: maximum \
+replication lag in any trial, in entries.";
 
 const COLUMNS: [Column; 14] = [
     Column::text("workload", "workload"),
@@ -49,12 +49,12 @@ const COLUMNS: [Column; 14] = [
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::number("depth", "depth", ""),
     Column::number("batch", "batch", ""),
-    Column::number("refusals_per_s", "refusals", "1/s"),
+    Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("heartbeat_ms", "heartbeat", "ms"),
     Column::number("elections", "elections", ""),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("lag_entries", "lag", ""),
-    Column::number("syncs_per_s", "syncs", "1/s"),
+    Column::number("syncs_per_s", "fsyncs", "1/s"),
 ];
 
 /// A metric that each run measures.
@@ -205,33 +205,23 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
 /// Gives the verdict on each bet. Without controls, it says how large the batches are.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let verdicts = verdicts(context).into_iter();
-    let each = Vec::from_iter(verdicts.map(|it| it.judgement.to_lowercase() + &it.gain));
+    let each = Vec::from_iter(verdicts.map(|it| it.judgement + &it.gain));
     match each.as_slice() {
         [] => strain::batches(&overloaded(context)),
-        each => Some(format!("Under overload, {}.", listed(each, "and"))),
+        each => Some(format!("Under overload, {}.", each.join("; "))),
     }
 }
 
-/// Gives each verdict with the figures that decide it.
+/// Returns a paragraph for each hypothesis.
 pub(crate) fn evidence(context: &Context<'_>) -> Vec<Text> {
     let verdicts = verdicts(context).into_iter();
-    let texts = verdicts.map(|it| format!("{}: {}", it.judgement, it.evidence));
-    texts.map(Text::plain).collect()
+    verdicts.map(|it| Text::plain(it.paragraph)).collect()
 }
 
-/// Gives the other figures of the controls.
-pub(crate) fn details(context: &Context<'_>) -> Vec<Text> {
-    let details = verdicts(context).into_iter().map(|it| it.details);
-    details
-        .filter(|it| !it.is_empty())
-        .map(Text::plain)
-        .collect()
-}
-
-/// Gives the evidence and the details of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
+/// Gives the evidence of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let groups = overloaded(context);
-    let mut found = [evidence(context), details(context)].concat();
+    let mut found = evidence(context);
     // Without controls, the section's answer already describes the batches.
     let batches = strain::batches(&groups).filter(|_| !found.is_empty());
     let refusals = groups.iter().filter_map(|group| strain::refusals(group));

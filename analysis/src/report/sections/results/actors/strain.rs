@@ -23,7 +23,7 @@ pub(super) fn batches(groups: &[&Group<'_>]) -> Option<String> {
         .filter(|group| same_but(group, lightest, &[Setting::Clients]));
     let heaviest = series.max_by_key(|group| group.any().clients)?;
     let mut text = format!(
-        "The consensus actor handles the messages that wait in one batch: {} on average with {}",
+        "The consensus actor has a mean batch size of {} with {}",
         sig3(overall(lightest, BATCH)?),
         conditions(lightest, None)
     );
@@ -39,7 +39,7 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
     let rate = overall(group, REFUSALS).filter(|rate| *rate > 0.0)?;
     let refuses = |run: &&&Run| REFUSALS.of(run, group).is_some_and(|rate| rate > 0.0);
     let mut text = format!(
-        "With {}, the leader refuses {} requests a second.",
+        "With {}, the leader rejects {} requests/s.",
         conditions(group, None),
         sig3(rate)
     );
@@ -47,7 +47,7 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
     let trials = group.counted.len();
     if refusing < trials {
         let calm = trials - refusing;
-        text += &format!(" It refuses none in {calm} of {trials} trials");
+        text += &format!(" It rejects none in {calm} of {trials} trials");
         // A p99 beyond the timeout is the highest.
         let p99 = |run: &Run| RunMetric::P99.of(run, group).unwrap_or(f64::INFINITY);
         let runs = group.counted.iter();
@@ -66,7 +66,7 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
     let seems_to_have_room = depth < NEARLY_FULL * Setting::MailboxSize.rank(group.any());
     if seems_to_have_room && reasons.contains_key("mailbox") {
         text += &format!(
-            " The depth of {} is a p99, so it does not show the rare moments at which the mailbox of {} is full.",
+            " The queue depth of {} is a p99, so it does not show the rare moments at which the mailbox (capacity {}) is full.",
             sig3(depth),
             Setting::MailboxSize.amount(group.any())
         );
@@ -79,9 +79,9 @@ fn shares(reasons: &BTreeMap<&str, f64>) -> String {
     let all: f64 = reasons.values().sum();
     let bound = |reason: &str| match reason {
         "mailbox" => "a full mailbox".to_owned(),
-        "apply" => "a state machine that is behind".to_owned(),
-        "open-proposals" => "too many open proposals".to_owned(),
-        other => format!("the bound {other}"),
+        "apply" => "apply lag".to_owned(),
+        "open-proposals" => "too many pending proposals".to_owned(),
+        other => format!("the limit {other}"),
     };
     let share = |(reason, requests): (&&str, &f64)| {
         format!("{} ({} %)", bound(reason), sig3(requests / all * 100.0))
