@@ -168,7 +168,7 @@ def use(page: Page, address: str, pictures: Path | None) -> None:
     page.enter("#add")
     page.wait_for_text("#events", "Replica 4 is a voter")
     page.has({4}, "Hello, cluster")
-    for fault, mend, state in (("cut-off", "reconnect", "cut off"), ("pause", "resume", "paused")):
+    for fault, mend, state in (("cut-off", "reconnect", "isolated"), ("pause", "resume", "paused")):
         page.press(fault, 4)
         page.wait_for_text("#replica-4 .role", state)
         page.enter("#body", f"after {fault}")
@@ -180,7 +180,7 @@ def use(page: Page, address: str, pictures: Path | None) -> None:
 
     for replica in (1, 2, 3, 4):
         page.press("kill", replica)
-    page.wait_for_text("#summary", "No replica leads. Running: 0 of 4")
+    page.wait_for_text("#summary", "No leader. Running: 0 of 4")
     page.enter("#add")
     page.wait_for_text("#notice", "needs a leader")
     for replica in (1, 2, 3, 4):
@@ -206,7 +206,7 @@ def strand_an_entry(page: Page, address: str, everyone: set[int]) -> tuple[int, 
         leader = page.leader()
         group = {leader, min(everyone - {leader})}
         page.split_off(group)
-        page.wait_for_text(f"#replica-{leader} .role", "split off")
+        page.wait_for_text(f"#replica-{leader} .role", "partitioned")
         page.send(leader, "to the minority")
         page.leader(but=leader)
         page.wait_for_text(f"#replica-{leader} .note", "It keeps its term until a majority")
@@ -215,7 +215,7 @@ def strand_an_entry(page: Page, address: str, everyone: set[int]) -> tuple[int, 
         # The message must not wait in the page until the links work again.
         page.browser.open("about:blank")
         page.browser.open(address)
-        page.wait_for_text(f"#replica-{leader} .role", "split off")
+        page.wait_for_text(f"#replica-{leader} .role", "partitioned")
         page.enter("#heal")
     raise AssertionError("the leader never took a message after the split")
 
@@ -232,7 +232,7 @@ def split(page: Page, address: str, pictures: Path | None) -> None:
     title = page.browser.value(f"document.querySelector('#replica-{old} .uncommitted').title")
     index, old_term = map(int, re.findall(r"\d+", title))
     page.has_entry(minority, index, old_term, ".uncommitted")
-    page.wait_for_text(f"#replica-{old} .role", f"candidate, term {old_term}, split off")
+    page.wait_for_text(f"#replica-{old} .role", f"candidate, term {old_term}, partitioned")
 
     new = page.leader(but=old)
     voter = min(majority - {new})
@@ -265,8 +265,8 @@ def slow_motion(page: Page, pictures: Path | None) -> None:
     everyone = {1, 2, 3, 4, 5}
     assert not page.timers(), "timers are shown at normal speed"
     page.enter("#speed")
-    page.wait_for_text("#summary", "No replica leads. Running: 5 of 5. Election timeout: 5–8 s")
-    page.wait_for_text("#replica-1 .note", "It has yet to learn which are committed")
+    page.wait_for_text("#summary", "No leader. Running: 5 of 5. Election timeout: 5–8 s")
+    page.wait_for_text("#replica-1 .note", "Commit index not yet known")
     page.lacks(1, "Hello, cluster")
     if pictures:
         page.views("restarted", pictures)
@@ -276,7 +276,7 @@ def slow_motion(page: Page, pictures: Path | None) -> None:
     page.wait("document.querySelectorAll('.follower .timer:not([hidden])').length === 4")
     assert set(page.timers()) == everyone - {leader}
     page.press("kill", leader)
-    page.wait_for_text("#summary", "No replica leads")
+    page.wait_for_text("#summary", "No leader")
     # While heartbeats come, no timer falls much below 5 s.
     until = time.monotonic() + TIMEOUT
     highest = left = page.timers()

@@ -265,7 +265,7 @@ fn a_directory_without_results_is_an_error() {
     fs::create_dir(dir.path().join("chapters")).unwrap();
     let error = report::write(dir.path()).unwrap_err().to_string();
     let start = format!(
-        "{}: it is not a result directory: there is none of runs.csv, suite.toml",
+        "{}: it is not a result directory: it has none of runs.csv, suite.toml",
         dir.path().display()
     );
     assert!(error.starts_with(&start), "{error}");
@@ -295,7 +295,7 @@ fn files_of_a_later_version_are_skipped_with_a_warning() {
     let later = text.replace("\"schema_version\": 1", "\"schema_version\": 9");
     fs::write(&path, later).unwrap();
     let report = report::write(copy.path()).unwrap();
-    let expected = "- ⚠ environment.json:1: this is format version 9, and this program knows \
+    let expected = "- ⚠ environment.json:1: this is format version 9, but this binary supports \
                     versions up to 1: a later telegraft wrote it\n";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
     assert!(report.terminal.contains("telegraft ×3"));
@@ -542,10 +542,7 @@ fn a_disk_that_stalls_by_itself_is_reported() {
 fn a_suite_of_deliveries_is_summed_up_by_them() {
     let draft = report::draft(&[committed("delivery")]).unwrap();
     let text = draft.summary().terminal("");
-    assert!(
-        text.contains("replicas  seen p50 ms  operations/s"),
-        "{text}"
-    );
+    assert!(text.contains("replicas  delivery p50 ms  ops/s"), "{text}");
     assert!(line_with(&text, "poll-2s", 0).contains(" 1,000 "), "{text}");
 }
 
@@ -560,11 +557,11 @@ fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
         }
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
         let mut answers = draft.summary().answers.iter().map(|it| it.text.clone());
-        answers.find(|text| text.contains("shared the machine's busy processors"))
+        answers.find(|text| text.contains("competed for CPU"))
     };
     let text = sharing("machine_stolen", "0").unwrap();
     assert!(
-        text.contains("16 % fewer") && text.contains("--cpus"),
+        text.contains("16 % lower") && text.contains("--cpus"),
         "{text}"
     );
     assert_eq!(sharing("machine_busy", "0.3"), None);

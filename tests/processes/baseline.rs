@@ -95,8 +95,8 @@ async fn the_advantage_of_a_baseline_is_a_regression() {
     // The directory cannot start the program, and a resume takes no other one.
     let other = baseline(dir, "other", "--sync-time=16ms");
     for (more, code, words) in [
-        (&[][..], 2, "name its program with --baseline-bin"),
-        (&["--baseline-bin", &other], 2, "name the same program"),
+        (&[][..], 2, "give their binary with --baseline-bin"),
+        (&["--baseline-bin", &other], 2, "use the same binary"),
         (&["--baseline-bin", &faster], 0, "have 10 finished runs"),
     ] {
         let resumed = run(&[&["bench", "--resume", out], more].concat()).await;
@@ -111,7 +111,7 @@ async fn every_configuration_of_telegraft_runs_with_both_builds() {
         let stdout = ended.exits_with(0).stdout;
         let names = stdout
             .lines()
-            .filter(|line| line.ends_with(" times") || line.ends_with(" once"));
+            .filter(|line| line.ends_with(" trials") || line.ends_with(" trial"));
         let names = names.filter_map(|line| line.split_whitespace().next());
         names.map(str::to_owned).collect::<Vec<_>>()
     };

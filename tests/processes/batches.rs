@@ -108,11 +108,11 @@ async fn values_that_cannot_work_are_refused_by_name() {
         ("stress --mailbox-size 0", "at least one is needed"),
         (
             "bench --explain --systems etcd --batch 1,1024",
-            "--batch 1 cannot reach etcd",
+            "--batch 1 does not apply to etcd",
         ),
         (
             "bench --explain --systems nats --mailbox-size 8",
-            "--mailbox-size 8 cannot reach nats",
+            "--mailbox-size 8 does not apply to nats",
         ),
     ] {
         let arguments: Vec<&str> = command.split(' ').collect();

@@ -221,7 +221,7 @@ async fn a_missed_slo_has_its_own_exit_code_and_is_reported_with_its_margin() {
     let (code, note) = if results(dir.path()).only().counts() {
         (99, "SLO missed: ")
     } else {
-        (1, "SLO not judged")
+        (1, "SLO not evaluated")
     };
     let output = output.exits_with(code);
     let slo = results(dir.path()).only().slo.to_string();
@@ -285,6 +285,6 @@ async fn a_long_run_without_a_terminal_prints_its_progress() {
     let call = "bench send-only --systems null --rate 10 --duration 11s --warmup 0s --out";
     let arguments = Vec::from_iter(call.split(' ').chain([out.as_str()]));
     let stderr = run(&arguments).await.stderr;
-    let is_progress = |line: &str| line.starts_with("  0:0") && line.contains(" to go, ");
+    let is_progress = |line: &str| line.starts_with("  0:0") && line.contains(" left, ");
     assert!(stderr.lines().any(is_progress), "{stderr}");
 }

@@ -71,14 +71,14 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
         "{line:?}"
     );
     assert!(
-        !unwrapped(&ended).contains("generator's connections"),
+        !unwrapped(&ended).contains("generator's connection"),
         "{ended:?}"
     );
 
     let ended = start(&format!("{options} --clients 40"), &fixed)
         .ended()
         .await;
-    let warning = "for the generator's connections (40), which the response times include";
+    let warning = "for the load generator's connections (40), which counts as latency";
     assert!(unwrapped(&ended).contains(warning), "{ended:?}");
     let line = last_line(&fixed);
     assert_eq!(
@@ -105,9 +105,10 @@ async fn a_search_names_a_fixed_number_of_connections_as_its_limit() {
         "find-max {FAR} --duration 1s --clients 20 --slo-p99 700ms --start-rate 90 --precision 0.5 --repeats 1 --format json"
     );
     let ended = start(&options, &path_in(dir.path(), "out")).ended().await;
-    ended
-        .exits_with(0)
-        .says(&[r#""limited_by":"connections""#, "Allow more with --clients"]);
+    ended.exits_with(0).says(&[
+        r#""limited_by":"connections""#,
+        "Allow more connections with --clients",
+    ]);
 }
 
 #[tokio::test]
@@ -153,7 +154,7 @@ async fn a_pause_during_the_load_is_named() {
     until("the load begins", async || latencies.exists().then_some(())).await;
     suspend(&bench).await;
     let ended = bench.ended().await.exits_with(0);
-    let warning = "In the only run, this command stood still for up to";
+    let warning = "In the only run, this command was suspended for up to";
     assert!(unwrapped(&ended).contains(warning), "{ended:?}");
     assert!(last_line(&out).measures.get(MeasuredColumn::PausedMs) > Some(1_500.0));
 }
@@ -180,7 +181,7 @@ async fn an_election_that_the_command_slept_through_is_held_again() {
         .ended()
         .await
         .exits_with(0)
-        .says(&["stood still during 1 election; it repeated each"]);
+        .says(&["stalled during 1 election; each was repeated"]);
     let results = Results::open(&out);
     assert_eq!(due(results.row("telegraft-3-send-only-t1", "election")), 1);
 }

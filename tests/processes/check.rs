@@ -61,7 +61,7 @@ fn the_exit_code_is_the_verdict() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{stdout}");
     assert!(
-        stdout.ends_with("Consistent: every promise was kept.\n"),
+        stdout.ends_with("Consistent: no guarantee was violated.\n"),
         "{stdout}"
     );
 
@@ -153,7 +153,7 @@ fn a_history_that_is_too_large_is_refused_at_once() {
     let result = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{result}");
     assert!(
-        result.contains("more than 1 GiB, the most that is read of an export"),
+        result.contains("more than 1 GiB, the limit for an export"),
         "{result}"
     );
     let help = String::from_utf8(check(&path, &["--help"]).stdout).unwrap();

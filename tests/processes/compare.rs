@@ -39,7 +39,7 @@ fn two_directories_are_compared_as_text_as_json_and_as_markdown() {
     let (code, stdout, stderr) = compare(&[well, well]);
     assert_eq!((code, stderr.as_str()), (Some(0), ""), "{stdout}");
     assert!(
-        stdout.starts_with("Only more trials can settle whether A and B differ"),
+        stdout.starts_with("The comparison of A and B is inconclusive"),
         "{stdout}"
     );
     assert!(stdout.contains("on both sides"), "{stdout}");
@@ -57,7 +57,10 @@ fn two_directories_are_compared_as_text_as_json_and_as_markdown() {
     assert_eq!(json["rows"][0]["metric"], "ok_per_s");
     assert!(!json["unpaired"].as_array().expect("a list").is_empty());
     let page = fs::read_to_string(&file).expect("a page");
-    assert!(page.starts_with("# Comparison of two sides\n"), "{page}");
+    assert!(
+        page.starts_with("# Comparison with the baseline\n"),
+        "{page}"
+    );
 
     for (arguments, expected) in [
         (vec![well, "--by", "replicas"], "telegraft ×1 → ×3"),
@@ -115,7 +118,7 @@ fn regressions_have_their_own_exit_code() {
             &single,
             "5%",
             1,
-            "Not judged: YCSB: 3 valid trials in A and 1 in B",
+            "Not tested: YCSB: 3 valid trials in A and 1 in B",
         ),
         (&slower, "5", 2, "add a percent sign"),
         (&slower, "five", 2, "such as 5%"),

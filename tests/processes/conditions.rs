@@ -93,7 +93,7 @@ fn conditions_without_a_stable_leader_are_refused() {
         ("--rtt", "1s", "at most 300ms is possible"),
         ("--sync-time", "1s", "at most 300ms is possible"),
         ("--rtt", "2s", "at most 1s is possible"),
-        ("--bandwidth", "10kB", "at least 1MB a second is needed"),
+        ("--bandwidth", "10kB", "at least 1MB/s is needed"),
     ] {
         let output = Command::new(BINARY)
             .args(["cluster", option, value])
@@ -157,7 +157,7 @@ round_trips = { a = { b = "10ms", c = "40ms" }, b = { c = "60ms" } }
     }
     let report = results.text("report.md");
     assert!(
-        report.contains("For a send, a client in a waits"),
+        report.contains("For a client in a, median send latency is"),
         "{report}"
     );
 }

@@ -31,8 +31,8 @@ async fn replicas_keep_to_their_share_and_the_answer_gives_both_costs() {
     }
     let report = results.text("report.md");
     for text in [
-        "With 0.05 CPU each, three ",
-        "Three replicas handle",
+        "At 0.05 CPU per replica, throughput is ",
+        "Compared with 1 replica, throughput is",
         "With fewer than 8 clients",
         "plots/cost-replicas",
     ] {
@@ -55,7 +55,7 @@ async fn a_count_that_is_too_low_for_its_share_or_its_clients_gets_a_warning() {
         let row = results.row(&format!("telegraft-1-sends-clients-{clients}-t1"), "all");
         assert_eq!(
             row.steady.as_str(),
-            format!("the count is too low for {why}")
+            format!("the operation count is too low for {why}")
         );
         // The replica is scraped although the count ends the run in its first second.
         assert!(results.text("cluster.csv").contains(&row.run_id));
@@ -104,13 +104,13 @@ async fn only_a_share_that_the_user_gave_is_refused() {
         ),
         (
             "send-only --cpus 1000",
-            "for each of 3 replicas, beside the generator",
+            "for each of 3 replicas on this machine",
         ),
         (
             "send-only --cpus 0.01",
             "0.01 is out of bounds, 0.05 to 1024",
         ),
-        ("send-only --cpus 10%", "write 0.1 for a tenth of one"),
+        ("send-only --cpus 10%", "write a number such as 0.1"),
     ] {
         let command = format!("bench --explain {arguments}");
         let ended = run(&Vec::from_iter(command.split(' '))).await;

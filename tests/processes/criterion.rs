@@ -64,7 +64,7 @@ fn file(done: &Reported, path: &str) -> String {
 fn each_group_gets_criterions_figures_in_its_own_unit() {
     let done = run(example(), &["criterion"]);
     done.says("5 benchmarks in 3 groups");
-    done.says("queue time (ns) 95 % interval new 72.0 64.8–79.2 pop 300");
+    done.says("queue time (ns) 95 % CI new 72.0 64.8–79.2 pop 300");
     done.says("(Melem/s) slice/64 2.00 1.80–2.20 32.0 slice/1024 4.00 3.60–4.40 256");
     done.says("(MiB/s) alone 5.00 4.50–5.50 200");
     assert!(!done.text.contains('⚠'), "{}", done.text);

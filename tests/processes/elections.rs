@@ -53,10 +53,14 @@ async fn each_kill_of_the_leader_is_timed_and_reported() {
         .replace(all.verdict.as_str(), "invalid:errors");
     fs::write(dir.path().join("results/runs.csv"), runs).expect("it is written");
     let printed = run(&["report", "--details", &out]).await.exits_with(0);
-    assert!(printed.stdout.contains("Time to replace a killed leader"));
+    assert!(
+        printed
+            .stdout
+            .contains("Election time after a leader crash")
+    );
     let report = results.text("report.md");
     for expected in [
-        "of three replicas, the median election takes 700 ms with a timeout of 250–500 ms. 1 of 3 elections had no winner",
+        "(3 replicas), the median election takes 700 ms with a timeout of 250–500 ms. 1 of 3 elections had no winner",
         "| 250–500 ms | 3 | 700 | >limit | – | >limit | – | 720 | 1 | 5,000 | 1.50 | 1 |",
         "plots/elections.svg",
     ] {

@@ -92,7 +92,7 @@ async fn a_suite_ends_with_its_stress_run_and_becomes_a_paper() {
     let write = async || run(&["report", &out, "--paper", &paper.to_string_lossy()]).await;
     write().await.exits_with(0).says(&[
         "come from the directory results (",
-        "no answer on:",
+        "do not cover:",
         "replicas",
     ]);
     let (main, answer) = (
@@ -119,5 +119,5 @@ async fn a_suite_ends_with_its_stress_run_and_becomes_a_paper() {
     write()
         .await
         .exits_with(1)
-        .says(&["consistency-answer.tex", "stays as it is"]);
+        .says(&["consistency-answer.tex", "was not overwritten"]);
 }

@@ -45,7 +45,7 @@ async fn when_idle_the_highest_rate_of_a_running_system_is_found() {
     let answer = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{stderr}");
     assert!(
-        answer.contains("at least 60 operations a second meet the SLO"),
+        answer.contains("at least 60 ops/s meet the SLO"),
         "{answer}"
     );
     assert!(
@@ -54,10 +54,10 @@ async fn when_idle_the_highest_rate_of_a_running_system_is_found() {
     );
     assert!(answer.contains("p99.9"), "the curve: {answer}");
     assert!(
-        stderr.contains("[1] null-write-heavy-p01 at 40/s"),
+        stderr.contains("[1] null-write-heavy-p01 at 40 ops/s"),
         "{stderr}"
     );
-    assert!(stderr.contains("60/s meets the SLO"), "{stderr}");
+    assert!(stderr.contains("60 ops/s meets the SLO"), "{stderr}");
     assert!(answer.trim_end().ends_with("report.html"), "{answer}");
     for file in [
         "find-max.csv",

@@ -64,7 +64,7 @@ async fn two_generators_together_do_the_same_as_one() {
             .await;
         ended
             .exits_by_schedule()
-            .says(&["these share one machine: a, b, the generator, g2"]);
+            .says(&["these hosts share one machine: a, b, the generator, g2"]);
         let results = Results::open(out);
         let all = results.only();
         assert_sound(all);
@@ -182,7 +182,7 @@ async fn what_several_generators_cannot_measure_is_refused_by_name() {
             "bench send-only -n 100",
             "--operations in the closed loop send-only",
         ),
-        ("bench delivery", "measures when messages are seen"),
+        ("bench delivery", "measures delivery latency"),
         (
             "bench read-only --systems etcd --insecure",
             "read-only reads from etcd",

@@ -57,7 +57,7 @@ async fn a_generator_host_measures_and_the_results_come_back() {
     let ended = start(command, &hosts, &out).ended().await;
     ended.exits_with(0).says(&[
         "3 replicas run on 2 hosts",
-        "these share one machine: a, b, the generator",
+        "these hosts share one machine: a, b, the generator",
     ]);
     let results = Results::open(out);
     let row = results.only();
@@ -72,7 +72,7 @@ async fn a_generator_host_measures_and_the_results_come_back() {
     assert!(testbed.host("a").unwrap().round_trips_us["b"] > 0.0);
     let report = results.text("report.md");
     assert!(
-        report.contains("network and disk alone") && report.contains("tls on"),
+        report.contains("lower bound (ms)") && report.contains("tls on"),
         "{report}"
     );
     assert!(
@@ -128,7 +128,7 @@ async fn a_resumed_suite_says_how_its_hosts_differ() {
     let resumed = run(&["bench", "--resume", &out, "--hosts", &hosts]).await;
     resumed.exits_with(0).says(&[
         "  a at 127.0.0.1: ",
-        "a at 127.0.0.1 takes the place of a at 192.0.2.1",
+        "a at 127.0.0.1 replaces a at 192.0.2.1",
         "a: processors: 4096 → ",
         "from the generator to a: 900.0ms → ",
         "hosts-2.json",
@@ -142,7 +142,7 @@ async fn a_resumed_suite_says_how_its_hosts_differ() {
 
     let with_generator = hosts_file(dir.path(), GENERATOR);
     let refused = run(&["bench", "--resume", &out, "--hosts", &with_generator]).await;
-    refused.says(&["its load came from the machine of the command"]);
+    refused.says(&["its load came from the local machine"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -191,7 +191,10 @@ async fn the_questions_of_a_jump_host_go_to_a_program() {
     let asks = "test $SSH_ASKPASS_REQUIRE = force && { $SSH_ASKPASS asked || echo refused; } >&2";
     let text = format!("launcher = ['{ssh}', '-c', '{asks}', '{{host}}']\nhost = [{{name = 'a'}}]");
     let hosts = file(dir.path(), "hosts.toml", &text);
-    for (own_program, said) in [("", "a: no login: refused"), ("echo", "a: no login: asked")] {
+    for (own_program, said) in [
+        ("", "a: login failed: refused"),
+        ("echo", "a: login failed: asked"),
+    ] {
         let mut bench = telegraft(&["bench", "--hosts", &hosts, "--out", &out]);
         let running = Running::start(bench.env("SSH_ASKPASS", own_program));
         running.ended().await.exits_with(1).says(&[said]);
@@ -207,19 +210,20 @@ async fn all_that_is_wrong_with_the_hosts_is_named_before_any_run() {
     let ended = start("bench", &file(dir.path(), "hosts.toml", text), &out)
         .ended()
         .await;
-    ended
-        .exits_with(1)
-        .says(&["a: no login: no way to a", "b: no login: no way to b"]);
+    ended.exits_with(1).says(&[
+        "a: login failed: no way to a",
+        "b: login failed: no way to b",
+    ]);
     let list = file(dir.path(), "list", "\u{feff}a # the first\r\n\r\n-b\r\n");
     let ended = run(&["bench", "--hosts", &list]).await;
     ended
         .exits_with(2)
-        .says(&["list:3", "is not a name of a host"]);
+        .says(&["list:3", "is not a valid host name"]);
     for name in ["--hosts=-oProxyCommand=true", "--hosts=a;b", "--hosts=a,,b"] {
         run(&["bench", name])
             .await
             .exits_with(2)
-            .says(&["is not a name of a host"]);
+            .says(&["is not a valid host name"]);
     }
 }
 

@@ -103,5 +103,5 @@ async fn runs_in_which_nothing_could_be_seen_are_refused() {
         .says(&["--duration of more than 2500ms"]);
     let workload = format!("{ROOM}listening.on = \"followers\"");
     let (_dir, ended) = bench(&workload, "--replicas 1").await;
-    ended.exits_with(2).says(&["one replica has none"]);
+    ended.exits_with(2).says(&["1 replica has none"]);
 }

@@ -162,10 +162,7 @@ async fn a_workload_is_explained_without_a_cluster() {
     }
     let closed = run(&["load", "write-heavy", "--explain", "--clients", "3"]).await;
     let output = closed.exits_with(0).stdout;
-    assert!(
-        output.contains("Closed loop: each of 3 clients"),
-        "{output}"
-    );
+    assert!(output.contains("Closed loop: 3 clients"), "{output}");
     assert!(output.contains("90 %"), "{output}");
     let open = run(&["load", "write-heavy", "--explain", "--rate", "70"]).await;
     let output = open.exits_with(0).stdout;
@@ -336,10 +333,10 @@ async fn losing_the_cluster_makes_the_run_invalid() {
         output.stderr
     );
     // Tables in the report leave this run out, so the note gives its figures and what to change.
-    let note = "⚠ load-mixed-t1 does not count (errors): ";
+    let note = "⚠ load-mixed-t1 is invalid (errors): ";
     let note = output.stderr.lines().find(|line| line.contains(note));
     let note = note.unwrap_or_else(|| panic!("{}", output.stderr));
-    for part in ["It measured", "/s, p50 ", " missed. ", "max_errors"] {
+    for part in ["It measured", "/s, p50 ", " unsuccessful. ", "max_errors"] {
         assert!(note.contains(part), "{part:?} is not in: {note}");
     }
     assert!(
@@ -364,7 +361,7 @@ async fn a_load_without_any_operation_says_so() {
         "invalid:nothing-due"
     );
     for part in [
-        "nothing was due in the 0.5 s that counted, at 0.001 operations a second",
+        "no operation was scheduled in the measured 0.5 s, at 0.001 ops/s",
         "a higher --rate or a longer --duration",
     ] {
         assert!(output.stderr.contains(part), "{}", output.stderr);
@@ -387,7 +384,7 @@ async fn the_limit_of_open_files_is_raised_or_the_load_is_refused() {
     let output = limited("-n 300", &load).await.exits_with(1);
     for part in [
         "200 clients need 328 open files",
-        "28 are missing",
+        "28 too few",
         "at most 172",
     ] {
         assert!(output.stderr.contains(part), "{}", output.stderr);

@@ -75,8 +75,11 @@ async fn a_sweep_of_reads_has_a_plot_and_the_summary_names_the_limit_that_came_f
     let dir = tempfile::tempdir().unwrap();
     let options = "--reads 0%,100% -n 10000000 --warmup 0s --duration 200ms";
     let (ended, results) = bench(dir.path(), "", options).await;
-    let summary = ended.stdout.replace('\n', " ");
-    assert!(summary.contains("time ended 2 runs"), "{summary}");
+    let summary = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
+    assert!(
+        summary.contains("2 runs reached the time limit"),
+        "{summary}"
+    );
     for (share, op) in [(0, "send"), (100, "read")] {
         let ops = column(
             &results,

@@ -83,7 +83,10 @@ async fn a_lost_replica_is_replaced_while_clients_write() {
     let (old, peer) = (lost.to_string(), new.peer.clone());
     let replaced = admin(&target, &["replace", &old, "--with", "4", "--peer", &peer]).await;
     let replaced = replaced.exits_with(0);
-    assert!(replaced.stdout.contains("Replica 4 votes"), "{replaced:?}");
+    assert!(
+        replaced.stdout.contains("Replica 4 is a voter"),
+        "{replaced:?}"
+    );
 
     let old = leader.to_string();
     admin(&new.url, &["remove", &old]).await.exits_with(0);
@@ -118,7 +121,7 @@ async fn a_launched_cluster_follows_its_members() {
     let mut launched = Launched::start(&["--data-dir", data_dir]).await;
     let (first, second) = (launched.replicas[0].clone(), launched.replicas[1].clone());
     let added = admin(&first.url, &["add"]).await.exits_with(0);
-    assert!(added.stdout.contains("Replica 4 votes"), "{added:?}");
+    assert!(added.stdout.contains("Replica 4 is a voter"), "{added:?}");
     admin(&first.url, &["remove", "2"]).await.exits_with(0);
     until("the removed replica ends", async || {
         (!is_running(second.pid)).then_some(())
@@ -147,7 +150,7 @@ async fn a_new_replica_does_not_get_the_number_of_a_removed_one() {
     let added = admin(target, &["add", "--timeout", "1m"])
         .await
         .exits_with(0);
-    assert!(added.stdout.contains("Replica 4 votes"), "{added:?}");
+    assert!(added.stdout.contains("Replica 4 is a voter"), "{added:?}");
 }
 
 /// Each mistake gets an answer, and changes nothing.
@@ -170,7 +173,7 @@ async fn impossible_changes_are_refused() {
         ),
         (
             &["add", "1", "--peer", free],
-            "a new replica needs a new number",
+            "a new replica needs a new ID",
         ),
         (
             &["replace", "5", "--with", "2", "--peer", free],

@@ -316,7 +316,7 @@ async fn without_nft_links_are_cut_silently_and_the_result_is_inconclusive() {
     assert_eq!(verdict.reasons.len(), 1, "{verdict:?}");
     assert!(verdict.reasons[0].contains("not verified"), "{verdict:?}");
     assert!(
-        verdict.skipped[0].contains("cuts only drop packets"),
+        verdict.skipped[0].contains("partitions only drop packets"),
         "{verdict:?}"
     );
     let partitions = &verdict.faults[&FaultKind::Partition];

@@ -184,7 +184,7 @@ async fn an_exam_preheats_a_cold_program_or_warns_of_the_given_warm_up() {
     );
     let first = first
         .exits_with(0)
-        .says(&["share a cluster", "expect about"]);
+        .says(&["share one cluster", "total time: about"]);
     assert!(!first.stderr.contains("pilot run 2"), "{}", first.stderr);
     assert_eq!(turns(&left_to_it), ["send-only 1", "write-heavy 2"]);
 
@@ -209,8 +209,10 @@ async fn a_quick_exam_has_every_configuration_once_within_minutes() {
         .stdout;
     let configurations = |plan: &str| plan.matches("\n  mine-").count();
     assert_eq!(configurations(&whole), configurations(&quick));
-    assert_eq!(quick.matches(" once\n").count(), configurations(&quick));
-    let (_, minutes) = quick.split_once("expect about ").expect("it has a total");
+    assert_eq!(quick.matches(" 1 trial\n").count(), configurations(&quick));
+    let (_, minutes) = quick
+        .split_once("total time: about ")
+        .expect("it has a total");
     assert!(
         ["4 ", "5 ", "6 "].iter().any(|it| minutes.starts_with(it)),
         "{quick}"
@@ -230,7 +232,7 @@ async fn the_check_and_the_paper_name_a_delayed_ack_and_a_draft() {
         .await
         .exits_with(0);
     ended.says(&[
-        "warning: mine waits about 40 ms",
+        "warning: mine delays back-to-back responses by about 40 ms",
         "disable_nagle_algorithm",
         "⚠ This is a draft",
     ]);
@@ -246,7 +248,7 @@ async fn the_check_and_the_paper_name_a_delayed_ack_and_a_draft() {
         .run(ONE_RUN)
         .await
         .exits_with(0)
-        .says(&["With one client"]);
+        .says(&["With 1 client"]);
     let output = ended.stdout + &ended.stderr;
     assert!(
         !output.contains("Nagle") && !output.contains("draft"),
@@ -271,7 +273,7 @@ async fn the_check_asks_again_for_a_status_and_names_rising_terms() {
     let _slot = slot().await;
     once.run(ONE_RUN).await.exits_with(0);
     let ended = electing.run(ONE_RUN).await.exits_with(1);
-    ended.says(&["elect again and again: the term rose from 1 to 5"]);
+    ended.says(&["keep holding elections: the term rose from 1 to 5"]);
 }
 
 #[tokio::test]

@@ -43,9 +43,9 @@ async fn explain_lists_the_upload_and_refuses_what_the_hosts_would() {
             .run(&format!("{command} {ON_HOSTS} --explain"))
             .await;
         ended.exits_with(0).says(&[
-            "The hosts get 3 files of mine (22 B):\n  chat.py\n  lib/extra.py\n  main.py\n",
-            "do not get \"link.py\": Telegraft follows no links",
-            "do not get \"lib/.libs\": it is hidden",
+            "To upload to the hosts: 3 files of mine (22 B)\n  chat.py\n  lib/extra.py\n  main.py\n",
+            "Not uploading \"link.py\": Telegraft does not follow symlinks",
+            "Not uploading \"lib/.libs\": it is hidden",
         ]);
     }
     for command in ["bench exam", "stress", "find-max chat"] {
@@ -111,7 +111,7 @@ async fn all_jobs_measure_an_uploaded_program_from_a_generator() {
     let ended = project.run(&stress).await;
     ended
         .exits_with(0)
-        .says(&["no promise was broken (mine, 1 replica"]);
+        .says(&["no guarantee was violated (mine, 1 replica"]);
     let search = "find-max send-only --start-rate 20 --max-rate 20 --slo-p99 5s --repeats 1 --duration 1s --warmup 0s";
     let ended = project
         .run(&format!("{search} {ON_HOSTS} --format json --out search"))
@@ -140,7 +140,7 @@ async fn a_wrong_answer_in_a_pilot_run_on_the_generator_is_a_violation() {
         .await;
     ended
         .exits_with(3)
-        .says(&["the pilot run got wrong answers"]);
+        .says(&["the pilot run got wrong responses"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -153,7 +153,7 @@ async fn a_program_that_fails_only_on_a_host_is_named_with_its_output() {
     let ended = project.run(&bench).await;
     ended
         .exits_with(1)
-        .says(&["a: replica 1 has ended", "No module named 'lib'"]);
+        .says(&["a: replica 1 exited", "No module named 'lib'"]);
 
     // A virtual environment has a link to its interpreter.
     symlink("/usr/bin/env", dir.join("venv-env")).unwrap();
@@ -162,7 +162,7 @@ async fn a_program_that_fails_only_on_a_host_is_named_with_its_output() {
     let ended = project.run(&bench).await;
     ended
         .exits_with(1)
-        .says(&["a: replica 1 has ended", "cannot start ./venv-env"]);
+        .says(&["a: replica 1 exited", "cannot start ./venv-env"]);
 
     file(dir, "mine.toml", COMMAND);
     let only_here = "print('on loopback')\nServer(('127.0.0.1',";
@@ -170,7 +170,7 @@ async fn a_program_that_fails_only_on_a_host_is_named_with_its_output() {
     let hosts = fs::read_to_string(dir.join("hosts.toml")).unwrap();
     file(dir, "hosts.toml", &hosts.replace("127.0.0.1", "127.0.0.2"));
     project.run(&bench).await.exits_with(1).says(&[
-        "a: replica 1 does not answer GET /v1/status at 127.0.0.2:",
+        "a: replica 1 does not respond to GET /v1/status at 127.0.0.2:",
         "| on loopback",
     ]);
     assert!(!dir.join("results").exists());

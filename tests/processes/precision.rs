@@ -46,7 +46,7 @@ async fn rounds_are_added_until_the_intervals_are_narrow_also_after_a_resume() {
     )
     .expect("it is written");
     let resumed = run(&["bench", "--resume", &out]).await.exits_with(0);
-    resumed.says(&["The 95 % intervals are within ±"]);
+    resumed.says(&["The 95 % CIs are within ±"]);
     assert!((11..=begun).contains(&Results::open(&out).runs().len()));
 }
 
@@ -56,14 +56,14 @@ async fn the_plan_has_at_least_ten_rounds_and_a_bound() {
         async |more: &[&str]| run(&[&["bench", "write-heavy", "--explain"], more].concat()).await;
     let plan = explain(&["--precision", "5%"]).await.exits_with(0);
     plan.says(&[
-        "10 times",
-        "expect from about",
-        "within ±5 %, up to 200 rounds",
+        "10 trials",
+        "total time: from about",
+        "within ±5 %, up to 200 trials",
     ]);
     let planned = explain(&["--precision", "5%", "--trials", "30"])
         .await
         .exits_with(0);
-    planned.says(&["After 30 rounds"]);
+    planned.says(&["After 30 trials"]);
     explain(&["--precision", "0%"])
         .await
         .exits_with(2)

@@ -325,11 +325,11 @@ async fn warnings_say_how_a_replay_differs_from_its_file() {
         ),
         (
             "date,user,room,text\n2026-03-01 12:00,ada,a,hi\n",
-            "the times are whole minutes, so all operations of a minute are due at once",
+            "the times are whole minutes, so all operations of a minute are scheduled at once",
         ),
         (
             "ts,user,room,text\n1772366401,ada,a,hi\n1772366401,bob,a,hi\n",
-            "the times are whole seconds, so all operations of a second are due at once",
+            "the times are whole seconds, so all operations of a second are scheduled at once",
         ),
         (
             "ts,user,room,text\n1772366401,ada,Café,hi\n1772366402,bob,cafe,hi\n",
@@ -369,7 +369,7 @@ async fn a_recording_replaces_neither_the_replayed_file_nor_a_pipe() {
         (&soft, replays),
         (&hard, replays),
         (&pipe, "not a regular file"),
-        (&workload, "a file with settings"),
+        (&workload, "a configuration file"),
     ] {
         let options = ["--replay", &export, "--record", record, "--out", &out];
         for command in [&["bench"][..], &["load", "--target", &target]] {

@@ -67,7 +67,7 @@ fn the_summary_has_80_columns_and_ends_with_the_page() {
     let output = command.output().expect("the program runs");
     let stdout = String::from_utf8_lossy(&output.stdout);
     let lines: Vec<&str> = stdout.lines().collect();
-    assert!(lines.contains(&"What more replicas cost:"), "{stdout}");
+    assert!(lines.contains(&"Cost of replication:"), "{stdout}");
     assert!(lines.iter().all(|l| l.chars().count() <= 80), "{stdout}");
     assert!(lines[0].starts_with("Consistent: "), "{stdout}");
     assert_eq!(lines[lines.len() - 1], "Page: well/report.html");
@@ -165,7 +165,7 @@ fn percentiles_are_exported_from_directories_and_from_logs() {
     fs::write(&one, "nothing\n").expect("it can be written");
     let (code, _, stderr) = run_report(&[&one, export[0], export[1]]);
     assert_eq!(code, Some(1), "{stderr}");
-    assert!(stderr.contains("it holds no histogram"), "{stderr}");
+    assert!(stderr.contains("it has no histogram"), "{stderr}");
 }
 
 #[test]

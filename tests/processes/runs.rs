@@ -35,7 +35,7 @@ impl Ended {
     /// # Panics
     /// If the exit code is not 1 in that case, and 0 otherwise.
     pub(crate) fn exits_by_schedule(self) -> Ended {
-        let is_late = self.stderr.contains("counts: invalid:schedule-missed.");
+        let is_late = self.stderr.contains("is valid: invalid:schedule-missed.");
         self.exits_with(is_late.into())
     }
 

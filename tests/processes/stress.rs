@@ -205,10 +205,10 @@ async fn a_seed_always_gives_the_same_schedule() {
     assert_ne!(schedule, explain("12").await);
     for part in [
         "--seed 11",
-        "the leader is cut off",
+        "the leader is partitioned",
         "partition: ",
         "kill -9 of ",
-        "everything is healed",
+        "all faults are healed",
     ] {
         assert!(schedule.contains(part), "{part:?} is not in: {schedule}");
     }
@@ -234,8 +234,11 @@ async fn a_run_whose_history_may_be_too_large_to_check_has_a_warning() {
 async fn impossible_arguments_are_refused_before_anything_starts() {
     let dir = TempDir::new().expect("a directory");
     for (more, reason) in [
-        (["--duration", "3s"], "is too short for each of kill, pause"),
-        (["--duration", "3s"], "it takes "),
+        (
+            ["--duration", "3s"],
+            "is too short to inject each of kill, pause",
+        ),
+        (["--duration", "3s"], "it needs at least "),
         (["--faults", "flood"], "possible values: kill, pause"),
         (["--replicas", "0"], "from 1 to 99"),
         (["--clients", "1000000"], "at most 10000 clients"),
@@ -260,7 +263,7 @@ async fn impossible_arguments_are_refused_before_anything_starts() {
     let alone = ["stress", "--replicas", "1", "--faults", "partition"];
     let ended = run(&alone).await.exits_with(2);
     assert!(
-        ended.stderr.contains("one replica alone has no links"),
+        ended.stderr.contains("a single replica has no links"),
         "{}",
         ended.stderr
     );
@@ -299,7 +302,7 @@ async fn a_full_disk_needs_the_right_to_mount_one() {
     // If the user did not ask for full disks, the command leaves them out and says so.
     let ended = run(&["stress", "--explain", "--seed", "3", "--duration", "1m"]).await;
     let schedule = ended.exits_with(0).stdout;
-    assert!(schedule.contains("disk-full is left out: "), "{schedule}");
+    assert!(schedule.contains("disk-full is skipped: "), "{schedule}");
     assert!(!schedule.contains("full disk of"), "{schedule}");
 }
 

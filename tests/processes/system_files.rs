@@ -94,7 +94,7 @@ async fn the_example_survives_kills_and_restarts() {
     let _slot = slot().await;
     let stress = format!("{STRESS} --faults kill,restart --duration 10s");
     project.run(&stress).await.exits_with(0).says(&[
-        "CONSISTENT: no promise was broken (mine, 1 replica",
+        "CONSISTENT: no guarantee was violated (mine, 1 replica",
         "a kill cannot reveal a missing fsync",
         "--faults kill,restart --clients 30 --rooms 8 --system-file mine.toml",
     ]);
@@ -109,7 +109,7 @@ async fn a_program_that_forgets_its_data_loses_messages() {
     let stress = format!("{STRESS} --faults kill --duration 4s");
     project.run(&stress).await.exits_with(3).says(&[
         "\n  lost: ",
-        "The rule: An acknowledged message stays",
+        "The rule: An acknowledged message is never lost",
         "kill -9 of all replicas",
         "results/data/node-<id>.log",
     ]);
@@ -208,7 +208,7 @@ async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
     let _slot = slot().await;
     let bench = BENCH.replace("write-heavy", "send-only") + " --duration 1s";
     let ended = project.run(&bench).await;
-    ended.exits_with(1).says(&["No run of mine counts"]);
+    ended.exits_with(1).says(&["No run of mine is valid"]);
     let results = project.results();
     let row = results.row("mine-1-send-only-t1", "send");
     assert!(row.unknown > 0 && row.ok > 0, "{row:?}");
@@ -226,7 +226,7 @@ async fn a_pilot_run_lengthens_the_warm_up_and_a_resume_keeps_it() {
     let ended = project.run(&bench).await;
     ended
         .exits_with(0)
-        .says(&["pilot run 1 of 1", "longer times"]);
+        .says(&["pilot run 1 of 1", "longer runs"]);
     let results = project.results();
     let row = results.row("mine-1-write-heavy-t1", "all");
     assert!(row.warmup_s >= 2.0 && row.duration_s == 1.0, "{row:?}");
@@ -287,7 +287,7 @@ async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers
     )
     .expect("the user's file stays");
     let ended = project.run(&bench).await;
-    ended.exits_with(3).says(&["pilot run got wrong answers"]);
+    ended.exits_with(3).says(&["pilot run got wrong responses"]);
 }
 
 #[tokio::test]
@@ -312,7 +312,9 @@ async fn results_have_the_file_and_never_start_it() {
     let ended = project.run("bench results/suite.toml").await;
     ended.exits_with(2).says(&["only with --system-file"]);
     let ended = project.run("bench --resume results").await;
-    ended.exits_with(1).says(&["never starts a program"]);
+    ended
+        .exits_with(1)
+        .says(&["never executed: give its --system-file"]);
     file(project.path(), "other.toml", &format!("{text}has = []\n"));
     let resume = "bench --resume results --system-file";
     let ended = project.run(&format!("{resume} other.toml")).await;
@@ -342,7 +344,7 @@ async fn the_first_wrong_answer_ends_the_command_before_any_load() {
         (
             "self.answer(201,",
             "self.answer(200,",
-            ["POST", "answer    200", "expected  201"],
+            ["POST", "response  200", "expected  201"],
         ),
         (
             "room[-limit:]",
@@ -362,7 +364,7 @@ async fn the_first_wrong_answer_ends_the_command_before_any_load() {
         (
             "host, port = ",
             "print('so far'); sys.exit(7)\nhost, port = ",
-            ["has ended", "status: 7", "| so far"],
+            ["has exited", "status: 7", "| so far"],
         ),
     ] {
         let Some(project) = Project::single(&[(old, new)]) else {
@@ -417,11 +419,11 @@ async fn wrong_files_and_settings_are_refused_by_name() {
     for (arguments, why) in [
         (
             "bench --durability none",
-            "--durability none cannot reach mine",
+            "--durability none does not apply to mine",
         ),
         (
             "bench --durability fsync,none",
-            "--durability none cannot reach mine",
+            "--durability none does not apply to mine",
         ),
         ("bench --mailbox lanes", "--mailbox"),
         ("bench --sync-time 1ms", "--sync-time"),
@@ -431,11 +433,11 @@ async fn wrong_files_and_settings_are_refused_by_name() {
             "bench --system-file copy.toml",
             "mine.toml both have the name \"mine\": change the key `name`",
         ),
-        ("bench chat", "mine leaves out chat"),
+        ("bench chat", "mine skips chat"),
         ("find-max chat", "does not list \"accounts\""),
         (
             "find-max send-only --slo-p99 1s --durability none",
-            "cannot reach mine",
+            "does not apply to mine",
         ),
         (
             "stress --faults kill,loss",

@@ -123,11 +123,7 @@ async fn replicas_are_recognized_by_their_ids_and_not_by_their_names() {
             vec!["--target", &leader_url, "--system", "null"],
             "not the null system",
         ),
-        (
-            2,
-            vec!["--target", &with_path],
-            "more in it than a host and a port",
-        ),
+        (2, vec!["--target", &with_path], "only a host and a port"),
     ] {
         let out = path_in(dir.path(), "refused");
         let begun = Instant::now();

@@ -215,11 +215,13 @@ impl Numbers {
             row["ops_per_s"]["value"] = row["typical_per_s"].clone();
         }
         let claims = text(&answer["text"]).split(". ").flat_map(|sentence| {
-            let has_shares = sentence.contains("for each replica") || sentence.contains("CPU each");
-            sentence.split("; ").map(move |claim| (claim, has_shares))
+            let has_shares = sentence.contains("CPU per replica");
+            sentence
+                .split(", and ")
+                .map(move |claim| (claim, has_shares))
         });
         for (claim, has_shares) in claims {
-            let Some((before, after)) = claim.split_once(" % fewer") else {
+            let Some((before, after)) = claim.split_once(" % lower with ") else {
                 continue;
             };
             if let Some((_, own)) = after.split_once(", at ") {
@@ -287,10 +289,10 @@ impl Numbers {
             .chain(list(&summary["notes"]))
         {
             let found = numbers(text(said));
-            if text(said).contains("not count (see") {
+            if text(said).contains(" invalid (see") {
                 assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
             }
-            if text(said).contains(" runs as invalid") {
+            if text(said).contains(" runs (invalid)") {
                 assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
             }
         }

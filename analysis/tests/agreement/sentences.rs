@@ -9,10 +9,10 @@ use super::{list, numbers, text};
 
 /// The words before the interval of a difference that the trials do not show, and whether they leave it open.
 const UNSEEN: [(&str, bool); 4] = [
-    (" a change of +", true),
-    (" a change of −", true),
-    ("no difference that matters", false),
-    ("at most a small difference", false),
+    (" change of +", true),
+    (" change of −", true),
+    ("a negligible difference (", false),
+    ("no significant difference (", false),
 ];
 
 /// The words after a number that name a difference, with the ratio that they mean, and whether they are about a rate.
@@ -53,6 +53,9 @@ pub(super) fn check(report: &Value, markdown: &str) {
                 let Some(number) = numbers(digits).pop() else {
                     continue;
                 };
+                // "Lower" and "higher" belong to the metric that was named last.
+                let named = |metric: &str| sentence[..at].to_lowercase().rfind(metric);
+                let is_rate = is_rate || named("throughput") > named("p99").max(named("latency"));
                 let rounding = if number < 10.0 || digits.contains('.') {
                     0.051
                 } else {
@@ -62,7 +65,7 @@ pub(super) fn check(report: &Value, markdown: &str) {
                 let supports = |it: &Ratio<'_>| {
                     let is_allowed = match it.estimate.interval {
                         Some(ends) => shows_difference(ends.low, ends.high),
-                        None => sentence.contains("too few for a test"),
+                        None => sentence.contains("too few for a CI"),
                     };
                     it.is_rate == is_rate
                         && (is_named(it) || !names_workload)
@@ -87,7 +90,7 @@ fn check_unseen(sentence: &str) {
     for (at, is_open) in found {
         let range = sentence[at..]
             .split_once(" %)")
-            .and_then(|it| it.0.rsplit_once('('));
+            .and_then(|it| it.0.rsplit_once("CI "));
         let (low, high) = range
             .and_then(|it| it.1.split_once(" to "))
             .expect(sentence);
@@ -102,7 +105,7 @@ fn check_unseen(sentence: &str) {
         });
         assert!(!shows_difference(low, high), "{sentence}");
         if is_open {
-            assert!(sentence[at..].contains("more trials"), "{sentence}");
+            assert!(sentence[..at].ends_with("inconclusive"), "{sentence}");
         } else {
             assert!(low > 0.899 && high < 1.101, "{sentence}");
         }

@@ -113,7 +113,7 @@ fn rows_of_a_later_version_are_left_out_one_by_one() {
         |bytes| text(bytes).replacen("\n1,", "\n9,", 1).into_bytes(),
         |file, _| {
             vec![format!(
-                "{file}:2: this is format version 9, and this program knows versions up to 1: a \
+                "{file}:2: this is format version 9, but this binary supports versions up to 1: a \
                  later telegraft wrote it"
             )]
         },
@@ -166,7 +166,7 @@ fn malformed_lines_are_skipped_one_by_one() {
                 problem(1, "it has 2 fields, but the header has "),
                 problem(2, "it has a NUL byte or another control character"),
                 problem(3, "it is longer than 1024 KiB"),
-                problem(4, "a quotation mark in it is not closed"),
+                problem(4, "a quote is not closed"),
             ]
         },
     );
@@ -224,7 +224,7 @@ fn runs_without_rows_are_reported_once() {
     };
     let problem = |run: &str, file: &str| {
         format!(
-            "runs.csv: {run} was begun ({file}:{}) and has no whole row here: it is in no table",
+            "runs.csv: {run} was started ({file}:{}) but has no complete row: skipped",
             lines(file)
         )
     };
@@ -246,7 +246,7 @@ fn runs_without_rows_and_operations_have_a_report() {
     let head = |text: String| text.lines().next().unwrap().to_owned() + "\n";
     edit(&runs, head);
     let none = report(copy.path());
-    assert!(missing(&none).contains(&"runs.csv: there is no row in it".to_owned()));
+    assert!(missing(&none).contains(&"runs.csv: it has no rows".to_owned()));
     assert!(none.terminal.contains("There is no run to report"));
 
     // A run without due operations.
@@ -337,17 +337,15 @@ fn duplicate_rows_count_once() {
     for (file, what) in [
         (
             "runs.csv",
-            "telegraft-1-write-heavy-t1 has a row for send already: the first one counts",
+            "telegraft-1-write-heavy-t1 has a duplicate row for send: the first is used",
         ),
         (
             "intervals.csv",
-            "there are rows of telegraft-1-write-heavy-t1 farther above already: those from here \
-             on are left out",
+            "the rows of telegraft-1-write-heavy-t1 are not contiguous: the later ones are skipped",
         ),
         (
             "cluster.csv",
-            "second 2 of replica 3 of telegraft-3-kill-leader-t3 is there already: the first one \
-             counts",
+            "second 2 of replica 3 of telegraft-3-kill-leader-t3 is duplicated: the first is used",
         ),
     ] {
         let path = copy.path().join(file);
@@ -386,8 +384,7 @@ fn intervals_of_unknown_operations_are_reported() {
         missing(&report(copy.path())),
         [
             "intervals.csv:3: runs.csv has no row of red for telegraft-1-write-heavy-t1: left out",
-            "intervals.csv:4: second 0 of send of telegraft-1-write-heavy-t1 is there already: \
-             the first one counts",
+            "intervals.csv:4: second 0 of send of telegraft-1-write-heavy-t1 is duplicated: the first is used",
         ]
     );
 }
@@ -417,7 +414,7 @@ fn runs_with_missing_rows_do_not_count() {
         let copy = copy("well");
         cut(copy.path(), lost);
         let report = report(copy.path());
-        let expected = format!("runs.csv: {RUN}: {wrong}: it does not count");
+        let expected = format!("runs.csv: {RUN}: {wrong}: the run is invalid");
         assert!(
             missing(&report).contains(&expected),
             "{:?}",

@@ -17,8 +17,8 @@ fn a_file_with_rows_of_two_suites_is_reported() {
     assert_eq!(
         missing(&report),
         [format!(
-            "runs.csv:{last}: its suite is \"another\", and that of the first run \"default\": \
-             results of several are mixed here"
+            "runs.csv:{last}: its suite is \"another\", but the first run's is \"default\": \
+             the file mixes several suites"
         )]
     );
     assert!(report.terminal.contains("telegraft ×3"));
@@ -40,10 +40,9 @@ fn rows_of_two_configurations_with_one_id_are_reported() {
         missing(&report(copy.path())),
         [
             format!("telegraft-1-write-heavy-t1: incomplete: {lost}"),
-            "runs.csv:4: telegraft-1-write-heavy-t1 has rows of another configuration already: \
-             these count"
+            "runs.csv:4: telegraft-1-write-heavy-t1 already has rows of another configuration: the earlier rows are used"
                 .to_owned(),
-            format!("runs.csv: telegraft-1-write-heavy-t1: {lost}: it does not count"),
+            format!("runs.csv: telegraft-1-write-heavy-t1: {lost}: the run is invalid"),
         ]
     );
 }
@@ -57,7 +56,7 @@ fn a_nested_result_directory_is_reported() {
     assert_eq!(
         missing(&report),
         [format!(
-            "{}: results in a result directory: left out, give their directory by itself",
+            "{}: nested result directory: skipped; pass it as a separate argument",
             inside.display()
         )]
     );
@@ -74,7 +73,7 @@ fn nested_directories_without_runs_are_reported() {
     fs::create_dir(&begun).unwrap();
     fs::write(root.path().join("notes.txt"), "nothing").unwrap();
     let first = report(root.path());
-    let line = format!("{}: there is no runs.csv in it: left out", begun.display());
+    let line = format!("{}: it has no runs.csv: skipped", begun.display());
     assert!(missing(&first).contains(&line), "{:?}", missing(&first));
     // The reports in these directories do not count as results.
     let both = [root.path().join("a"), root.path().join("b")];

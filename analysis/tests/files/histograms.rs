@@ -173,7 +173,9 @@ fn service_times_and_totals_are_checked_too() {
     assert_eq!(write(&all), std::slice::from_ref(&of_service));
     all.record(7).unwrap();
     let of_all = |tag: &str| {
-        format!("{file}: it has 5001 latencies of {tag}, and 5000 succeeded by runs.csv: left out")
+        format!(
+            "{file}: it has 5001 latencies of {tag}, but 5000 successes according to runs.csv: skipped"
+        )
     };
     assert_eq!(write(&all), [of_service, of_all("all")]);
     // The remaining histograms give the response times; those of all operations are their sum.

@@ -92,7 +92,7 @@ fn a_file_of_runs_has_a_report_with_or_without_its_directory() {
     let alone = summary(&[&file]);
     let rates = |it: &Summary| Vec::from_iter(it.rows.iter().map(|row| row.ops_per_s));
     assert_eq!(rates(&alone), rates(&whole));
-    assert!(remarks(&alone).contains("median trial"));
+    assert!(remarks(&alone).contains("median over the trials"));
     let rows = ResultDir::open(&committed("well"))
         .unwrap()
         .read_runs()
@@ -118,7 +118,7 @@ fn a_copied_file_of_runs_counts_once_in_either_order() {
     for found in [summary(&[&whole, &file]), summary(&[&file, &whole])] {
         assert_eq!(found.rows, summary(&[&whole]).rows);
         assert_eq!(
-            number_after("as copies: ", &remarks(&found)),
+            number_after("as duplicates: ", &remarks(&found)),
             run_count(&whole)
         );
     }
@@ -261,7 +261,7 @@ proptest! {
         match draft.json() {
             Ok(json) => {
                 let used = serde_json::from_str::<Value>(&json).unwrap()["runs"].as_array().unwrap().len();
-                let counted = number_after("readable row: ", &text) + number_after("as copies: ", &text);
+                let counted = number_after("readable row): ", &text) + number_after("as duplicates: ", &text);
                 prop_assert_eq!(used + counted, given, "{}", text);
             }
             // A file without any readable row ends the command.

@@ -67,13 +67,13 @@ fn searches_and_stress_runs_begin_with_their_own_plots() {
     let (_dir, markdown, _) = pages("search");
     assert!(first_plots(&markdown)[0].starts_with("offered-load"));
     let (top, _) = markdown.split_once("![").unwrap();
-    assert!(top.contains("operations a second"), "{top}");
+    assert!(top.contains("ops/s"), "{top}");
     let (_dir, markdown, _) = pages("stress");
     assert_eq!(first_plots(&markdown)[0], "stress-telegraft-3-stress-s8");
     let open = open_part(&markdown);
     assert_order(
         &open,
-        &["**Stress runs.**", "### What was broken", "```text"],
+        &["**Stress runs.**", "### Violated guarantees", "```text"],
     );
 }
 
@@ -146,7 +146,7 @@ fn captions_are_short_and_files_keep_the_definitions() {
         }
     }
     let (dir, markdown, _) = pages("well");
-    let definition = "All successful operations divided by all measured time.";
+    let definition = "Successful operations per second, pooled over trials.";
     assert!(markdown.contains(definition) && !open_part(&markdown).contains(definition));
     assert!(read(dir.path(), "tables/throughput.tex").contains(definition));
 }

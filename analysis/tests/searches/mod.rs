@@ -41,11 +41,11 @@ fn the_answer_is_the_median_of_the_searches_and_the_plot_marks_it() {
     probes(dir.path(), &THREE);
     fs::write(dir.path().join("suite.toml"), SUITE).unwrap();
     let text = report::write(dir.path()).unwrap().markdown;
-    let answer = "Up to 700 operations a second meet the SLO. This is the median of 3 searches, which found 600, 700 and 1,400, so \
+    let answer = "Up to 700 ops/s meet the SLO. This is the median of 3 searches, which found 600, 700 and 1,400, so \
                   it is unstable.";
     assert!(text.contains(answer), "{text}");
     let plot = fs::read_to_string(dir.path().join("plots/offered-load.svg")).unwrap();
-    for label in [">answer: 700/s<", ">limit: 7 ms<", ">p95 of send (ms)"] {
+    for label in [">highest rate: 700/s<", ">SLO: 7 ms<", ">p95 of send (ms)"] {
         assert!(plot.contains(label), "{label}: {plot}");
     }
 }
@@ -58,7 +58,7 @@ fn a_probe_that_met_the_goal_counts_although_the_generator_was_late() {
     let rows = fs::read_to_string(&path).unwrap();
     fs::write(&path, rows.replace(",valid,", ",invalid:schedule-missed,")).unwrap();
     let text = markdown(&[dir.path()]);
-    assert!(text.contains("1 of 3 runs does not count"), "{text}");
+    assert!(text.contains("1 of 3 runs is invalid"), "{text}");
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn each_directory_has_its_own_answer() {
     fs::write(stopped.join("find-max.unfinished"), "").unwrap();
     let text = markdown(&[&capped, &slow, &stopped]);
     for answer in [
-        "capped, at least 500 operations a second meet the SLO; the search tried no higher rate.",
+        "capped, at least 500 ops/s meet the SLO; the search tried no higher rate.",
         "slow, no rate meets the SLO.",
         "stopped, the search stopped before it found a rate.",
     ] {

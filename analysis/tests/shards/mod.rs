@@ -147,14 +147,14 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
         (
             vec![one, two, two, three, four],
             "4 of 4",
-            "shard 2/4 is there twice",
+            "shard 2/4 is duplicated",
         ),
         (
             vec![one, other, three, four],
             "3 of 4",
-            "shard 2/3 is of another division; shard 2 of 4 is missing",
+            "shard 2/3 has a different shard count; shard 2 of 4 is missing",
         ),
-        (vec![odd], "1 of ?", "shard \"x\" is not a share, as 2/4 is"),
+        (vec![odd], "1 of ?", "shard \"x\" is not of the form 2/4"),
     ] {
         let Reported { report, .. } = report_on(&shares);
         let text = &report.markdown;
@@ -168,8 +168,8 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
         assert!(report.terminal.contains(&line), "{}", report.terminal);
         let extra = shares.len() - 1 > usize::from(count.as_bytes()[0] - b'1');
         assert_eq!(
-            text.contains(": left out"),
-            extra || expected.contains("not a share")
+            text.contains(": skipped"),
+            extra || expected.contains("not of the form")
         );
     }
 }
@@ -318,10 +318,10 @@ fn duplicate_directories_count_once() {
     fixtures::trials(&a, &[1_000], 0);
     fixtures::trials(&copy, &[1_000], 0);
     let report = report::write_all(&[a.clone(), a.clone(), copy], &a).unwrap();
-    let expected = "a: it was given twice: it counts once\n";
+    let expected = "a: it was given twice: the duplicate is ignored\n";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
     let expected = "- ⚠ copy/runs.csv: telegraft-3-write-heavy-t1 is the same run as another \
-                directory's: it counts once\n";
+                directory's: the duplicate is ignored\n";
     assert!(report.terminal.contains(expected), "{}", report.terminal);
     assert!(report.markdown.contains("| 100 |\n"), "{}", report.markdown);
 }

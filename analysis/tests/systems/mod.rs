@@ -98,11 +98,11 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     assert_has(&summary.verdict, "each audited replica (1 of 3 for nats)");
     assert_has(
         answer(&draft, Question::Systems),
-        "(only sends, 64 clients, no added round trips, syncs), telegraft handles 6,530 operations a second, nats 3,260 and etcd 2,180",
+        "(only sends, 64 clients, no added RTT, fsync), telegraft reaches 6,530 ops/s, nats 3,260 and etcd 2,180",
     );
     assert_eq!(
         answer(&draft, Question::Failover),
-        "After a kill of the leader, the clients' outage was 390 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
+        "After a leader crash, the write outage was 390 ms with telegraft (election timeout 300–600 ms), 1,300 ms with etcd \
          (1,000–2,000 ms) and 5,200 ms with nats (4,000–9,000 ms)."
     );
     assert_has(markdown, "| 4,000–9,000 | 1,000 | 3 |");
@@ -112,7 +112,7 @@ fn the_report_compares_throughput_and_fail_over_of_all_systems() {
         &summary.terminal("More: details\nPage: report.html"),
         "5,200 ms with nats",
     );
-    assert_has(markdown, "delays by proxies");
+    assert_has(markdown, "delays injected by proxies");
     assert!(!markdown.contains("nats ×3, local"), "{markdown}");
     let drawn = |plot| fs::read_to_string(paths[0].join(format!("plots/{plot}.svg"))).unwrap();
     assert_has(&drawn("throughput-rtt"), ">telegraft<");
@@ -135,7 +135,7 @@ fn systems_are_paired_only_with_equal_delays() {
     pairs.dedup();
     // Two systems are compared with the third, in each of six parts.
     assert_eq!(pairs.len(), 12, "{pairs:?}");
-    assert!(!comparison.terminal().contains("delays by"));
+    assert!(!comparison.terminal().contains("delay was injected by"));
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
     let sides = compare::sides(&replicas, &proxies, NOISE).unwrap();
     assert_has(
         &sides.terminal(),
-        "delays by replicas are compared with delays by proxies",
+        "network delay was injected by replicas on one side and by proxies on the other",
     );
 
     let both = report::draft(&[replicas, proxies].concat()).unwrap();
@@ -166,7 +166,7 @@ fn delays_of_different_mechanisms_are_kept_apart_or_warned_of() {
     let by_system = compare::by(&mixed, Setting::System, NOISE).unwrap();
     assert_has(
         &by_system.terminal(),
-        "delays by replicas are compared with delays by proxies",
+        "network delay was injected by replicas on one side and by proxies on the other",
     );
 }
 
@@ -186,7 +186,7 @@ fn systems_with_unknown_names_get_a_whole_report() {
     assert_eq!(draft.summary().consistent, Some(true));
     assert_has(
         answer(&draft, Question::Systems),
-        "yours handles 3,260 operations a second and mine 2,180",
+        "yours reaches 3,260 ops/s and mine 2,180",
     );
     assert_has(answer(&draft, Question::Failover), "1,300 ms with mine");
     assert_eq!(
@@ -213,7 +213,12 @@ fn a_skipped_audit_is_called_so() {
 fn one_configuration_takes_no_turns_with_itself() {
     let same = || -> Variant { Box::new(|row| row.config_hash = "same".to_owned()) };
     let (_dir, paths) = results(|path| fixtures::sweep(path, 3, &[same(), same()]));
-    assert!(!reported(&paths).report().markdown.contains("take turns"));
+    assert!(
+        !reported(&paths)
+            .report()
+            .markdown
+            .contains("are interleaved")
+    );
 }
 
 #[test]
@@ -231,7 +236,7 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
     for text in [
-        "write for more than 1,300 ms on average. In 1 of 3 trials, writes never succeeded again.",
+        "was more than 1,300 ms on average. In 1 of 3 trials, writes never resumed.",
         "In a run of etcd, no write",
     ] {
         assert_has(&draft.report().markdown, text);
@@ -250,5 +255,5 @@ fn the_paper_does_not_say_that_writes_resume_if_they_once_did_not() {
         &conclusions,
         "did not always resume before the trial ended.}",
     );
-    assert_has(&conclusions, "an outage of more than");
+    assert_has(&conclusions, "was more than");
 }

@@ -17,8 +17,8 @@ use crate::system_files::{Project, has_python};
 
 pub(crate) const RAFT: &str = include_str!("raft.py");
 /// A line of the history that follows the first situation, if the faults are partitions.
-const AFTER_ISOLATION: &str = "two parts, the leader in the larger";
-const AFTER_SEQUENCE: &str = "the fixed sequence is over";
+const AFTER_ISOLATION: &str = "leader on the larger side";
+const AFTER_SEQUENCE: &str = "the situations are over";
 /// The fixed sequence may take 24 s for each situation, if the machine is very busy.
 const LONGEST_SEQUENCE: Duration = Duration::from_secs(150);
 
@@ -111,13 +111,13 @@ async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends()
             "leader-reads-alone",
             ("partition", End::After("12s")),
             "stale-read",
-            "A leader that was cut off"
+            "A partitioned leader"
         ),
         finds(
             "followers-read",
             ("partition", End::After("4s")),
             "stale-read",
-            "A follower answered"
+            "A follower served"
         ),
         finds(
             "acknowledges-early",
@@ -129,7 +129,7 @@ async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends()
             "refuses-open-sends",
             ISOLATION,
             "failed-appeared",
-            "A leader refused"
+            "A leader rejected"
         ),
     );
     refusal.says(&[": status 503)"]);
@@ -155,7 +155,7 @@ async fn new_leaders_and_restarts_show_wrong_states() {
             "Seq ",
             "The state machine reads the clock"
         ),
-        finds("stores-nothing", KILLS, "lost", "Replicas forgot"),
+        finds("stores-nothing", KILLS, "lost", "Replicas lost"),
         finds("replays", KILLS, "duplicate", "A restarted replica applied"),
     );
 }
@@ -169,8 +169,8 @@ async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() 
     let _slot = slot().await;
     let ended = stress("none", "kill,pause,partition", End::At(AFTER_SEQUENCE)).await;
     ended.exits_with(105).says(&[
-        "what was recorded is consistent",
-        "Situations  tested      the leader is cut off",
+        "the recorded history is consistent",
+        "Situations  tested      the leader is partitioned",
         "  tested      the leader is paused",
         "  tested      the leader is killed",
         "  tested      all replicas are killed",
@@ -191,7 +191,7 @@ async fn a_majority_with_a_leader_that_serves_nobody_fails_the_run() {
     let ended = stress("needs-all-copies", "pause", End::After("15s")).await;
     ended.exits_with(1).says(&[
         "FAILED",
-        "the cluster stalled: a linked majority had a leader",
+        "the cluster stalled: a connected majority had a leader",
     ]);
 }
 
@@ -209,7 +209,7 @@ async fn a_crash_during_the_recovery_is_not_called_a_hang() {
     let history = project
         .path()
         .join("results/history/mine-3-stress-s1.jsonl");
-    for (text, order) in [("", "lag"), ("everything is healed", "crash")] {
+    for (text, order) in [("", "lag"), ("all faults are healed", "crash")] {
         wait_at_most(LONGEST_SEQUENCE, order, async || {
             let written = fs::read_to_string(&history).ok()?;
             written.contains(text).then_some(())
@@ -222,7 +222,11 @@ async fn a_crash_during_the_recovery_is_not_called_a_hang() {
         .await
         .exits_with(1)
         .says(&["panic: planted"]);
-    assert!(!ended.stdout.contains("did not heal"), "{}", ended.stdout);
+    assert!(
+        !ended.stdout.contains("did not recover"),
+        "{}",
+        ended.stdout
+    );
 }
 
 #[tokio::test]
@@ -236,7 +240,7 @@ async fn the_elections_of_a_program_are_timed() {
     let bench = "bench send-only --system-file mine.toml --replicas 3 --clients 1 --warmup 0s --duration 1s \
                  --elections 2 --out results --details";
     let ended = project.run(bench).await.exits_with(0);
-    ended.says(&["Time to replace a killed leader"]);
+    ended.says(&["Election time after a leader crash"]);
     let rows = fs::read_to_string(project.path().join("results/elections.csv"));
     assert_eq!(rows.expect("it is written").lines().count(), 1 + 2);
 }

@@ -25,7 +25,7 @@ async fn finds(mistake: &str, situation: &str, named: &str) {
     };
     let ended = ended.exits_with(3).says(&[
         &format!("VIOLATED    {situation} "),
-        " ms  link only ",
+        " ms  connect only ",
         named,
         &format!("--system-file mine.toml --replicas 5 --situations {situation}\n"),
     ]);
@@ -56,7 +56,7 @@ async fn a_voter_that_forgets_its_snapshot_is_found() {
     finds(
         "votes-without-snapshot",
         "snapshot-restart",
-        "takes the log for empty",
+        "treats the log as empty",
     )
     .await;
 }
@@ -68,7 +68,7 @@ async fn figure_8_is_found_without_a_no_op() {
     finds(
         "no-no-op,commits-old-terms,answers-by-index",
         "figure-8",
-        "by counting its copies",
+        "by counting replicas",
     )
     .await;
 }

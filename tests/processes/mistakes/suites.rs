@@ -49,7 +49,7 @@ async fn a_suite_skips_a_lone_replica_and_a_resume_keeps_the_violated_situations
         ended.says(&["isolated-leader: ", "bench --resume results"])
     };
     let ended = interrupt_after("small.toml --out results", 0).await;
-    ended.says(&["mine elects no leader alone"]);
+    ended.says(&["a single replica of mine elects no leader"]);
     assert!(
         project
             .path()

@@ -77,7 +77,7 @@ async fn the_id_of_a_removed_replica_is_refused_with_an_empty_directory() {
     second.spawn();
     second.ended().await.exits_with(1).says(&["new --id"]);
     let add = format!("add 2 --peer {} --timeout 200ms", second.peer());
-    first.admin(&add).await.exits_with(1).says(&["new number"]);
+    first.admin(&add).await.exits_with(1).says(&["new ID"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,7 +21,7 @@ async fn a_stress_run_says_when_it_first_saw_the_bug() {
     let seen = lines.find(|line| line.starts_with("First seen "));
     let seen = seen.unwrap_or_else(|| panic!("no line \"First seen\" in:\n{}", ended.stdout));
     assert!(
-        seen.ends_with(" s after the load began, by inbox-missing"),
+        seen.ends_with(" s after the load began (inbox-missing)"),
         "{seen}"
     );
 }
