@@ -12,7 +12,7 @@ use crate::groups::differences::{Policy, differ_only_in};
 use crate::groups::group::as_planned;
 use crate::groups::settings::{Aspect, settings};
 use crate::input::data::Data;
-use crate::input::system::{is_baseline, with_replicas};
+use crate::input::system::{is_null_system, with_replicas};
 use crate::lists::distinct;
 use crate::report::wording::english;
 
@@ -81,7 +81,7 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
         let row = configurations[at].row.as_ref()?;
         setting
             .of(row)
-            .filter(|_| !is_baseline(row) && !row.is_stress())
+            .filter(|_| !is_null_system(row) && !row.is_stress())
     };
     let clusters = (0..configurations.len()).filter(|at| value(*at).is_some());
     let first = clusters.clone().next().and_then(value);
@@ -105,10 +105,16 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
 fn system_sort_key(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
     let row = one.row.as_ref()?;
     let runs = as_planned(data);
-    let first_run = runs.iter().position(|run| run.any().system == row.system)?;
+    let first_run = runs
+        .iter()
+        .position(|run| run.config().system == row.system)?;
     let listed = &data.sources[runs[first_run].source].systems;
     let place = listed.iter().position(|name| name == row.system.as_str());
-    Some((is_baseline(row), place.unwrap_or(listed.len()), first_run))
+    Some((
+        is_null_system(row),
+        place.unwrap_or(listed.len()),
+        first_run,
+    ))
 }
 
 /// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.

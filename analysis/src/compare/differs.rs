@@ -63,7 +63,7 @@ impl BothSides<'_> {
     pub(super) fn systems_differ(&self) -> bool {
         let [a, b] = self
             .data
-            .map(|data| BTreeSet::from_iter(data.runs.iter().map(|run| &run.any().system)));
+            .map(|data| BTreeSet::from_iter(data.runs.iter().map(|run| &run.config().system)));
         !a.is_empty() && !b.is_empty() && a.is_disjoint(&b)
     }
 
@@ -169,7 +169,7 @@ pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
 
 /// Returns when the first and the last run of a side started.
 pub(super) fn period(data: &Data) -> Option<[SystemTime; 2]> {
-    let started = |run: &Run| utc::parse(&run.any().started_at);
+    let started = |run: &Run| utc::parse(&run.config().started_at);
     let times = || data.runs.iter().filter_map(started);
     Some([times().min()?, times().max()?])
 }
@@ -185,7 +185,7 @@ type RunKey<'a> = (Option<&'a str>, &'a str, &'a str, u64, &'a str);
 
 fn keys(data: &Data) -> impl Iterator<Item = RunKey<'_>> {
     data.runs.iter().map(|run| {
-        let row = run.any();
+        let row = run.config();
         let nonce = data.sources[run.source].nonce();
         (
             nonce,

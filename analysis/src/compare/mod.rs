@@ -143,7 +143,7 @@ pub fn by(
             "the baseline's runs come from different binaries: {first} and {other}"
         ));
     }
-    let rows = data.runs.iter().map(Run::any);
+    let rows = data.runs.iter().map(Run::config);
     let mut versions = rows.filter_map(|row| row.system_version.as_ref());
     if setting == Setting::Build && versions.any(|it| it.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_PROGRAM.to_owned());

@@ -14,7 +14,7 @@ use crate::groups::settings::{Aspect, CLOSED, Settings, settings};
 use crate::groups::stalls::Waits;
 use crate::input::data::Data;
 use crate::input::run::Run;
-use crate::input::system::{delay_by, delay_label, delays_differ, is_baseline, with_replicas};
+use crate::input::system::{delay_by, delay_label, delays_differ, is_null_system, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{all_digits, spread};
 use crate::report::document::text::shortened;
@@ -166,9 +166,9 @@ impl Configuration {
         self.row.as_ref().map(|row| row.config_hash.as_str())
     }
 
-    fn is_baseline(&self) -> bool {
+    fn is_null_system(&self) -> bool {
         let row = self.row.as_ref();
-        row.is_some_and(|row| is_baseline(row))
+        row.is_some_and(|row| is_null_system(row))
     }
 
     fn delay_by(&self) -> Option<&str> {
@@ -198,7 +198,7 @@ impl Configuration {
             workload: self.workload.clone(),
             system: self.system.clone(),
             names: None,
-            subject: match (self.is_baseline(), other.is_baseline()) {
+            subject: match (self.is_null_system(), other.is_null_system()) {
                 (false, false) => Subject::Product,
                 (true, true) => Subject::Null,
                 _ => Subject::Mixed,
@@ -363,15 +363,15 @@ fn grouped(
     by_part: bool,
 ) -> Vec<Configuration> {
     let groups = grouped_by(as_planned(data), |&run| {
-        let row = run.any();
+        let row = run.config();
         let system = (&row.system, row.replicas, delay_by(row));
         let part = by_part.then(|| row.configuration_name());
         let place = machine_and_build(run);
         (&row.config_hash, &row.workload, system, part, place)
     });
     let configuration = |runs: Vec<&Run>| Configuration {
-        row: Some(runs[0].any().clone()),
-        workload: runs[0].any().workload.clone(),
+        row: Some(runs[0].config().clone()),
+        workload: runs[0].config().workload.clone(),
         system: String::new(),
         trials: runs.iter().map(|run| trial::of_run(run, data)).collect(),
         machine_and_build: machine_and_build(runs[0]),
@@ -398,7 +398,7 @@ fn grouped(
     found.sort_by_key(|one| {
         let workload = workloads.iter().position(|name| *name == one.workload);
         let row = one.row.as_ref();
-        let system = row.map(|row| (is_baseline(row), row.system.clone(), row.replicas));
+        let system = row.map(|row| (is_null_system(row), row.system.clone(), row.replicas));
         (workload, system)
     });
     found
@@ -406,7 +406,7 @@ fn grouped(
 
 /// Reads the copy of a run's system file.
 fn system_file(data: &Data, run: &Run) -> Option<String> {
-    let name = SystemFile::copy_name(run.any().system.as_str());
+    let name = SystemFile::copy_name(run.config().system.as_str());
     let path = data.sources[run.source].path.join(name);
     // A link in somebody else's results must not bring a private file into the output.
     path.symlink_metadata().ok().filter(Metadata::is_file)?;

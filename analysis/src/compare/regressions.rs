@@ -15,7 +15,7 @@ use super::trial::Statistic;
 use super::write::described;
 use crate::lists::distinct;
 use crate::number::sig3;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
@@ -84,7 +84,7 @@ impl Comparison {
             }
         }
         if let Some(machine) = machine.filter(|_| blurred > 0) {
-            let rows = counted(blurred, "row");
+            let rows = pluralize(blurred, "row");
             let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
             let line = format!("{change}, which may {effect} a regression in {rows}");
@@ -105,8 +105,8 @@ impl Comparison {
             })
         };
         let hidden = |row: &MetricRow| {
-            let is_seen = row.difference?.mean.p()? * (calm.len() as f64) < ALPHA;
-            (is_seen && is_beyond(row, 0.0)).then(|| described(row))
+            let is_significant = row.difference?.mean.p()? * (calm.len() as f64) < ALPHA;
+            (is_significant && is_beyond(row, 0.0)).then(|| described(row))
         };
         let gross = |row: &MetricRow| {
             let (place, op, noun) = (row.configuration(), &row.op, row.measure.noun());
@@ -162,7 +162,7 @@ impl Comparison {
                 } else {
                     "they must share"
                 };
-                let of_a = counted(of_a, "valid trial");
+                let of_a = pluralize(of_a, "valid trial");
                 format!("{place}: {of_a} in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}")
             }
             Some(Untestable::Missing(_)) => {
@@ -234,9 +234,9 @@ fn is_loss(row: &MetricRow, limit: f64, speed: f64) -> bool {
     };
     let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / of_machine, limit);
     row.ratio().is_some_and(|ratio| {
-        let is_seen = ratio
+        let is_significant = ratio
             .interval
             .is_some_and(|it| is_beyond(it.low, 0.0) && is_beyond(it.high, 0.0));
-        is_seen && is_beyond(ratio.value, limit)
+        is_significant && is_beyond(ratio.value, limit)
     })
 }

@@ -225,7 +225,7 @@ impl MetricRow {
 
     /// Whether the row's interval shows a difference between the sides.
     pub(super) fn differs(&self) -> bool {
-        self.difference.is_some_and(|it| it.is_seen())
+        self.difference.is_some_and(|it| it.is_significant())
     }
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.

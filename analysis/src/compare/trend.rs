@@ -209,7 +209,7 @@ fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
                 Sample::together(&samples)
             });
             let found = rows::unpaired([&before, &after], comparison.noise)?;
-            Some(found.among(tests)).filter(Difference::is_seen)
+            Some(found.among(tests)).filter(Difference::is_significant)
         };
         let mut ends = splits(&known, &test);
         ends.push(known.len());

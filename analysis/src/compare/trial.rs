@@ -114,7 +114,7 @@ impl Statistic {
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
             // The rate of one kind follows from the share of reads, so more reads would look like slower sends.
-            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.any()) => None,
+            (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
             _ => self.metric().of(run, op),
         }
     }
@@ -124,7 +124,7 @@ impl Statistic {
 pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
     // In a sweep of reads, even a single kind is compared with all kinds of the other side.
-    if operations.len() > 1 || Setting::Reads.is_unusual(run.any()) {
+    if operations.len() > 1 || Setting::Reads.is_unusual(run.config()) {
         operations.push(ALL);
     }
     let all = run.rows.iter().map(|row| &row.op);
@@ -137,7 +137,7 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
                 measure,
                 value,
                 step: 0.0,
-                seconds: Some(run.any().duration_s),
+                seconds: Some(run.config().duration_s),
             }));
         }
     }

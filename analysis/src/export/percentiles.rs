@@ -114,13 +114,13 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     }
     for group in groups(&data) {
         for tag in tags(&group) {
-            let mut runs = group.counted.clone();
+            let mut runs = group.valid_runs.clone();
             runs.retain(|run| run.latencies.contains_key(tag));
             let mut sum = Distribution::default();
             for run in &runs {
                 sum.merge(&distribution(&run.latencies[tag]));
             }
-            let name = format!("{}-{}", group.any().workload, group.system());
+            let name = format!("{}-{}", group.config().workload, group.system());
             write("pooled", &name, tag, sum.text(UNIT, missing(&runs, tag)))?;
         }
     }
@@ -165,7 +165,7 @@ fn distribution(latencies: &Latencies) -> Distribution {
 
 /// Returns all tags of the trials.
 fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
-    let tags = group.counted.iter().flat_map(|run| run.latencies.keys());
+    let tags = group.valid_runs.iter().flat_map(|run| run.latencies.keys());
     tags.map(String::as_str).collect()
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurren
         // A saturated generator voids its run, which is said elsewhere.
         let causes = run.causes().into_iter();
         let causes = causes.filter(|it| !matches!(it, Cause::Generator(_)));
-        found.extend(causes.map(|cause| (cause, run.any().arrival.known())));
+        found.extend(causes.map(|cause| (cause, run.config().arrival.known())));
     }
     found.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
     let describe = |alike: &[(Cause, Option<ArrivalModel>)]| {

@@ -6,7 +6,7 @@ use telegraft_formats::settings::{Setting, Topic};
 use crate::groups::group::Group;
 use crate::groups::pairing::share_directory;
 use crate::groups::settings::{Aspect, Settings};
-use crate::input::system::{asked_for_same_reads, delays_differ, is_baseline};
+use crate::input::system::{asked_for_same_reads, delays_differ, is_null_system};
 use crate::number::all_digits;
 
 /// What must agree besides the settings.
@@ -32,7 +32,7 @@ pub(crate) fn differ_only_in(
         return false;
     }
     // `null` has neither peers nor a disk.
-    let with_null = is_baseline(a) != is_baseline(b);
+    let with_null = is_null_system(a) != is_null_system(b);
     let follows = |aspect, one: &str, other: &str| match aspect {
         Aspect::Connections if is_free(Setting::Clients) || is_free(Setting::Transport) => true,
         Aspect::Of(Setting::Consistency) if by_system && asked_for_same_reads(a, b) => true,
@@ -64,9 +64,9 @@ pub(crate) fn changed<'s>(
 /// Whether two groups of a report ran on the same machine and build, and differ only in the `free` aspects.
 pub(crate) fn same_unless(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
     let (a, b) = (one.runs[0], other.runs[0]);
-    let sides = [one, other].map(|group| (group.any(), &group.settings));
+    let sides = [one, other].map(|group| (group.config(), &group.settings));
     a.machine_and_build == b.machine_and_build
-        && (a.pool() == b.pool() || a.any().system != b.any().system)
+        && (a.pool() == b.pool() || a.config().system != b.config().system)
         && differ_only_in(sides, free, Policy::Report)
 }
 
@@ -99,7 +99,9 @@ pub(crate) fn share_curve(
 pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {
     let took_turns = |one: &Group<'_>, other: &Group<'_>| share_directory(&one.runs, &other.runs);
     let has_closer = |own: &Group<'_>, far: &Group<'_>| {
-        let mut of_system = all.iter().filter(|it| it.any().system == far.any().system);
+        let mut of_system = all
+            .iter()
+            .filter(|it| it.config().system == far.config().system);
         of_system.any(|it| took_turns(own, it) && same_but_system(own, it))
     };
     same_but_system(one, other)
@@ -108,5 +110,5 @@ pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) 
 
 /// Whether two clusters did the same under the same conditions, on different systems.
 fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
-    one.any().system != other.any().system && same_but(one, other, &[Setting::System])
+    one.config().system != other.config().system && same_but(one, other, &[Setting::System])
 }

@@ -37,7 +37,7 @@ pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
             let gap = difference(other, group, ALL, Metric::AchievedPerS);
             *other != group
                 && other.ok_per_s(ALL) > Some(0.0)
-                && !gap.is_some_and(|gap| gap.is_seen())
+                && !gap.is_some_and(|gap| gap.is_significant())
         });
         Some(Peak {
             group,
@@ -46,9 +46,9 @@ pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
             ties,
         })
     };
-    let clusters = (groups.iter()).filter(|group| !group.is_baseline() && !group.is_stress());
+    let clusters = (groups.iter()).filter(|group| !group.is_null_system() && !group.is_stress());
     let sets = grouped_by(clusters, |group| {
-        (&group.any().workload, &group.any().system)
+        (&group.config().workload, &group.config().system)
     });
     sets.into_iter().filter_map(peak).collect()
 }
@@ -139,7 +139,7 @@ fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<
     let by_latency = |group: &Group<'_>| group.keeps_up() || setting == Setting::Rate;
     let mut points = curve.to_vec();
     if metric == Metric::AchievedPerS {
-        let mut valid = curve.iter().filter(|group| !group.counted.is_empty());
+        let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
         if valid.all(|group| by_latency(group)) {
             points.clear();
         }
@@ -188,13 +188,13 @@ fn effect<'g>(
         let steps = steps.iter().copied();
         steps.max_by(|a, b| a.distance(ratio).total_cmp(&b.distance(ratio)))
     };
-    if tests == 1 && steps.iter().any(|step| step.difference.is_seen()) {
+    if tests == 1 && steps.iter().any(|step| step.difference.is_significant()) {
         steps.retain(|step| !step.difference.is_insignificant());
     }
     let Step { from, to, .. } = farthest(&steps, 1.0)?;
     let largest = step(from, to)?;
 
-    let value = |group: &Group<'_>| setting.of(group.any());
+    let value = |group: &Group<'_>| setting.of(group.config());
     let on_curve = |curve: &Vec<&'g Group<'g>>| {
         let like = |own| curve.iter().find(|group| value(group) == value(own));
         step(like(from)?, like(to)?)
@@ -224,7 +224,7 @@ fn effect<'g>(
         setting,
         largest,
         smallest,
-        is_dependent: largest.difference.is_seen() && matches!(gap, Change::Significant(_)),
+        is_dependent: largest.difference.is_significant() && matches!(gap, Change::Significant(_)),
         parallel,
         curves: curves.len(),
         rest,

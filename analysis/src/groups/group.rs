@@ -15,7 +15,7 @@ use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, ascending, missed, recorded, sum};
-use crate::input::system::{delay_label, is_baseline, with_replicas};
+use crate::input::system::{delay_label, is_null_system, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
 
@@ -27,8 +27,8 @@ const MIN_SERVED: f64 = 0.9;
 pub(crate) struct Group<'a> {
     /// All trials, valid or not.
     pub(crate) runs: Vec<&'a Run>,
-    /// The trials behind the group's figures.
-    pub(crate) counted: Vec<&'a Run>,
+    /// The valid trials, from which the group's results are computed.
+    pub(crate) valid_runs: Vec<&'a Run>,
     /// How the group differs from others with the same workload, system and replicas; mostly empty. ⚠ It is a part of the
     /// [id](super::id) of its rows.
     pub(crate) label: String,
@@ -61,34 +61,34 @@ impl<'a> Group<'a> {
     /// Creates the group of `runs`, which must not be empty. The group's figures use all valid runs.
     pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
         Group {
-            counted: runs.iter().copied().filter(|run| run.valid()).collect(),
+            valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
             label: String::new(),
             labelled: Vec::new(),
-            settings: settings(runs[0].any()),
+            settings: settings(runs[0].config()),
             runs,
             known: Cache::default(),
         }
     }
 
-    /// Returns a row, for the columns that are equal in all of them.
-    pub(crate) fn any(&self) -> &'a RunLine {
-        self.runs[0].any()
+    /// Returns the configuration: one of the rows, of which only the settings may be read.
+    pub(crate) fn config(&self) -> &'a RunLine {
+        self.runs[0].config()
     }
 
-    pub(crate) fn is_baseline(&self) -> bool {
-        is_baseline(self.any())
+    pub(crate) fn is_null_system(&self) -> bool {
+        is_null_system(self.config())
     }
 
     /// Whether operations are due at their own times, so that the rate is given.
     pub(crate) fn is_open(&self) -> bool {
-        self.any().arrival != CLOSED
+        self.config().arrival != CLOSED
     }
 
     /// Whether it is an open loop that served its offered load in most trials.
     pub(crate) fn keeps_up(&self) -> bool {
         let falls_behind = |run: &&&Run| {
             let offered: f64 = run.operations().map(RunRow::due).sum();
-            let served = run.ok_per_s() * run.any().duration_s;
+            let served = run.ok_per_s() * run.config().duration_s;
             overload(run.line()).is_some() || served < offered * MIN_SERVED
         };
         self.is_open() && self.runs.iter().filter(falls_behind).count() * 2 < self.runs.len()
@@ -123,7 +123,7 @@ impl<'a> Group<'a> {
 
     /// Returns the system, the number of replicas and the label: `telegraft ×3`.
     pub(crate) fn system(&self) -> String {
-        with_replicas(self.any()) + &self.label
+        with_replicas(self.config()) + &self.label
     }
 
     /// Returns the operations. If there are several, [`ALL`] comes last.
@@ -139,7 +139,10 @@ impl<'a> Group<'a> {
 
     /// Returns a value of each trial that counts and has it, in the trials' order.
     pub(crate) fn per_trial<T>(&self, value: impl Fn(&Run) -> Option<T>) -> Vec<T> {
-        self.counted.iter().filter_map(|run| value(run)).collect()
+        self.valid_runs
+            .iter()
+            .filter_map(|run| value(run))
+            .collect()
     }
 
     /// Returns the successful operations per second of each trial.
@@ -150,7 +153,7 @@ impl<'a> Group<'a> {
     /// Returns the successful operations of all trials, divided by the sum of their seconds.
     pub(crate) fn throughput(&self, op: &Op) -> Option<Estimate> {
         stats::rate(&self.per_trial(|run| {
-            let seconds = run.any().duration_s;
+            let seconds = run.config().duration_s;
             Some((run.ok_per_s_of(op)? * seconds, seconds))
         }))
     }
@@ -187,7 +190,7 @@ impl<'a> Group<'a> {
     pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<Pooled>> {
         let key = (op.clone(), suffix.to_owned());
         let mut known = self.known.pooled.borrow_mut();
-        let pool = || pooled(&self.counted, op, suffix).map(Rc::new);
+        let pool = || pooled(&self.valid_runs, op, suffix).map(Rc::new);
         known.entry(key).or_insert_with(pool).clone()
     }
 }
@@ -262,7 +265,7 @@ impl Pooled {
 /// come first in it, and the others are compared with them.
 pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
     let mut runs: Vec<&Run> = data.runs.iter().collect();
-    runs.sort_by_key(|run| (run.turn(), &run.any().started_at, run.start));
+    runs.sort_by_key(|run| (run.turn(), &run.config().started_at, run.start));
     runs
 }
 
@@ -275,12 +278,12 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
         let place = workloads.len();
-        workloads.entry(&group.any().workload).or_insert(place);
+        workloads.entry(&group.config().workload).or_insert(place);
     }
     groups.sort_by_key(|group| {
-        let row = group.any();
+        let row = group.config();
         let workload = workloads.get(row.workload.as_str());
-        (workload, group.is_baseline(), &row.system, row.replicas)
+        (workload, group.is_null_system(), &row.system, row.replicas)
     });
     groups
 }
@@ -290,7 +293,7 @@ pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
 /// and each added setting if any of their values differ, and the directory if their pools differ.
 fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     let similar = grouped_by(0..groups.len(), |at| {
-        let row = groups[*at].any();
+        let row = groups[*at].config();
         (&row.workload, &row.system, row.replicas)
     });
     for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
@@ -304,20 +307,20 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
                 let is_named = if aspect.is(|it| it == Setting::Rate || it.is_added()) {
                     all.iter().any(differs)
                 } else {
-                    differs(&all[0]) && !aspect.is_implied(groups[*at].any())
+                    differs(&all[0]) && !aspect.is_implied(groups[*at].config())
                 };
                 if is_named {
                     label += &format!(", {}", aspect.label(value));
                     groups[*at].labelled.push(*aspect);
                 }
             }
-            let rows = similar.iter().map(|other| groups[*other].any());
-            label.extend(delay_label(groups[*at].any(), rows).map(|it| format!(", {it}")));
+            let rows = similar.iter().map(|other| groups[*other].config());
+            label.extend(delay_label(groups[*at].config(), rows).map(|it| format!(", {it}")));
             if elsewhere {
                 label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }
             if label.is_empty() && nth > 0 {
-                label = format!(", configuration {}", groups[*at].any().config_hash);
+                label = format!(", configuration {}", groups[*at].config().config_hash);
             }
             groups[*at].label = label;
         }
@@ -340,9 +343,9 @@ pub(crate) fn baseline_of<'g, 'a>(
     };
     groups
         .iter()
-        .filter(|other| other.is_baseline() && !group.is_baseline())
+        .filter(|other| other.is_null_system() && !group.is_null_system())
         .filter(|other| other.runs[0].machine_and_build == group.runs[0].machine_and_build)
-        .find(|other| load(other.any()) == load(group.any()))
+        .find(|other| load(other.config()) == load(group.config()))
 }
 
 /// Returns the baseline's group whose throughput is the upper limit for a group. Only closed

@@ -54,16 +54,16 @@ impl Key {
     /// Returns `None` if the group's system has no such setting.
     pub(crate) fn value(self, group: &Group<'_>) -> Option<SettingValue> {
         match self {
-            Key::Workload => Some(SettingValue::Word(group.any().workload.clone())),
-            Key::Of(setting) => setting.of(group.any()),
+            Key::Workload => Some(SettingValue::Word(group.config().workload.clone())),
+            Key::Of(setting) => setting.of(group.config()),
         }
     }
 
     /// Names the key with a group's value: `16 clients`.
     pub(crate) fn phrase(self, group: &Group<'_>) -> String {
         match self {
-            Key::Workload => group.any().workload.clone(),
-            Key::Of(setting) => setting.phrase(group.any()),
+            Key::Workload => group.config().workload.clone(),
+            Key::Of(setting) => setting.phrase(group.config()),
         }
     }
 
@@ -71,7 +71,10 @@ impl Key {
     pub(crate) fn order(self, one: &Group<'_>, other: &Group<'_>) -> Ordering {
         let position = |group| {
             let is_number = matches!(self.value(group), Some(SettingValue::Number(_)));
-            (!is_number, self.setting().map(|key| key.rank(group.any())))
+            (
+                !is_number,
+                self.setting().map(|key| key.rank(group.config())),
+            )
         };
         let order = position(one).partial_cmp(&position(other));
         order.unwrap_or(Ordering::Equal)

@@ -10,7 +10,7 @@ use crate::groups::settings::CLOSED;
 use crate::input::hosts;
 use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
-use crate::input::system::is_baseline;
+use crate::input::system::is_null_system;
 
 /// The share of a send's time from which on the network limits a run.
 const MUCH_NETWORK: f64 = 0.5;
@@ -52,7 +52,7 @@ pub(crate) enum Limit {
 /// Returns what limited a run. `None` if its files do not say how much was used, because an earlier version wrote them
 /// or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
-    let row = run.any();
+    let row = run.config();
     let mut processor = (Resource::Processor, processors_used(row)?);
     let is_scarce = processor.1 >= SCARCE;
     let mut is_behind = false;
@@ -80,7 +80,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         (disk >= MUCH_DISK).then_some((Resource::Disk, disk)),
         is_scarce.then_some(processor),
     ];
-    let knows_disk = is_baseline(row) || row.promises().has(Promise::Metrics);
+    let knows_disk = is_null_system(row) || row.promises().has(Promise::Metrics);
     match much.into_iter().flatten().next() {
         Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
         None => knows_disk.then_some(Limit::Nothing),
@@ -89,7 +89,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
 
 /// Returns how much of its share the leader used, or the mean replica of a system without metrics.
 fn used_of_share(run: &Run) -> Option<f64> {
-    let row = run.any();
+    let row = run.config();
     let leader = run.cluster.as_ref().and_then(|it| it.leader_cores);
     let mean = row.cluster_cpu_cores / row.replicas.max(1) as f64;
     Some(leader.map_or(mean, |it| it.per_s().max(mean)) / row.cpus()?)
@@ -97,13 +97,13 @@ fn used_of_share(run: &Run) -> Option<f64> {
 
 /// Whether the processors were scarce in at least half of these runs.
 pub(crate) fn has_busy_processors(runs: &[&Run]) -> bool {
-    let is_busy = |run: &&&Run| processors_used(run.any()) >= Some(SCARCE);
+    let is_busy = |run: &&&Run| processors_used(run.config()) >= Some(SCARCE);
     runs.iter().filter(is_busy).count() * 2 >= runs.len()
 }
 
 /// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network limited it.
 pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
-    let row = run.any();
+    let row = run.config();
     row.hosts.as_ref()?;
     match resource {
         Resource::Processor => {
@@ -120,7 +120,7 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
 
 /// Returns the replica that completes a majority of the busiest disks, and the share of the time for which it synced.
 fn disk(run: &Run) -> Option<(u64, f64)> {
-    let row = run.any();
+    let row = run.config();
     let mut shares: BTreeMap<u64, f64> = BTreeMap::new();
     for stage in run.stages.iter().filter(|stage| stage.stage == "log_sync") {
         let busy_us = stage.count as f64 * stage.mean_us.unwrap_or(0.0);

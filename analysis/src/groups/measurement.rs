@@ -18,7 +18,7 @@ pub(crate) struct Measurement {
 
 impl Group<'_> {
     pub(crate) fn measure(&self, op: &Op, metric: Metric) -> Measurement {
-        let mut outages = self.counted.iter().filter_map(|run| run.outage());
+        let mut outages = self.valid_runs.iter().filter_map(|run| run.outage());
         let is_lower_bound = metric == Metric::Outage && outages.any(|outage| outage.is_unended);
         let figure = match Figure::clone(&self.figure(op, metric)) {
             Figure::Known(mut estimate) => {

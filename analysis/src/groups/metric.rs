@@ -117,7 +117,7 @@ impl Metric {
 
     /// Returns the value in a run; `None` if the run did not measure it.
     pub(crate) fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
-        let (config, seconds) = (run.any(), run.any().duration_s);
+        let (config, seconds) = (run.config(), run.config().duration_s);
         let rows = || match run.row(op) {
             Some(row) => vec![row],
             None => run.operations().filter(|_| op == ALL).collect(),

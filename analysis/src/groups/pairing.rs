@@ -34,7 +34,7 @@ pub(crate) fn difference(
     let sides = [of, to].map(|it| it.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
     let shared = Shared::of(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
-        spans_directories: !share_directory(&of.counted, &to.counted),
+        spans_directories: !share_directory(&of.valid_runs, &to.valid_runs),
         ..shared.difference(Some(rows), metric, NOISE)?
     })
 }
@@ -45,10 +45,10 @@ pub(crate) fn share_directory(one: &[&Run], other: &[&Run]) -> bool {
 
 /// Returns the groups with only the valid trials that all of them have. Returns `None` if there is no such trial.
 pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>> {
-    let has = |group: &Group<'_>, turn: Turn| group.counted.iter().any(|it| it.turn() == turn);
+    let has = |group: &Group<'_>, turn: Turn| group.valid_runs.iter().any(|it| it.turn() == turn);
     let is_shared = |run: &&Run| groups.iter().all(|group| has(group, run.turn()));
     let shared = |group: &&Group<'a>| {
-        let runs = Vec::from_iter(group.counted.iter().copied().filter(is_shared));
+        let runs = Vec::from_iter(group.valid_runs.iter().copied().filter(is_shared));
         (!runs.is_empty()).then(|| Group::of(runs))
     };
     groups.iter().map(shared).collect()
@@ -190,17 +190,17 @@ impl Difference {
         Change::classify(self.ratio, self.noise)
     }
 
-    /// Whether the difference is neither chance nor within noise.
-    pub(crate) fn is_seen(&self) -> bool {
+    /// Whether the difference is statistically significant, and outside the noise band.
+    pub(crate) fn is_significant(&self) -> bool {
         matches!(self.change(), Change::Significant(_))
     }
 
     /// Whether a test was made, and showed no difference.
     pub(crate) fn is_insignificant(&self) -> bool {
-        self.is_tested() && !self.is_seen()
+        self.is_tested() && !self.is_significant()
     }
 
-    pub(crate) fn is_unsettled(&self) -> bool {
+    pub(crate) fn is_inconclusive(&self) -> bool {
         matches!(self.change(), Change::Inconclusive(_))
     }
 }
@@ -274,7 +274,7 @@ mod tests {
     #[test]
     fn a_ratio_has_the_trials_that_both_rows_have() {
         let found = throughput(&trials(0, ".x..d", 0.8), &trials(0, "..x..", 1.0));
-        assert!(found.is_seen() && found.has_own_figures);
+        assert!(found.is_significant() && found.has_own_figures);
         let expected = (2.0 + 16.0 + 32.0) / 3.0;
         assert!((found.figures[1] - expected).abs() < 1e-9, "{found:?}");
         assert!((found.ratio.value - 0.8).abs() < 1e-9, "{found:?}");
@@ -293,14 +293,14 @@ mod tests {
     fn pairs_show_a_difference_that_the_drift_of_the_machine_hides() {
         let slower = trials(0, ".....", 0.8);
         let within = throughput(&slower, &trials(0, ".....", 1.0));
-        assert!(within.is_seen() && (within.ratio.value - 0.8).abs() < 1e-9);
-        assert!(!throughput(&slower, &trials(1, ".....", 1.0)).is_seen());
-        assert!(!throughput(&slower, &trials(0, ".....", 0.81)).is_seen());
+        assert!(within.is_significant() && (within.ratio.value - 0.8).abs() < 1e-9);
+        assert!(!throughput(&slower, &trials(1, ".....", 1.0)).is_significant());
+        assert!(!throughput(&slower, &trials(0, ".....", 0.81)).is_significant());
     }
 
     #[test]
     fn a_configuration_that_ran_twice_in_each_turn_has_no_pairs() {
         let twice = |rate| [trials(0, "....", rate), trials(0, "....", rate)].concat();
-        assert!(!throughput(&twice(0.8), &twice(1.0)).is_seen());
+        assert!(!throughput(&twice(0.8), &twice(1.0)).is_significant());
     }
 }

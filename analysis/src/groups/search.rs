@@ -44,12 +44,12 @@ impl<'a> Capacity<'a> {
     fn new(source: &'a Source, runs: Vec<&'a Run>) -> Self {
         let probes = &source.probes;
         let finished = match source.finished_probes {
-            _ if runs.iter().any(|run| is_violation(&run.any().audit)) => 0,
+            _ if runs.iter().any(|run| is_violation(&run.config().audit)) => 0,
             Some(count) => count,
             // Earlier versions did not note an interruption, but they mostly left a run without a probe.
             None if runs
                 .iter()
-                .any(|run| run.any().trial as usize > probes.len()) =>
+                .any(|run| run.config().trial as usize > probes.len()) =>
             {
                 0
             }
@@ -65,7 +65,7 @@ impl<'a> Capacity<'a> {
 
     pub(crate) fn run(&self, probe: &ProbeRow) -> Option<&'a Run> {
         let mut runs = self.runs.iter().copied();
-        runs.find(|run| run.any().trial as usize == probe.nth)
+        runs.find(|run| run.config().trial as usize == probe.nth)
     }
 
     /// Returns the search whose result is the answer.

@@ -37,7 +37,7 @@ impl Waits {
             .latencies_of(ALL, "")
             .and_then(|it| known_us(it.at(1000, 0)));
         let longest_us = longest(|row| row.response_max_us).max(answered);
-        let stood_still = run.any().arrival == CLOSED && run.total(|row| row.ok) == 0;
+        let stood_still = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {
             median_us: longest(|row| row.response_p50_us),
             longest_us: (!stood_still).then(|| longest_us.unwrap_or(0)),

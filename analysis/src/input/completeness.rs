@@ -41,7 +41,7 @@ pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
 
 /// Returns the missing rows of a run as a problem; none if no row is missing.
 pub(crate) fn problem(run: &Run) -> Option<Problem> {
-    let (run_id, missing) = (&run.any().run_id, run.missing_rows()?);
+    let (run_id, missing) = (&run.config().run_id, run.missing_rows()?);
     let reason = format!("{run_id}: {missing}: the run is invalid");
     Some(Problem::of_file(RunRow::FILE, reason))
 }

@@ -128,7 +128,7 @@ impl Data {
     pub(crate) fn unfinished(&self) -> Vec<String> {
         let unfinished = |(at, source): (usize, &Source)| {
             let own = self.runs_in(at).filter(|run| !run.is_external());
-            let reached = own.map(|run| run.any().trial).max()?;
+            let reached = own.map(|run| run.config().trial).max()?;
             let planned = source.planned_trials.filter(|_| !source.is_search())?;
             (reached < planned).then(|| {
                 format!("{} ends after trial {reached} of {planned}; finish it with `telegraft bench --resume`", source.name)
@@ -171,7 +171,7 @@ impl Data {
     pub(crate) fn warnings(&self) -> Vec<String> {
         let shared = |(at, source): (usize, &Source)| {
             let mut own = self.runs_in(at);
-            own.find(|run| run.any().durability == LogStorage::Fsync)?;
+            own.find(|run| run.config().durability == LogStorage::Fsync)?;
             let machines: Vec<&Environment> = match &source.testbed {
                 Some(testbed) => testbed.hosts.iter().map(|it| &it.environment).collect(),
                 None => source.environment.iter().collect(),
@@ -200,7 +200,7 @@ impl Data {
     /// Returns the rows and seconds of a stress run, if there are any.
     pub(crate) fn run_of(&self, stress: &Stress) -> Option<&Run> {
         self.runs_in(stress.source)
-            .find(|run| run.any().run_id == stress.run_id)
+            .find(|run| run.config().run_id == stress.run_id)
     }
 
     /// Returns the runs of the directory with this index.
@@ -211,7 +211,7 @@ impl Data {
     /// Returns a run's workload as `suite.toml` describes it, if it does.
     pub(crate) fn workload_of(&self, run: &Run) -> Option<&Workload> {
         let mut workloads = self.sources[run.source].workloads.iter();
-        workloads.find(|it| it.name == run.any().workload)
+        workloads.find(|it| it.name == run.config().workload)
     }
 
     /// Returns the machines and builds of the directories, as far as they are known.

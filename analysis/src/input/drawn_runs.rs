@@ -40,7 +40,7 @@ fn first_trials(runs: &[&Run]) -> Vec<Vec<usize>> {
         *valid.unwrap_or(&trials[0])
     };
     let of_shards = |all: Vec<usize>| {
-        let shards = grouped_by(all, |at| &runs[*at].any().shard);
+        let shards = grouped_by(all, |at| &runs[*at].config().shard);
         shards.into_iter().map(first).collect()
     };
     let configurations = grouped_by(0..runs.len(), |at| runs[*at].configuration());
@@ -50,7 +50,7 @@ fn first_trials(runs: &[&Run]) -> Vec<Vec<usize>> {
 /// Returns each run with faults as the indexes of its shares.
 fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
     let with_faults = (0..runs.len()).filter(|at| runs[*at].has_faults());
-    let id = |at: &usize| (runs[*at].configuration(), &runs[*at].any().run_id);
+    let id = |at: &usize| (runs[*at].configuration(), &runs[*at].config().run_id);
     let mut faults = grouped_by(with_faults, id);
     faults.sort_by_key(|shares| !runs[shares[0]].is_stress());
     faults
@@ -79,7 +79,7 @@ mod tests {
         let all: Vec<&Run> = runs.iter().collect();
         let mut chosen: Vec<usize> = choose(&all).into_iter().collect();
         chosen.sort_unstable();
-        let id = |at: usize| runs[at].any().run_id.clone();
+        let id = |at: usize| runs[at].config().run_id.clone();
         chosen.into_iter().map(id).collect()
     }
 

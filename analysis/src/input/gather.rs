@@ -91,11 +91,11 @@ impl Data {
         }
         for run in &mut read.runs {
             let mut later = source.later_testbeds.iter();
-            let later = later.rfind(|it| it.runs.contains(&run.any().run_id));
+            let later = later.rfind(|it| it.runs.contains(&run.config().run_id));
             let testbed = later.or(source.testbed.as_ref());
-            run.write_path = testbed.and_then(|it| hosts::write_path(it, run.any()));
+            run.write_path = testbed.and_then(|it| hosts::write_path(it, run.config()));
             let mut probes = source.probes.iter();
-            run.met_goal = probes.any(|it| it.meets && it.nth == run.any().trial as usize);
+            run.met_goal = probes.any(|it| it.meets && it.nth == run.config().trial as usize);
             run.source = at;
             run.machine_and_build = machine_and_build;
         }

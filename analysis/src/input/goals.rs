@@ -10,12 +10,12 @@ use crate::stats::Responses;
 
 /// Returns the goals that the runs miss together; `None` if a histogram is missing.
 pub(crate) fn misses_together(workload: &Workload, runs: &[&Run]) -> Option<Vec<String>> {
-    let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
+    let seconds: f64 = runs.iter().map(|run| run.config().duration_s).sum();
     let mut misses = Vec::new();
     for (operation, slo) in &workload.slo {
         let op = Op::from(operation.as_str());
         let rows = || runs.iter().filter_map(|run| run.row(&op));
-        if rows().next().is_none() && Setting::Reads.is_unusual(runs[0].any()) {
+        if rows().next().is_none() && Setting::Reads.is_unusual(runs[0].config()) {
             // The share of reads has removed this operation, and its goals.
             continue;
         }

@@ -227,7 +227,7 @@ impl Directory {
                     let (id, op) = (&row.run_id, &row.op);
                     format!("{id} has a duplicate row for {op}: the first is used")
                 }),
-                Some(run) if run.any().config_hash != row.config_hash => skipped.add(line, || {
+                Some(run) if run.config().config_hash != row.config_hash => skipped.add(line, || {
                     let id = &row.run_id;
                     format!(
                         "{id} already has rows of another configuration: the earlier rows are used"
@@ -257,7 +257,7 @@ impl Directory {
         }
         self.problems.append(&mut skipped.finish());
         for (at, run) in self.runs.iter().enumerate() {
-            let id = run.any().run_id.clone();
+            let id = run.config().run_id.clone();
             self.by_id.entry(id).or_insert(at);
         }
         if self.problems.is_empty() && self.runs.iter().all(Run::audit_fine) {

@@ -16,7 +16,7 @@ use crate::input::audit_row::is_violation;
 use crate::input::cluster::Cluster;
 use crate::input::hosts::WritePath;
 use crate::input::op::{ALL, Op, SEND, is_apart};
-use crate::input::system::{delay_by, has_system_file, is_baseline, is_default};
+use crate::input::system::{delay_by, has_system_file, is_default, is_null_system};
 use crate::input::timeline::Timeline;
 use crate::lists::distinct;
 use crate::stats::Responses;
@@ -87,7 +87,12 @@ pub(crate) struct Run {
 }
 
 /// The percentiles in `runs.csv`, in thousandths. The last is the longest latency.
-pub(crate) const PER_MILLE: [u64; 6] = [500, 900, 950, 990, 999, 1000];
+pub(crate) const PER_MILLE: [u64; 6] = [P50, P90, P95, P99, P999, 1000];
+pub(crate) const P50: u64 = 500;
+pub(crate) const P90: u64 = 900;
+pub(crate) const P95: u64 = 950;
+pub(crate) const P99: u64 = 990;
+pub(crate) const P999: u64 = 999;
 
 /// Returns a percentile of the response times, if it is one of [`PER_MILLE`].
 pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
@@ -129,7 +134,7 @@ impl Run {
 
     /// The run's configuration.
     pub(crate) fn configuration(&self) -> ConfigurationKey<'_> {
-        let row = self.any();
+        let row = self.config();
         (
             &row.workload,
             &row.system,
@@ -143,7 +148,7 @@ impl Run {
     /// The index of the first directory in which the system had the same code on an equal machine. Only runs that agree in it
     /// are pooled or put on one curve. The files do not record the code of a user's program, so it may differ in each directory.
     pub(crate) fn pool(&self) -> usize {
-        if has_system_file(self.any()) {
+        if has_system_file(self.config()) {
             self.source
         } else {
             self.machine_and_build
@@ -152,7 +157,7 @@ impl Run {
 
     /// The version of the program of `bench --baseline-bin`, if its replicas made the run.
     pub(crate) fn baseline_version(&self) -> Option<&str> {
-        let row = self.any();
+        let row = self.config();
         let version = row.system_version.as_deref().filter(|_| is_default(row))?;
         Some(version.trim_end_matches(SAME_BUILD))
     }
@@ -169,7 +174,7 @@ impl Run {
         let ms = gaps.reduce(f64::max)?;
         // Earlier versions wrote no such event. Their time ends with the measured time.
         let lasts_to_the_end = |fault: &EventRow| {
-            let left_ms = (self.any().duration_s - fault.at_s) * 1e3;
+            let left_ms = (self.config().duration_s - fault.at_s) * 1e3;
             ms > IN_FLIGHT_MS && (left_ms - IN_FLIGHT_MS..left_ms + CLOCKS_MS).contains(&ms)
         };
         // Only the beginning of a fault names the role of its replica.
@@ -202,7 +207,7 @@ impl Run {
             Some(LatencyUs::Known(us)) => us as f64 / 1e3,
             _ => 0.0,
         };
-        let measured = self.any().measures.value(Measurement::GapBeforeFaultMs);
+        let measured = self.config().measures.value(Measurement::GapBeforeFaultMs);
         measured.unwrap_or(median_ms)
     }
 
@@ -214,16 +219,16 @@ impl Run {
     /// Whether `telegraft stress` made the run. Such a run has faults and a history, and its rates
     /// are not compared.
     pub(crate) fn is_stress(&self) -> bool {
-        self.any().is_stress()
+        self.config().is_stress()
     }
 
     /// Whether the cluster was running before. Then it is unknown how the cluster keeps its log.
     pub(crate) fn is_external(&self) -> bool {
-        self.any().durability == LogStorage::Unknown
+        self.config().durability == LogStorage::Unknown
     }
 
-    /// Returns one of the rows, for the columns that are equal in all of them.
-    pub(crate) fn any(&self) -> &RunLine {
+    /// Returns the configuration: one of the rows, of which only the settings may be read.
+    pub(crate) fn config(&self) -> &RunLine {
         &self.rows[0]
     }
 
@@ -244,7 +249,7 @@ impl Run {
 
     /// Whether it measured a cluster whose replicas can be audited.
     pub(crate) fn has_replicas_to_audit(&self) -> bool {
-        !is_baseline(self.any())
+        !is_null_system(self.config())
     }
 
     /// Whether there was an audit and it found nothing wrong.
@@ -255,7 +260,7 @@ impl Run {
     /// Returns the number of audited replicas and of all replicas, if the audit did not read all of
     /// them.
     pub(crate) fn audited_in_part(&self) -> Option<(usize, usize)> {
-        let row = self.any();
+        let row = self.config();
         let read = row.audited_replicas.filter(|read| *read < row.replicas)?;
         self.audited().then_some((read, row.replicas))
     }
@@ -281,13 +286,13 @@ impl Run {
     }
 
     pub(crate) fn turn(&self) -> Turn {
-        (self.source, self.any().trial)
+        (self.source, self.config().trial)
     }
 
     /// Returns the line for all operations, or any other if it is missing.
     pub(crate) fn line(&self) -> &RunLine {
         let all = self.rows.iter().find(|row| row.op == *ALL);
-        all.unwrap_or(self.any())
+        all.unwrap_or(self.config())
     }
 
     /// Returns what limited or disturbed the run.
@@ -297,12 +302,12 @@ impl Run {
 
     /// Whether the run is long enough to show effects that grow slowly, and to tell them from a slow moment of the machine.
     pub(crate) fn is_long(&self) -> bool {
-        self.any().duration_s >= 20.0
+        self.config().duration_s >= 20.0
     }
 
     /// Whether the figures drifted during the run, or its times were too short.
     pub(crate) fn is_unsteady(&self) -> bool {
-        let steady = self.any().steady.as_str();
+        let steady = self.config().steady.as_str();
         !["", "steady"].contains(&steady) && !steady.starts_with("not judged")
     }
 
@@ -408,14 +413,14 @@ pub(crate) struct Shares {
     /// The shares that are missing or could not be used.
     pub(crate) wrong: Vec<String>,
     /// How far apart the generators' start times were; none if the difference was small.
-    pub(crate) apart: Option<Apart>,
+    pub(crate) apart: Option<StartSkew>,
     /// How much shorter than the longest share the shortest one ran, in seconds; none if the difference was small.
     pub(crate) uneven_s: Option<f64>,
 }
 
 /// The time between the first and the last start of a run's shares.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Apart {
+pub(crate) struct StartSkew {
     pub(crate) seconds: f64,
     /// Whether it is by the cluster's clock. Otherwise the generators' clocks may only differ.
     pub(crate) is_certain: bool,

@@ -14,7 +14,7 @@ use telegraft_formats::workload::{Workload, counted};
 use crate::input::data::Data;
 use crate::input::goals::misses_together;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{self, Apart, Run, Shares, missed, unusual_values};
+use crate::input::run::{self, Run, Shares, StartSkew, missed, unusual_values};
 use crate::input::timeline::Timeline;
 use crate::lists::{distinct, grouped_by};
 
@@ -39,7 +39,7 @@ pub(crate) fn merge(data: &mut Data) {
     for runs in grouped_by(runs.into_iter().enumerate(), same_run) {
         let runs = runs.into_iter().map(|(_, run)| run);
         let (alone, shares): (Vec<Run>, Vec<Run>) =
-            runs.partition(|run| run.any().shard.is_whole());
+            runs.partition(|run| run.config().shard.is_whole());
         let mut alone = alone.into_iter();
         data.runs.extend(alone.next());
         copies.extend(alone);
@@ -64,14 +64,17 @@ pub(crate) fn merge(data: &mut Data) {
 type ShareKey = (String, String, String, u32, u64);
 
 fn key(nonce: &str, run: &Run) -> ShareKey {
-    let row = run.any();
+    let row = run.config();
     let (id, hash) = (row.run_id.clone(), row.config_hash.clone());
     (nonce.to_owned(), id, hash, row.trial, row.seed)
 }
 
 /// Tells runs apart by their rows alone. The start takes the place of the nonce.
 fn fingerprint(run: &Run) -> (ShareKey, String, u64) {
-    let (row, attempts) = (run.any(), run::sum(run.rows.iter().map(|it| it.attempts)));
+    let (row, attempts) = (
+        run.config(),
+        run::sum(run.rows.iter().map(|it| it.attempts)),
+    );
     (
         key(&row.started_at, run),
         row.shard.as_str().to_owned(),
@@ -91,7 +94,7 @@ fn add_problem(data: &mut Data, run: &Run, reason: String) {
 
 /// Merges at least one share into one run. Unusable shares become problems.
 fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
-    let share = |run: &Run| run.any().shard.share();
+    let share = |run: &Run| run.config().shard.share();
     // The number of generators that most shares name. Of equal candidates, the first one counts.
     let divisions = || shares.iter().filter_map(share).map(|share| share.of);
     let count = |of: &u32| divisions().filter(|other| other == of).count();
@@ -101,7 +104,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let mut wrong = Vec::new();
     let mut unused = Vec::new();
     for run in shares {
-        let shard = run.any().shard.as_str();
+        let shard = run.config().shard.as_str();
         let reason = match share(&run) {
             Some(share) if share.of != of => format!("shard {shard} has a different shard count"),
             Some(share) if found.contains_key(&(share.nth + 1)) => {
@@ -138,7 +141,7 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let names = names.collect();
     let runs: Vec<Run> = found.into_values().collect();
     let (window_s, apart) = window(&runs);
-    let lengths = || runs.iter().map(|run| run.any().duration_s);
+    let lengths = || runs.iter().map(|run| run.config().duration_s);
     let shortest = lengths().fold(f64::INFINITY, f64::min);
     let longest = lengths().fold(0.0, f64::max);
     let shares = Shares {
@@ -161,7 +164,7 @@ fn judge_goals(run: &mut Run, workload: &Workload) {
     let slo = match misses_together(workload, &[&*run]).filter(|_| run.valid()) {
         Some(misses) if misses.is_empty() => SloResult::Met.into(),
         Some(misses) => SloResult::missed(&misses),
-        None if has_rate && run.any().slo == SloResult::Met => SloResult::NotJudged.into(),
+        None if has_rate && run.config().slo == SloResult::Met => SloResult::NotJudged.into(),
         None => return,
     };
     for row in &mut run.rows {
@@ -196,10 +199,10 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
         .into_iter()
         .filter_map(|op| {
             let rows: Vec<&RunRow> = runs.iter().filter_map(|run| run.row(op)).collect();
-            let mut line = run.any().clone();
+            let mut line = run.config().clone();
             *line = merged_row(&rows, &run, window_s)?;
             for other in &runs[1..] {
-                line.measures.add_shard(&other.any().measures);
+                line.measures.add_shard(&other.config().measures);
             }
             Some(line)
         })
@@ -221,14 +224,17 @@ fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
 /// The time is that from the first start to the last end, by the cluster's clock. Without the offsets of their clocks,
 /// the generators' own clocks count. If the time is then much longer than the longest share, the clocks probably differ,
 /// and the time is that of the longest share.
-fn window(runs: &[Run]) -> (f64, Option<Apart>) {
-    let durations = runs.iter().map(|run| run.any().duration_s);
+fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
+    let durations = runs.iter().map(|run| run.config().duration_s);
     let longest = durations.clone().fold(0.0, f64::max);
     let starts: Option<Vec<_>> = runs.iter().map(|run| run.start).collect();
     let Some(starts) = starts else {
         return (longest, None);
     };
-    let offsets: Option<Vec<f64>> = runs.iter().map(|run| run.any().clock_offset_ms).collect();
+    let offsets: Option<Vec<f64>> = runs
+        .iter()
+        .map(|run| run.config().clock_offset_ms)
+        .collect();
     let offset_s = |at: usize| offsets.as_ref().map_or(0.0, |all| all[at] / 1e3);
     let starts = starts.iter().enumerate();
     let starts = starts.map(|(at, start)| start.as_secs_f64() - offset_s(at));
@@ -239,7 +245,7 @@ fn window(runs: &[Run]) -> (f64, Option<Apart>) {
     if whole <= longest * APART {
         return (whole, None);
     }
-    let apart = Apart {
+    let apart = StartSkew {
         seconds: begun_s.fold(0.0, f64::max),
         is_certain: offsets.is_some(),
     };

@@ -58,52 +58,54 @@ impl Stress {
         };
         match self.verdict.as_ref().is_some_and(broken) {
             true => StressAnswer::Violated,
-            false if self.doubts().is_empty() => StressAnswer::Consistent,
+            false if self.inconclusive_reasons().is_empty() => StressAnswer::Consistent,
             false => StressAnswer::Inconclusive,
         }
     }
 
     /// Lists why the run did not test everything that it should.
-    pub(crate) fn doubts(&self) -> Vec<String> {
+    pub(crate) fn inconclusive_reasons(&self) -> Vec<String> {
         let Some(verdict) = &self.verdict else {
             return vec!["it has no readable verdict".to_owned()];
         };
         let check = &verdict.check;
         let interrupted = verdict.judgement == Judgement::Interrupted;
-        let mut doubts = Vec::new();
+        let mut inconclusive_reasons = Vec::new();
         if interrupted {
-            doubts.push("it was interrupted".to_owned());
+            inconclusive_reasons.push("it was interrupted".to_owned());
         }
         match verdict.deaths.len() {
             0 => {}
-            1 => doubts.push("a replica crashed unexpectedly".to_owned()),
-            n => doubts.push(format!("replicas crashed unexpectedly {n} times")),
+            1 => inconclusive_reasons.push("a replica crashed unexpectedly".to_owned()),
+            n => inconclusive_reasons.push(format!("replicas crashed unexpectedly {n} times")),
         }
         let failures = verdict.failures.iter();
-        doubts.extend(failures.map(|failure| failure.lines().next().unwrap_or("").to_owned()));
+        inconclusive_reasons
+            .extend(failures.map(|failure| failure.lines().next().unwrap_or("").to_owned()));
         if verdict.heal_ms.is_none() && !interrupted {
-            doubts.push("no recovery was observed after the faults".to_owned());
+            inconclusive_reasons.push("no recovery was observed after the faults".to_owned());
         }
         if verdict.faults.is_empty() {
-            doubts.push("no fault was requested".to_owned());
+            inconclusive_reasons.push("no fault was requested".to_owned());
         }
         let never = Vec::from_iter(missing(&verdict.faults).into_iter().map(FaultKind::name));
         if !never.is_empty() {
             let never = never.join(", ");
-            doubts.push(format!("requested faults with no observed effect: {never}"));
+            inconclusive_reasons.push(format!("requested faults with no observed effect: {never}"));
         }
         if check.acknowledged == 0 {
-            doubts.push("no message was acknowledged, so none could be lost".to_owned());
+            inconclusive_reasons
+                .push("no message was acknowledged, so none could be lost".to_owned());
         }
         let judged_doubtful = matches!(
             verdict.judgement,
             Judgement::Failed | Judgement::Inconclusive
         );
-        if doubts.is_empty() && judged_doubtful {
+        if inconclusive_reasons.is_empty() && judged_doubtful {
             let reason = verdict.reasons.first().map(String::as_str);
-            doubts.push(reason.unwrap_or("its verdict does not say why").to_owned());
+            inconclusive_reasons.push(reason.unwrap_or("its verdict does not say why").to_owned());
         }
-        doubts
+        inconclusive_reasons
     }
 
     /// The number of checked operations with any outcome.

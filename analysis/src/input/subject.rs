@@ -12,14 +12,14 @@ use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::situations::{Situation, Standing};
 use crate::input::stress::{Stress, StressAnswer};
-use crate::input::system::{Subject, has_system_file, is_baseline};
+use crate::input::system::{Subject, has_system_file, is_null_system};
 use crate::lists::distinct;
 
 impl Data {
     /// Returns the directory and the name of each tested system, without the baseline.
     fn systems(&self) -> Vec<(usize, &str)> {
-        let runs = self.runs.iter().filter(|run| !is_baseline(run.any()));
-        let runs = runs.map(|run| (run.source, run.any().system.as_str()));
+        let runs = self.runs.iter().filter(|run| !is_null_system(run.config()));
+        let runs = runs.map(|run| (run.source, run.config().system.as_str()));
         let stress = self.stress.iter().map(|it| (it.source, it.system()));
         let situations = self.situations.iter().map(|it| (it.source, &*it.system));
         let all = runs.chain(stress).chain(situations);
@@ -28,7 +28,7 @@ impl Data {
 
     /// Returns a system as a subject.
     fn classified(&self, name: &str) -> Subject {
-        let mut rows = self.runs.iter().map(Run::any);
+        let mut rows = self.runs.iter().map(Run::config);
         let row = rows.find(|row| row.system.as_str() == name);
         match OrOther::<System>::from(name).known() {
             Some(System::Telegraft) => Subject::Telegraft,
@@ -78,9 +78,9 @@ impl Data {
         let mut own = self.clone();
         (own.subject, own.of_program) = (subject.clone(), None);
         // The baseline is Telegraft's server, so it is not a ceiling of another system.
-        let is_ceiling = |run: &Run| is_baseline(run.any()) && *subject == Subject::Telegraft;
+        let is_ceiling = |run: &Run| is_null_system(run.config()) && *subject == Subject::Telegraft;
         own.runs
-            .retain(|run| run.any().system.as_str() == name || is_ceiling(run));
+            .retain(|run| run.config().system.as_str() == name || is_ceiling(run));
         own.failed_audits.retain(|row| row.system.as_str() == name);
         for source in &mut own.sources {
             source.failed.retain(|row| row.system == name);
@@ -108,14 +108,14 @@ impl Data {
     fn drop_repetitions(&mut self) {
         let (mut known, mut new) = (Vec::new(), HashSet::new());
         for run in &self.runs {
-            let row = run.any();
+            let row = run.config();
             let experiment = (&row.workload, Setting::ALL.map(|it| it.of(row)));
             if !known.contains(&experiment) {
                 known.push(experiment);
                 new.insert((run.source, row.workload.clone()));
             }
         }
-        let is_new = |run: &Run| new.contains(&(run.source, run.any().workload.clone()));
+        let is_new = |run: &Run| new.contains(&(run.source, run.config().workload.clone()));
         let is_violated = |it: &Stress| it.answer() == StressAnswer::Violated;
         let is_kept = |it: &&Stress| is_violated(it) || self.run_of(it).is_none_or(is_new);
         self.stress = self.stress.iter().filter(is_kept).cloned().collect();

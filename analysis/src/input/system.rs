@@ -28,7 +28,7 @@ impl Subject {
 }
 
 /// Whether the system stores nothing. It measures the machine, HTTP and the load generator.
-pub(crate) fn is_baseline(row: &RunRow) -> bool {
+pub(crate) fn is_null_system(row: &RunRow) -> bool {
     !row.promises().has(Promise::Stores)
 }
 
@@ -57,7 +57,7 @@ pub(crate) fn asked_for_same_reads(one: &RunRow, other: &RunRow) -> bool {
         got.has_only_local_reads()
             || (asked.consistency == ReadConsistency::Lease
                 && got.consistency == ReadConsistency::Linearizable
-                && !is_baseline(got)
+                && !is_null_system(got)
                 && !got.promises().has(Promise::Lease))
     };
     one.consistency == other.consistency || replaces(one, other) || replaces(other, one)

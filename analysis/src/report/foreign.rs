@@ -9,7 +9,7 @@ use telegraft_formats::run_table::Choices;
 use super::document::{Block, Document, Text};
 use super::output::summary::styled_blocks;
 use super::output::{files, markdown};
-use super::{parts, user_table};
+use super::{microbench, user_table};
 use crate::input::criterion;
 use crate::input::locate::{has_results, is_user_table, unreadable};
 use crate::{AnalysisError, io_failure};
@@ -47,7 +47,10 @@ impl ForeignReport {
         baseline: Option<&str>,
     ) -> Result<ForeignReport, AnalysisError> {
         let benchmarks = criterion::read(path, baseline)?;
-        ForeignReport::new(&[path.to_owned()], parts::compose(&benchmarks, baseline))
+        ForeignReport::new(
+            &[path.to_owned()],
+            microbench::compose(&benchmarks, baseline),
+        )
     }
 
     fn new(

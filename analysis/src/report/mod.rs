@@ -9,15 +9,15 @@
 //! | `wording/` | the words, cells and colours that the sections share |
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
-//! | `user_table/`, `parts/`, `foreign.rs` | the reports of a user's table and of criterion's directory |
+//! | `user_table/`, `microbench/`, `foreign.rs` | the reports of a user's table and of criterion's directory |
 //! | `query/` | `telegraft table` and `telegraft plot`; `user_table/` implements its `Dataset` |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 pub(crate) mod document;
 mod foreign;
+pub(crate) mod microbench;
 pub(crate) mod output;
 mod paper;
-pub(crate) mod parts;
 #[doc(hidden)]
 pub mod query;
 pub(crate) mod sections;

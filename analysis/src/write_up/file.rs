@@ -152,7 +152,7 @@ impl Results {
         let document = match paths {
             [only] if is_criterion(only) => {
                 let benchmarks = criterion::read(only, None).map_err(AnalysisError::from)?;
-                report::parts::compose(&benchmarks, None).0
+                report::microbench::compose(&benchmarks, None).0
             }
             _ => {
                 let data = Data::read(paths)?.with_percentiles(percentiles);

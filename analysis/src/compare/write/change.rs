@@ -7,7 +7,7 @@ use crate::number::{TIMES, all_digits, change_in_words, percent_off, times};
 use crate::stats::{Interval, Verdict};
 
 /// The result of a row whose interval allows both no difference and a large one.
-pub(super) const UNSETTLED: &str = "inconclusive";
+pub(super) const INCONCLUSIVE: &str = "inconclusive";
 
 /// Returns the result of a row, for example `12 % slower (6 to 18 %)`. `letters` are those of its
 /// sides.
@@ -27,7 +27,7 @@ pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
         Change::Negligible(_) => {
             format!("same within {} %", all_digits((found.noise * 100.0).ceil()))
         }
-        Change::Inconclusive(range) => format!("{UNSETTLED} ({})", range.as_changes()),
+        Change::Inconclusive(range) => format!("{INCONCLUSIVE} ({})", range.as_changes()),
         Change::Small(range) => format!("{} ({})", found.verdict(), range.as_changes()),
         Change::Untested | Change::Significant(_) => change(row),
     }

@@ -12,7 +12,7 @@ use crate::input::op::is_apart;
 use crate::lists::text_if;
 use crate::number::{Number, all_digits, signed_percent};
 use crate::report::document::Cell;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 use crate::stats::{CONFIDENCE, confidence};
 
 /// One measure of one operation on all sides, of which a trend has more than two.
@@ -184,7 +184,7 @@ impl Comparison {
             format!(" ({low} to {high} % of the trials)")
         });
         let place = name(&pair.workload, &pair.system);
-        let of_a = counted(of_a, "trial");
+        let of_a = pluralize(of_a, "trial");
         format!("{place}: {in_a} of {of_a} stalled in {a}, and {in_b} of {of_b} in {b}{range}")
     }
 }

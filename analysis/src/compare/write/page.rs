@@ -132,9 +132,9 @@ impl Comparison {
         let found = line.change.and_then(|row| row.difference);
         let letters = self.all_letters();
         let verdict = |row: &MetricRow| {
-            let is_unsettled = row.difference.is_some_and(|it| it.is_unsettled());
+            let is_inconclusive = row.difference.is_some_and(|it| it.is_inconclusive());
             row.why(self.letters)
-                .or(is_unsettled.then(|| super::change::UNSETTLED.to_owned()))
+                .or(is_inconclusive.then(|| super::change::INCONCLUSIVE.to_owned()))
                 .or(row.verdict().map(|it| it.to_string()))
         };
         let steps = line.steps.iter().map(|it| {

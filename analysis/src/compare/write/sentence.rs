@@ -4,7 +4,7 @@ use telegraft_formats::results::{ELECTION, FIRST_WRITE};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{SEEN, counted};
 
-use super::change::{UNSETTLED, ranges};
+use super::change::{INCONCLUSIVE, ranges};
 use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
@@ -79,9 +79,9 @@ impl Comparison {
             (None, Some(failing)) => {
                 format!("Only {}{}", self.one_side_fails(failing), self.step_text())
             }
-            (None, None) if self.stalls.iter().any(|it| it.difference.is_seen()) => {
+            (None, None) if self.stalls.iter().any(|it| it.difference.is_significant()) => {
                 let range = range(groups.iter());
-                let start = if is_unsettled(groups.iter()) {
+                let start = if is_inconclusive(groups.iter()) {
                     "The stall frequency differs, and the rest is inconclusive"
                 } else {
                     "Only the stall frequency differs significantly"
@@ -115,7 +115,7 @@ impl Comparison {
             None => others.filter(|g| g.state() == State::Unknown).collect(),
         };
         text += &self.others(&others);
-        if let Some(stalls) = self.stalls.iter().find(|it| it.difference.is_seen()) {
+        if let Some(stalls) = self.stalls.iter().find(|it| it.difference.is_significant()) {
             text += &format!("; {}", self.stalls_finding(stalls));
         }
         let names_product = first.is_some_and(|row| row.subject == Subject::Product);
@@ -243,7 +243,7 @@ impl Comparison {
             (Compared::Setting(_), _) => format!("{} and the other values", self.baseline),
             (_, [a, b]) => format!("{a} and {b}"),
         };
-        if is_unsettled(groups.iter()) {
+        if is_inconclusive(groups.iter()) {
             format!("The comparison of {sides} is inconclusive")
         } else {
             format!("No significant difference between {sides}")
@@ -375,8 +375,8 @@ impl Comparison {
             if count == 0 {
                 continue;
             }
-            let is_open = state == State::NoDifferenceSeen && is_unsettled(groups.clone());
-            let how = if is_open { UNSETTLED } else { how };
+            let is_open = state == State::NoDifferenceSeen && is_inconclusive(groups.clone());
+            let how = if is_open { INCONCLUSIVE } else { how };
             let mut part = match parts[..] {
                 [] => format!("{how} in {}", counted(count, &format!("other {noun}"))),
                 _ => format!("{how} in {count}"),
@@ -398,8 +398,8 @@ impl Comparison {
         let place = self.place(row);
         let name = self.name(row).unwrap_or_else(|| row.workload.clone());
         match group.state() {
-            State::NoDifferenceSeen if is_unsettled([group].into_iter()) => {
-                format!("{name} is {UNSETTLED}{}", range([group].into_iter()))
+            State::NoDifferenceSeen if is_inconclusive([group].into_iter()) => {
+                format!("{name} is {INCONCLUSIVE}{}", range([group].into_iter()))
             }
             State::NoDifferenceSeen => {
                 format!(
@@ -475,9 +475,9 @@ fn main_rows<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> Vec
 }
 
 /// Whether a row that sums up these configurations has too wide an interval to say that they do not differ.
-fn is_unsettled<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> bool {
+fn is_inconclusive<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> bool {
     let mut rows = main_rows(groups).into_iter();
-    rows.any(|row| row.difference.is_some_and(|it| it.is_unsettled()))
+    rows.any(|row| row.difference.is_some_and(|it| it.is_inconclusive()))
 }
 
 /// Returns the largest factor, in either direction, that the interval of a row allows.

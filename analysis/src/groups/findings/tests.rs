@@ -109,14 +109,15 @@ fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
 
 impl Experiment {
     fn cell(&self, group: &Group<'_>) -> (Levels, f64) {
-        self.cells[usize::try_from(group.any().seed).unwrap()]
+        self.cells[usize::try_from(group.config().seed).unwrap()]
     }
 
     /// Returns the true ratio of two valid cells that differ in no other setting than the `nth`.
     fn ratio(&self, from: &Group<'_>, to: &Group<'_>, nth: usize) -> Option<f64> {
         let [(one, before), (other, after)] = [from, to].map(|group| self.cell(group));
         let is_alike = (0..3).all(|at| at == nth || one[at] == other[at]);
-        (is_alike && !from.counted.is_empty() && !to.counted.is_empty()).then_some(after / before)
+        (is_alike && !from.valid_runs.is_empty() && !to.valid_runs.is_empty())
+            .then_some(after / before)
     }
 }
 
@@ -165,7 +166,7 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
             assert_eq!(found.metric, experiment.metric, "{case}");
             assert!(effect.largest.distance(1.0) > largest / 1.1, "{case}");
             assert_eq!(
-                [found.is_tested(), found.is_seen()],
+                [found.is_tested(), found.is_significant()],
                 [is_tested; 2],
                 "{case}"
             );
@@ -213,7 +214,7 @@ fn false_alarms(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
 fn about_one_in_20_settings_without_an_effect_is_significant() {
     let share = false_alarms(Truth::NoEffect, |effect| {
         let mut steps = effect.parallel.iter().chain(&effect.rest);
-        steps.any(|step| step.difference.is_seen())
+        steps.any(|step| step.difference.is_significant())
     });
     assert!(share < 0.06, "{share}");
 }

@@ -292,7 +292,7 @@ impl Decoded {
 
     /// Reads a run's own log. Only a run without one gets its `packed` histograms.
     fn read(dir: &ResultDir, run: &Run, packed: Option<&Decoded>) -> Decoded {
-        let run_id = &run.any().run_id;
+        let run_id = &run.config().run_id;
         let file = format!("latency/{run_id}.total.hlog");
         if let Some(mut decoded) = packed.filter(|_| !exists(dir.path(), &file)).cloned() {
             decoded.check(PACKED, run);

@@ -27,7 +27,7 @@ const MAX_FILES: usize = 10_000;
 pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
     let names = names(data, path);
     let stressed = data.runs.iter().filter(|run| run.is_stress());
-    let mut ids = distinct(stressed.map(|run| run.any().run_id.clone()));
+    let mut ids = distinct(stressed.map(|run| run.config().run_id.clone()));
     for id in names.iter().filter_map(|name| name.strip_suffix(".json")) {
         if !ids.iter().any(|known| known == id) {
             ids.push(id.to_owned());

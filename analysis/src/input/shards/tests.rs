@@ -245,7 +245,7 @@ fn shares_are_placed_by_the_clusters_clock() {
         }))
     };
     let apart = |is_certain| {
-        Some(Apart {
+        Some(StartSkew {
             seconds: 5.0,
             is_certain,
         })

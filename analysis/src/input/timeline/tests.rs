@@ -135,7 +135,7 @@ fn a_directory_is_read_into_seconds_and_sums() {
     let root = tempfile::tempdir().expect("there is room");
     let path = root.path().join("results");
     let dir = ResultDir::create_at(&path).expect("it is empty");
-    let first = [(**run("", &[1_000], 0).any()).clone()];
+    let first = [(**run("", &[1_000], 0).config()).clone()];
     let other = |run_id: &str| run_id.replace("t1", "t2");
     let mut second_trial = first.clone();
     second_trial[0].run_id = other(&first[0].run_id);

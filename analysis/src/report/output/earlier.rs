@@ -52,7 +52,7 @@ fn reported(out: &Path) -> Vec<String> {
     if !own_files::is_table(&path) {
         return Vec::new();
     }
-    let Ok(mut reader) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {
+    let Ok(mut audience) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {
         return Vec::new();
     };
     // The first two columns are the run and its verdict.
@@ -61,5 +61,5 @@ fn reported(out: &Path) -> Vec<String> {
         let run = run.trim_start_matches(MARK).trim_start();
         (!verdict.contains(INCOMPLETE)).then(|| run.to_owned())
     };
-    reader.records().flatten().filter_map(of_row).collect()
+    audience.records().flatten().filter_map(of_row).collect()
 }

@@ -21,7 +21,7 @@ use crate::report::wording::context::Context;
 const SCHEMA_VERSION: u32 = 1;
 
 #[derive(Debug, Serialize)]
-struct Everything<'a> {
+struct ReportJson<'a> {
     schema_version: u32,
     title: &'a str,
     directories: Vec<DirectoryJson<'a>>,
@@ -121,7 +121,7 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
         (!sentences.is_empty()).then(|| (section.anchor.to_owned(), sentences))
     });
-    let all = Everything {
+    let all = ReportJson {
         schema_version: SCHEMA_VERSION,
         title: &document.title,
         directories: sources.collect(),
@@ -206,7 +206,7 @@ fn row_json<T: Serialize>(row: &T) -> Value {
 }
 
 fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
-    let row = group.any();
+    let row = group.config();
     let operation = |op: &'a Op| OperationJson {
         op: op.as_str(),
         latencies: group.latencies(op, "").map(|found| found.operations()),

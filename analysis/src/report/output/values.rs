@@ -106,7 +106,7 @@ fn define_rows(
 /// Returns the beginning of the names of a configuration's macros. `change` is the id of a change to it, or empty.
 fn stem(group: &Group<'_>, change: &str) -> String {
     // Macros have never had these two words of the id.
-    let (row, label) = (group.any(), group.label.replace(" as needed", ""));
+    let (row, label) = (group.config(), group.label.replace(" as needed", ""));
     let words = format!("{} {label} {change}", row.workload).replace(',', "");
     cluster_name(row.system.as_str(), row.replicas) + &letters(&words)
 }

@@ -4,13 +4,14 @@ use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
 
 use super::latency::{loads, sentence};
-use super::replicas::unseen_steps;
+use super::replicas::insignificant_steps;
 use super::speed::{clients, usual};
 use super::workloads::mostly;
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
+use crate::input::run::P99;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, percent_off, sig3, signed_percent};
 use crate::report::sections::results::speed::share_of_ceiling;
@@ -160,7 +161,7 @@ fn throughput_change(found: Difference) -> String {
 /// Says where, under which load and by how much a change moves the throughput of `group`.
 fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Difference) -> String {
     let effect = throughput_change(found);
-    let place = match group.any() {
+    let place = match group.config() {
         row if row.cpus().is_some() => {
             format!("With {} and", phrases::setting(Setting::Cpus, row))
         }
@@ -236,11 +237,12 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
         "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
         phrases::mix(context, group)
     );
-    let is_alone = |it: &&Group<'_>| it.any().replicas == 1 && same_but_replicas(it, group);
+    let is_alone = |it: &&Group<'_>| it.config().replicas == 1 && same_but_replicas(it, group);
     let alone = context.groups.iter().find(is_alone);
     let alone = alone.and_then(|it| share_of_ceiling(it, main_op(it), context));
-    let alone = alone
-        .filter(|it| it.is_seen() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0);
+    let alone = alone.filter(|it| {
+        it.is_significant() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0
+    });
     let parts = alone.map(|it| {
         let shared = " and from CPU contention with the followers";
         let shared = text_if(sharing::competed(group), shared);
@@ -268,7 +270,7 @@ fn other_losses<'c, 'a>(
         let found = share_of_ceiling(it, main_op(it), context)?;
         let (mix, transport) = (phrases::mix(context, it), phrases::over_transport(it));
         let percent = percent_off(found.ratio.value);
-        (found.is_seen() && found.ratio.value < 1.0)
+        (found.is_significant() && found.ratio.value < 1.0)
             .then(|| format!("{percent} % with {mix} {transport}"))
     };
     let sentence = match &Vec::from_iter(others.iter().filter_map(loss))[..] {
@@ -286,7 +288,7 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
         run if site::is_local(run) => "Over loopback",
         _ => "In this set-up",
     };
-    let notice = match cells::response(group, main_op(group), 990) {
+    let notice = match cells::response(group, main_op(group), P99) {
         LatencyUs::Known(us) if ms(us) <= IMMEDIATE_MS => "hardly notice the latency",
         LatencyUs::None => return None,
         _ => "notice the tail latency",
@@ -316,7 +318,7 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
 fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
     let ms = failover::outage_ms(group)?.value;
-    let is_long = failover::election_ms(group.any()).map(|[_, most]| ms > most.value * MUCH);
+    let is_long = failover::election_ms(group.config()).map(|[_, most]| ms > most.value * MUCH);
     let effect = match is_long {
         _ if failover::unended(group) > 0 => "did not always resume before the trial ended",
         _ if !failover::is_outage(group) => "continue without an outage",
@@ -346,7 +348,7 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 fn more_replicas(sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
     let (small, large) = (sizes.first()?, sizes.last()?);
     let found = difference(large, small, main_op(large), Metric::OkPerS)?;
-    let [from, to] = [small, large].map(|it| it.any().replicas);
+    let [from, to] = [small, large].map(|it| it.config().replicas);
     Some((format!("going from {from} to {to} replicas"), found))
 }
 
@@ -356,9 +358,10 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         return None;
     };
     let (change, found) = more_replicas(&[small, large])?;
-    let more = large.any().replicas;
+    let more = large.config().replicas;
     // With a slow network, the loss is mostly the round trip.
-    let is_work = found.is_seen() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
+    let is_work =
+        found.is_significant() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
     let why = match [small, large].map(sharing::leader_us) {
         _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
@@ -374,7 +377,7 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),
         why,
-        unseen_steps(context),
+        insignificant_steps(context),
         replicas::on_sharing(context),
         spare,
     ];

@@ -4,6 +4,7 @@ use telegraft_formats::settings::Setting;
 
 use super::workloads::chat_first;
 use crate::groups::group::Group;
+use crate::input::run::{P50, P90, P99};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::results::floor;
 use crate::report::sections::results::latency::{generator_delay, of_load};
@@ -24,7 +25,7 @@ const COLUMNS: [Column; 5] = [
 /// Returns the usual open loops without faults, or else the first usual configuration. The first is most like a chat.
 pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut usual = context.usual_groups();
-    usual.retain(|it| !it.counted.is_empty());
+    usual.retain(|it| !it.valid_runs.is_empty());
     let mut usual = of_first_directory(usual, |it| it.directory());
     let is_calm = |it: &&Group<'_>| it.is_open() && !it.has_faults();
     if usual.iter().any(is_calm) {
@@ -37,7 +38,7 @@ pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Gives the response times of a load.
 pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let mut label = vec![group.any().workload.clone(), mix(context, group)];
+    let mut label = vec![group.config().workload.clone(), mix(context, group)];
     label.dedup();
     of_load(context, group, &label.join(", "))
 }
@@ -47,7 +48,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
     groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);
-    let shown = context.data.percentiles_or(&[500, 900, 990]);
+    let shown = context.data.percentiles_or(&[P50, P90, P99]);
     let mut columns = COLUMNS.to_vec();
     columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
     let mut table = context.table(TableId::Latency, CAPTION, &groups, &columns);
@@ -56,10 +57,10 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         for op in group.operations() {
             let pooled = group.latencies(op, "");
             let mut row = vec![
-                Cell::text(&group.any().workload),
+                Cell::text(&group.config().workload),
                 Cell::text(op),
-                Cell::text(group.any().replicas.to_string()),
-                Cell::text(Setting::Rtt.amount(group.any())),
+                Cell::text(group.config().replicas.to_string()),
+                Cell::text(Setting::Rtt.amount(group.config())),
                 Cell::number(group.ok_per_s(op)),
             ];
             row.extend(shown.iter().map(|at| cells::pooled(pooled.as_deref(), *at)));

@@ -3,7 +3,7 @@
 mod abstract_text;
 mod conclusions;
 mod latency;
-mod parts;
+mod microbench;
 mod questions;
 mod replicas;
 mod speed;
@@ -26,12 +26,12 @@ use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::summary::Summary;
 use crate::report::sections::{threats, warnings};
+use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::numbered;
 use crate::report::wording::context::Context;
-use crate::report::wording::reader::Reader;
 use crate::{AnalysisError, io_failure};
 use conclusions::Conclusion;
-use questions::Part;
+use questions::PaperSection;
 
 const MAIN: &str = include_str!("main.tex");
 
@@ -72,7 +72,7 @@ pub fn write_paper_with(
     percentiles: &[Percentile],
     out: &Path,
 ) -> Result<Paper, AnalysisError> {
-    let (criterion, paths) = parts::split_off(paths)?;
+    let (criterion, paths) = microbench::split_off(paths)?;
     let read = Data::read(&paths)?.with_percentiles(percentiles);
     read.readable()?;
     let mut data = read.of_system(&read.subject);
@@ -118,9 +118,9 @@ pub fn write_paper_with(
     ];
     let mut files = Vec::new();
     if let Some(directory) = criterion {
-        files = parts::files(directory)?;
-        texts[0].1 += &define(parts::SWITCH, "");
-        others.push(parts::advice(&out.join("main.tex")));
+        files = microbench::files(directory)?;
+        texts[0].1 += &define(microbench::SWITCH, "");
+        others.push(microbench::advice(&out.join("main.tex")));
     } else {
         // The figures of an earlier call must not stay in the paper.
         texts.push(("parts".to_owned(), String::new()));
@@ -234,7 +234,7 @@ fn lessons(conclusions: &[Conclusion]) -> String {
 
 /// Returns the threats to validity, and then the warnings without their references to a report.
 fn limits(context: &Context<'_>) -> String {
-    let warnings = warnings::sentences(context, Reader::Examiner);
+    let warnings = warnings::sentences(context, Audience::Examiner);
     list(&threats::threats(context)) + &paragraph(&Text::plain(warnings.join(" ")))
 }
 
@@ -335,7 +335,7 @@ fn method(
     paragraphs.concat() + &paragraph(&Text::plain(origin(context.data) + &versions))
 }
 
-fn answer(part: &Part, data: &Data) -> String {
+fn answer(part: &PaperSection, data: &Data) -> String {
     let advised = |lack: &str| match part.command(&data.subject) {
         Some(_) if data.has_failed_runs() => paragraph(&Text::parse(&format!(
             "{lack} The experiment was either not planned, or is among the failed runs (see the threats to validity)."
@@ -380,7 +380,7 @@ fn answer(part: &Part, data: &Data) -> String {
 }
 
 /// Returns the figures of a part, with the names of their files and labels.
-fn figures(part: &Part) -> impl Iterator<Item = (String, &Figure)> {
+fn figures(part: &PaperSection) -> impl Iterator<Item = (String, &Figure)> {
     let figures = part.figures.iter().enumerate();
     figures.map(|(nth, figure)| (numbered(part.name, nth), figure))
 }

@@ -13,8 +13,8 @@ use crate::report::sections::results::{
 };
 use crate::report::sections::summary::{self, Fact, Label, Summary};
 use crate::report::sections::{own_program, sweep_figures, workload_figure};
+use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
-use crate::report::wording::reader::Reader;
 use crate::report::wording::{caveats, english, phrases, site};
 
 const NO_STRESS: &str =
@@ -25,9 +25,9 @@ const ONE_ORDER: &str =
 
 const NO_CONDITIONS: &str = "These results include no run with a slower network or disk.";
 
-/// What the paper says on a question.
+/// The paper's section on one research question.
 #[derive(Default)]
-pub(super) struct Part {
+pub(super) struct PaperSection {
     /// The beginning of the names of its files.
     pub(super) name: &'static str,
     /// The paragraphs of the answer; none if the results have no answer.
@@ -42,7 +42,7 @@ pub(super) struct Part {
     pub(super) switch: Option<&'static str>,
 }
 
-impl Part {
+impl PaperSection {
     /// Returns the command that measures the answer. None measures the actors of another system than Telegraft.
     pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
         match subject {
@@ -61,7 +61,7 @@ pub(super) fn parts(
     document: &Document,
     all: &Context<'_>,
     versions: Option<&Versions<'_, '_>>,
-) -> [Part; 9] {
+) -> [PaperSection; 9] {
     let mut parts = [
         on_actors(context, document),
         on_consistency(context, summary, document),
@@ -104,7 +104,7 @@ fn table(document: &Document, id: TableId) -> Option<Table> {
     document.table(id).map(Table::brief)
 }
 
-fn on_actors(context: &Context<'_>, document: &Document) -> Part {
+fn on_actors(context: &Context<'_>, document: &Document) -> PaperSection {
     let (mut answer, details) = match actors::evidence(context) {
         none if none.is_empty() => (
             paragraph(actors::answer(context)),
@@ -115,17 +115,17 @@ fn on_actors(context: &Context<'_>, document: &Document) -> Part {
     if !answer.is_empty() || !details.is_empty() {
         answer.extend(overload(context));
     }
-    Part {
+    PaperSection {
         name: "actors",
         tables: present([answer.first().map(|_| actors::paper_table(context))]),
         figures: present([figure(document, "actors")]),
         answer,
         details,
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document) -> Part {
+fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let runs = &context.data.stress;
     let outage = stress::longest_outage(runs)
         .map(|time| format!("Writes were unavailable for up to {time}."));
@@ -154,18 +154,18 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let is_open = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
     let gaps = paragraph(stress::gaps_in_sentences(context));
-    Part {
+    PaperSection {
         name: "consistency",
         answer: [verdict, joined(evidence), joined(further), gaps].concat(),
         lack: is_open.then_some(NO_STRESS),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
         tables: present([situations, stressed.or(lags)]),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Part {
+fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let (mut overview, in_overview) = match table(document, TableId::Transports) {
         Some(table) => (Some(table), transports::with_ceilings(context)),
         None => {
@@ -193,7 +193,7 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
         .find(|varied| varied.is_further() && context.is_sweep());
     let plot = |metric| figure(document, &format!("{metric}-{}", swept?.setting.name()));
     let by_clients = present([speed::by_clients(context)]);
-    Part {
+    PaperSection {
         name: "speed",
         details: effects.into_iter().flatten().map(Text::plain).collect(),
         answer: [rates, by_clients, further].map(paragraph).concat(),
@@ -206,52 +206,52 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
             context,
             present([throughput, overview, table(document, TableId::Sweep)]),
         ),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_latency(context: &Context<'_>, document: &Document, all: &Context<'_>) -> Part {
+fn on_latency(context: &Context<'_>, document: &Document, all: &Context<'_>) -> PaperSection {
     let loads = latency::loads(context);
     let sentence = |group: &&Group<'_>| latency::sentence(context, group);
     let mut times: Vec<String> = loads.iter().filter_map(sentence).collect();
     times.extend(present([
-        own_program::delayed_ack(all, Reader::Examiner),
+        own_program::delayed_ack(all, Audience::Examiner),
         results::latency::waits(context),
         results::latency::deliveries(context),
         results::growth::answer(context),
     ]));
     let hints = own_program::hints(context);
     let delays = present([floor::answer(context), failover::answer(context)]);
-    let workload = loads.first().map_or("", |group| &group.any().workload);
+    let workload = loads.first().map_or("", |group| &group.config().workload);
     let plot = figure(document, "floor").or(figure(document, &format!("percentiles-{workload}")));
     let floors = Some(floor::short_table(context)).filter(|table| !table.is_empty());
     let intervals = table(document, TableId::LatencyTypical)
         .filter(|_| floor::by_round_trip(context).is_empty());
     let is_slowed = |group: &Group<'_>| !group.has_elections() && site::is_simulated(group.runs[0]);
     let outages = table(document, TableId::Failover);
-    Part {
+    PaperSection {
         name: "latency",
         lack: (floors.is_none() && !context.groups.iter().any(is_slowed)).then_some(NO_CONDITIONS),
         answer: [times, hints, delays].map(paragraph).concat(),
         figures: present([plot, floor::round_trip_figure(context)]),
         tables: present([Some(latency::table(context)), floors.or(intervals), outages]),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_places(context: &Context<'_>) -> Part {
+fn on_places(context: &Context<'_>) -> PaperSection {
     let answers = places::answers(context).into_iter();
-    Part {
+    PaperSection {
         name: "places",
         answer: answers.map(Text::plain).collect(),
         tables: vec![places::table_with(context, english::place).brief()],
         switch: Some("HasPlaces"),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_elections(context: &Context<'_>, document: &Document) -> Part {
-    Part {
+fn on_elections(context: &Context<'_>, document: &Document) -> PaperSection {
+    PaperSection {
         name: "elections",
         answer: paragraph(present([
             elections::answer(context),
@@ -261,55 +261,55 @@ fn on_elections(context: &Context<'_>, document: &Document) -> Part {
         figures: present([figure(document, "elections")]),
         tables: present([table(document, TableId::Elections).map(without_p99_of_few)]),
         switch: Some("HasElections"),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> Part {
+fn on_replicas(context: &Context<'_>, summary: &Summary, document: &Document) -> PaperSection {
     let sentences = (summary.answers_to(Question::Replicas).map(str::to_owned))
         .chain(results::replicas::explanation(context))
-        .chain(replicas::unseen_steps(context));
+        .chain(replicas::insignificant_steps(context));
     let plots = ["cost-replicas", "throughput-replicas", "latency-replicas"];
     let steps = Some(replicas::table(context)).filter(|table| !table.is_empty());
     let steps = steps.or_else(|| table(document, TableId::Replicas));
-    Part {
+    PaperSection {
         name: "replicas",
         answer: [paragraph(sentences), paragraph(replicas::by_load(context))].concat(),
         figures: present(plots.map(|name| figure(document, name))),
         tables: with_ack_caveat(context, present([steps])),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_versions(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Part {
+fn on_versions(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
     let paragraphs = versions.map(|both| [both.sentences(), checks(all, versions)]);
-    Part {
+    PaperSection {
         name: "versions",
         answer: paragraphs.unwrap_or_default().map(paragraph).concat(),
         figures: present([versions.map(Versions::figure)]),
         tables: present([versions.map(Versions::table)]),
         switch: Some("HasVersions"),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
-fn on_systems(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Part {
+fn on_systems(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSection {
     // The section "Before and after" has the throughput of the versions.
     let is_other = |group: &Group<'_>| {
-        let name = group.any().system.as_str();
+        let name = group.config().system.as_str();
         let is_version = versions.is_some_and(|both| both.names().contains(&name));
-        !all.is_subject(group) && !group.is_baseline() && !is_version
+        !all.is_subject(group) && !group.is_null_system() && !is_version
     };
     let rates = systems::answer(all).filter(|_| all.groups.iter().any(is_other));
     let mut sentences = present([rates, failover::comparison(all)]);
     if versions.is_none() {
         sentences.extend(checks(all, None));
     }
-    Part {
+    PaperSection {
         name: "systems",
         answer: paragraph(sentences),
         switch: Some("HasSystems"),
-        ..Part::default()
+        ..PaperSection::default()
     }
 }
 
@@ -355,7 +355,7 @@ fn paragraph(sentences: impl IntoIterator<Item = String>) -> Vec<Text> {
 fn overload(context: &Context<'_>) -> Option<Text> {
     let group = context.groups.iter().find(|it| context.is_overload(it))?;
     let rest = format!(", {}.", phrases::over_transport(group));
-    let name = Text::code(&group.any().workload);
+    let name = Text::code(&group.config().workload);
     Some(
         Text::plain("All these runs use the workload ")
             .then(name)

@@ -7,6 +7,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, difference};
+use crate::input::run::{P50, P99};
 use crate::lists::{grouped_by, join_filled, listed, text_if};
 use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -35,10 +36,10 @@ const COLUMNS: [Column; 11] = [
 ];
 
 /// Names the steps between neighbouring sizes whose intervals include no change. The main answer compares at most three sizes.
-pub(super) fn unseen_steps(context: &Context<'_>) -> Option<String> {
+pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let sizes = curves.first().filter(|it| it.len() > 3)?;
-    let limited = text_if(sizes[0].any().cpus().is_some(), " under CPU limits");
+    let limited = text_if(sizes[0].config().cpus().is_some(), " under CPU limits");
     let steps = sizes.windows(2).filter_map(|pair| {
         let found = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
         let (outcome, range) = match found.change() {
@@ -47,7 +48,7 @@ pub(super) fn unseen_steps(context: &Context<'_>) -> Option<String> {
             Change::Small(range) => ("not significant", range),
             Change::Untested | Change::Significant(_) => return None,
         };
-        let [from, to] = [pair[0], pair[1]].map(|it| it.any().replicas);
+        let [from, to] = [pair[0], pair[1]].map(|it| it.config().replicas);
         let (percent, range) = (signed_percent(found.ratio.value), range.as_changes());
         let step = format!("from {from} to {to} replicas ({percent} %, 95 % CI {range})");
         Some((outcome, step))
@@ -71,10 +72,12 @@ fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 /// Gives throughput and response time of the smallest and the largest cluster under each of these loads.
 pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
     let sentence = |curve: &Vec<&Group<'_>>| {
-        let mut counted = curve.iter().filter(|it| !it.counted.is_empty());
+        let mut counted = curve.iter().filter(|it| !it.valid_runs.is_empty());
         let ends = [*counted.next()?, *counted.next_back()?];
         let load = phrases::with_clause(&phrases::load(context, ends[0], &[]));
-        speed::change(ends, load.trim(), |it| Setting::Replicas.phrase(it.any()))
+        speed::change(ends, load.trim(), |it| {
+            Setting::Replicas.phrase(it.config())
+        })
     };
     loads(context).iter().filter_map(sentence).collect()
 }
@@ -99,9 +102,9 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let has_leader = sizes.iter().any(|it| leader_us(it).is_some());
     let caption = [CAPTION, if has_leader { LEADER } else { "" }].concat();
     let mut table = context.table(TableId::Replicas, &caption, &sizes, &COLUMNS);
-    let has_shares = sizes.iter().any(|it| it.any().cpus().is_some());
+    let has_shares = sizes.iter().any(|it| it.config().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
-        let (row, op) = (group.any(), main_op(group));
+        let (row, op) = (group.config(), main_op(group));
         let step = sizes[..nth]
             .last()
             .filter(|smaller| same_but_replicas(group, smaller))
@@ -118,8 +121,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             rate,
             ratio,
             interval,
-            cells::latency(cells::response(group, op, 500)),
-            cells::percentile(group, op, 990),
+            cells::latency(cells::response(group, op, P50)),
+            cells::percentile(group, op, P99),
             Cell::number(leader_us(group)),
         ]);
     }

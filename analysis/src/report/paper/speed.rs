@@ -4,6 +4,7 @@ use telegraft_formats::settings::Setting;
 
 use super::workloads::{chat_first, mostly};
 use crate::groups::group::Group;
+use crate::input::run::{P50, P99};
 use crate::number::sig3;
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::sweep_figures;
@@ -32,12 +33,12 @@ fn rate(group: &Group<'_>) -> Option<String> {
 
 /// Returns the median response time as the tables show it: `4.82 ms`.
 fn median(group: &Group<'_>) -> Option<String> {
-    let ms = cells::response_ms(group, main_op(group), 500)?;
+    let ms = cells::response_ms(group, main_op(group), P50)?;
     Some(format!("{} ms", sig3(ms)))
 }
 
 pub(super) fn clients(group: &Group<'_>) -> String {
-    Setting::Clients.phrase(group.any())
+    Setting::Clients.phrase(group.config())
 }
 
 pub(super) fn transport(group: &Group<'_>) -> &'static str {
@@ -55,7 +56,7 @@ pub(super) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
 
 /// Returns the closed loop with the highest throughput on as many replicas as `usual` has.
 fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<'a> {
-    let place = |group: &Group<'_>| (group.directory(), group.any().replicas);
+    let place = |group: &Group<'_>| (group.directory(), group.config().replicas);
     let closed = context
         .select(|group| place(group) == place(usual) && !group.is_open() && !group.is_stress());
     let rate = |group: &Group<'_>| group.ok_per_s(main_op(group)).unwrap_or(0.0);
@@ -134,7 +135,7 @@ pub(super) fn change(
     Some(format!(
         "In the workload {} {shared}, throughput goes from {} ops/s with {} to {} with {}, \
          and median latency from {} to {}.",
-        few.any().workload,
+        few.config().workload,
         rate(few)?,
         name(few),
         rate(many)?,
@@ -159,7 +160,7 @@ pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table>
         return Some(table);
     }
     for group in groups {
-        let (row, op) = (group.any(), main_op(group));
+        let (row, op) = (group.config(), main_op(group));
         let [rate, interval] = estimate(group.throughput(op));
         let pooled = group.latencies(op, "");
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Transport]);
@@ -171,8 +172,8 @@ pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table>
             Cell::count(row.clients as u64),
             rate,
             interval,
-            cells::pooled(pooled.as_deref(), 500),
-            cells::pooled(pooled.as_deref(), 990),
+            cells::pooled(pooled.as_deref(), P50),
+            cells::pooled(pooled.as_deref(), P99),
         ]);
     }
     let is_lacking = table.rows.iter().flatten().any(Cell::is_marked);

@@ -46,18 +46,18 @@ pub(super) fn chat_first<'c, 'a>(
 pub(super) fn table(context: &Context<'_>) -> Table {
     let groups = context.all();
     let mut table = Table::new("workloads", Text::parse(CAPTION), &COLUMNS);
-    for same in groups.chunk_by(|one, other| one.any().workload == other.any().workload) {
+    for same in groups.chunk_by(|one, other| one.config().workload == other.config().workload) {
         let workload = context.workload(same[0]);
         let count = |it: Option<usize>| it.map_or(Cell::Unknown, |it| Cell::count(it as u64));
         let transports = distinct(same.iter().map(|it| transport(it)));
         let loops = grouped_by(same.iter().copied(), |it| it.is_open());
-        let has_several_mixes = Setting::Reads.varies(same.iter().map(|it| it.any()));
+        let has_several_mixes = Setting::Reads.varies(same.iter().map(|it| it.config()));
         let about = match workload.map(|it| &it.message_bytes) {
             Some(Sizes::Fixed(_)) | None if !same[0].is_stress() => "",
             _ => "about ",
         };
         table.row(vec![
-            Cell::text(&same[0].any().workload),
+            Cell::text(&same[0].config().workload),
             Cell::text(listed(loops.iter().map(|it| load(it)), "or")),
             Cell::text(transports.join(", ")),
             match same.iter().find_map(|it| mix(context, it)) {
@@ -68,7 +68,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             count(workload.map(|it| it.population.rooms)),
             Cell::text(format!(
                 "{about}{}",
-                Setting::MessageBytes.amount(same[0].any())
+                Setting::MessageBytes.amount(same[0].config())
             )),
             warmup_s(same).map_or(Cell::Unknown, |it| Cell::Text(it + " s")),
         ]);
@@ -79,7 +79,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 /// For example `0.25 to 2`. A stress run has no warm-up.
 pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
     let loads = groups.iter().filter(|it| !it.is_stress());
-    span(loads.map(|it| it.any().warmup_s), all_digits)
+    span(loads.map(|it| it.config().warmup_s), all_digits)
 }
 
 /// Describes a mix of operations, if possible without a number.
@@ -94,7 +94,7 @@ pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
 /// For example `64 or 256 clients`, or `400 ops/s`.
 fn load(groups: &[&Group<'_>]) -> String {
     let amount = |group: &&Group<'_>| {
-        let row = group.any();
+        let row = group.config();
         row.target_rate_per_s.unwrap_or(row.clients as f64)
     };
     let mut amounts = distinct(groups.iter().map(amount));
@@ -104,7 +104,7 @@ fn load(groups: &[&Group<'_>]) -> String {
         _ => listed(amounts.into_iter().map(all_digits), "or"),
     };
     match (groups[0].is_open(), amounts.as_str()) {
-        (true, _) if Setting::Rate.of(groups[0].any()).is_none() => "a variable rate".to_owned(),
+        (true, _) if Setting::Rate.of(groups[0].config()).is_none() => "a variable rate".to_owned(),
         (true, _) => format!("{amounts} ops/s"),
         (false, "1") => "1 client".to_owned(),
         (false, _) => format!("{amounts} clients"),

@@ -15,7 +15,7 @@ use crate::groups::metric::{Figure, Metric};
 use crate::groups::pairing::difference;
 use crate::groups::search::{Capacity, capacities};
 use crate::input::op::{ALL, Op};
-use crate::input::run::{PER_MILLE, Run};
+use crate::input::run::{P50, P999, PER_MILLE, Run};
 use crate::input::system::delay_by;
 use crate::lists::{distinct, grouped_by, join_filled, present, text_if};
 use crate::report::Summary;
@@ -142,9 +142,9 @@ impl<'a> Results<'a> {
             tiebreak(DIRECTORY, &|run| {
                 self.context.data.source_of(run).to_owned()
             }),
-            tiebreak("warmup", &|run| format!("{}s", run.any().warmup_s)),
+            tiebreak("warmup", &|run| format!("{}s", run.config().warmup_s)),
             tiebreak("config-hash", &|run| {
-                run.any().config_hash.clone() + delay_by(run.any()).unwrap_or_default()
+                run.config().config_hash.clone() + delay_by(run.config()).unwrap_or_default()
             }),
         ];
         keys.chain(others).collect()
@@ -153,7 +153,7 @@ impl<'a> Results<'a> {
 
 impl Entry<'_> {
     fn level(&self, key: Key) -> Option<Level> {
-        let line = self.group.any();
+        let line = self.group.config();
         let setting = match key {
             Key::Workload => return Some(Level::word(&line.workload)),
             Key::Of(Setting::Rate) if self.search.is_some() => return None,
@@ -193,8 +193,8 @@ fn run_metric(name: &str) -> Option<(Metric, [String; 3])> {
         return Some((*metric, names.map(str::to_owned)));
     }
     let at: Percentile = match name.to_lowercase().trim_end_matches("_ms") {
-        "median" => 500.into(),
-        "p999" => 999.into(),
+        "median" => P50.into(),
+        "p999" => P999.into(),
         "max" => 1000.into(),
         other => other.strip_prefix('p')?.parse().ok()?,
     };
@@ -300,7 +300,7 @@ impl Dataset for Results<'_> {
                 failed_audit,
                 omits_failures.then_some(Flag::FailedOperations),
                 lacks_histograms.then_some(Flag::MissingHistograms),
-                (group.counted.len() < group.runs.len()).then_some(Flag::InvalidRuns),
+                (group.valid_runs.len() < group.runs.len()).then_some(Flag::InvalidRuns),
             ]),
         })
     }

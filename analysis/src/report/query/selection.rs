@@ -13,7 +13,7 @@ use crate::lists::{distinct, grouped_by, text_if};
 use crate::report::document::Text;
 use crate::report::document::text::wrap;
 use crate::report::wording::cells::warning;
-use crate::report::wording::phrases::{capitalised, counted};
+use crate::report::wording::phrases::{capitalised, pluralize};
 
 /// The most rows that a note names.
 const MOST_NAMED: usize = 6;
@@ -259,7 +259,7 @@ impl<'a> Selection<'a> {
         if let dropped @ 1.. = before - self.rows.len() {
             self.left_out.push(format!(
                 "Left out: {} {reason}.",
-                counted(dropped, "configuration")
+                pluralize(dropped, "configuration")
             ));
         }
     }

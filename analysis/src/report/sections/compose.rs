@@ -19,13 +19,13 @@ use crate::report::wording::hosts;
 /// Returns the title, with suites and time.
 fn title(data: &Data) -> String {
     let environment = data.environments().next();
-    let of_first_run = data.runs.first().map(|run| &run.any().started_at);
+    let of_first_run = data.runs.first().map(|run| &run.config().started_at);
     let started_at = environment.map(|it| &it.started_at).or(of_first_run);
     let mut title = "Telegraft".to_owned();
     // A suite may end with a stress run.
     let is_named = |run: &&Run| !run.is_stress() || data.runs_in(run.source).all(Run::is_stress);
     let named = data.runs.iter().filter(is_named);
-    let suites = distinct(named.map(|run| run.any().suite.as_str()));
+    let suites = distinct(named.map(|run| run.config().suite.as_str()));
     match suites.as_slice() {
         [] => {}
         [one] => title += &format!(": suite {one}"),
@@ -182,11 +182,11 @@ fn experiments(context: &Context<'_>) -> Section {
     for text in METHOD.into_iter().filter(|_| !runs.is_empty()) {
         section.paragraph(Text::parse(text));
     }
-    if let Some(baseline) = context.groups.iter().find(|group| group.is_baseline()) {
-        let name = &baseline.any().system;
+    if let Some(baseline) = context.groups.iter().find(|group| group.is_null_system()) {
+        let name = &baseline.config().system;
         section.paragraph(Text::parse(&format!("The system `{name}` {BASELINE}")));
     }
-    if runs.iter().any(|run| has_proxies(run.any())) {
+    if runs.iter().any(|run| has_proxies(run.config())) {
         section.paragraph(Text::plain(PROXIES));
     }
     section.appendix(design::configurations(context));

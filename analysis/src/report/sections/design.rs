@@ -15,7 +15,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::conditions::each_once;
 use crate::report::wording::context::Context;
 use crate::report::wording::hosts::{memory, processor};
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
@@ -43,14 +43,14 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
     ]);
     let mut table = Table::new(TableId::Configurations, Text::default(), &columns);
     for group in &context.groups {
-        let row = group.any();
+        let row = group.config();
         let replicas = (row.replicas > 0).then_some(row.replicas as u64);
         let mut cells = vec![
             Cell::text(&row.workload),
             Cell::System(with_replicas(row), replicas),
         ];
         cells.extend(group.settings.iter().map(|(_, value)| Cell::text(value)));
-        let durations = group.runs.iter().map(|run| run.any().duration_s);
+        let durations = group.runs.iter().map(|run| run.config().duration_s);
         cells.push(Cell::Text(
             span(durations, rounded_seconds).unwrap_or_default(),
         ));
@@ -73,18 +73,19 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
 pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
     let runs = &context.data.runs;
     let of_trial = |trial| -> Vec<_> {
-        let runs = runs.iter().filter(|run| run.any().trial == trial);
+        let runs = runs.iter().filter(|run| run.config().trial == trial);
         distinct(runs.map(Run::configuration))
     };
     let first = of_trial(1);
-    let last_trial = runs.iter().map(|run| run.any().trial).max()?;
+    let last_trial = runs.iter().map(|run| run.config().trial).max()?;
     if context.data.sources.len() > 1 || first.len() < 2 || last_trial < 2 {
         return None;
     }
     let place = |run: &Run| first.iter().position(|it| *it == run.configuration());
     let keeps_order = |pair: &[Run]| {
         let places = place(&pair[0]).zip(place(&pair[1]));
-        pair[0].any().trial != pair[1].any().trial || places.is_none_or(|(one, next)| one <= next)
+        pair[0].config().trial != pair[1].config().trial
+            || places.is_none_or(|(one, next)| one <= next)
     };
     Some(if runs.windows(2).all(keeps_order) {
         "Trials are interleaved: trial 1 of each configuration, then trial 2 of each."
@@ -157,10 +158,10 @@ pub(super) fn environment(data: &Data) -> Table {
 /// Describes the number of runs and configurations in one sentence.
 pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     let runs = &context.data.runs;
-    let workloads = distinct(runs.iter().map(|run| run.any().workload.as_str()));
-    let counts = runs.iter().map(|run| run.any().replicas);
+    let workloads = distinct(runs.iter().map(|run| run.config().workload.as_str()));
+    let counts = runs.iter().map(|run| run.config().replicas);
     let counts: BTreeSet<usize> = counts.filter(|replicas| *replicas > 0).collect();
-    let seconds: f64 = runs.iter().map(|run| run.any().duration_s).sum();
+    let seconds: f64 = runs.iter().map(|run| run.config().duration_s).sum();
     let replicas = match &Vec::from_iter(counts)[..] {
         [] => String::new(),
         [1] => " on 1 replica".to_owned(),
@@ -169,9 +170,9 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     (!runs.is_empty()).then(|| {
         Text::plain(format!(
             "{} of {}{replicas}, with {} ({}): {} s of measured load.",
-            counted(runs.len(), "run"),
-            counted(context.groups.len(), "configuration"),
-            counted(workloads.len(), "workload"),
+            pluralize(runs.len(), "run"),
+            pluralize(context.groups.len(), "configuration"),
+            pluralize(workloads.len(), "workload"),
             workloads.join(", "),
             rounded_seconds(seconds),
         ))

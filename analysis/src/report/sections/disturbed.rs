@@ -11,11 +11,11 @@ use crate::groups::stalls::Waits;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::number::{Number, sig3};
+use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, counted, main_op, some_of};
-use crate::report::wording::reader::Reader;
+use crate::report::wording::phrases::{capitalised, main_op, pluralize, some_of};
 use crate::stats::MIN_TRIALS;
 
 /// A warning names up to so many configurations. It names only the workloads of more.
@@ -40,17 +40,17 @@ enum Kind<'a> {
 }
 
 /// Returns a warning for each kind of disturbance that may have made a figure wrong.
-pub(super) fn warnings(context: &Context<'_>, reader: Reader) -> Vec<String> {
+pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let mut all = disturbances(context);
     all.retain(|it| !it.distorted.is_empty());
-    all.iter().map(|it| it.text(context, reader)).collect()
+    all.iter().map(|it| it.text(context, audience)).collect()
 }
 
 /// Describes the other kinds in sentences, without advice.
 pub(crate) fn harmless(context: &Context<'_>) -> Option<String> {
     let mut all = disturbances(context);
     all.retain(|it| it.distorted.is_empty());
-    let sentences = all.iter().map(|it| it.text(context, Reader::Examiner));
+    let sentences = all.iter().map(|it| it.text(context, Audience::Examiner));
     let text = sentences.reduce(|all, next| all + " " + &next)?;
     Some(text + " The results include these runs, and agree with the undisturbed trials.")
 }
@@ -126,25 +126,25 @@ impl Kind<'_> {
 
 impl Disturbance<'_, '_> {
     /// Says what happened in how many runs, which figures it may distort, and what a user can do about it.
-    fn text(&self, context: &Context<'_>, reader: Reader) -> String {
+    fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = context.data.runs.len();
         let runs = some_of(self.runs.len(), total, "run");
         let distorts = self.distorted_rows(context);
         let distorts = distorts.map_or(String::new(), |it| format!(" This may distort {it}."));
         match &self.kind {
             Kind::Cause { worst, advice } => {
-                format!("In {runs}, {worst:#}.{distorts}{}", reader.advice(advice))
+                format!("In {runs}, {worst:#}.{distorts}{}", audience.advice(advice))
             }
             Kind::Stall { worst, wait_ms } => format!(
                 "{} stalled, for up to {} ms{}.{distorts}",
                 capitalised(&runs),
                 sig3(*wait_ms),
-                reader.reference(&worst.name)
+                audience.reference(&worst.name)
             ),
             Kind::Unsteady { first } => {
-                let times = match reader {
-                    Reader::User => "--warmup and --duration",
-                    Reader::Examiner => "the warm-up and the duration",
+                let times = match audience {
+                    Audience::User => "--warmup and --duration",
+                    Audience::Examiner => "the warm-up and the duration",
                 };
                 let (runs, their, which) = match total {
                     1 => (capitalised(&runs), "its", "it"),
@@ -152,8 +152,8 @@ impl Disturbance<'_, '_> {
                 };
                 format!(
                     "{runs} did not reach a steady state, so {their} results depend on {times}. In {which}, {}{}.{distorts}",
-                    first.any().steady,
-                    reader.reference(&first.name)
+                    first.config().steady,
+                    audience.reference(&first.name)
                 )
             }
         }
@@ -162,7 +162,7 @@ impl Disturbance<'_, '_> {
     /// Names the distorted configurations. Returns `None` if there are none, or if the report has only one.
     fn distorted_rows(&self, context: &Context<'_>) -> Option<String> {
         let groups = self.distorted.iter();
-        let workloads = distinct(groups.clone().map(|it| it.any().workload.clone()));
+        let workloads = distinct(groups.clone().map(|it| it.config().workload.clone()));
         Some(match self.distorted.len() {
             count if count == 0 || context.groups.len() == 1 => return None,
             count if count == context.groups.len() => "every configuration".to_owned(),
@@ -170,7 +170,7 @@ impl Disturbance<'_, '_> {
                 let names = distinct(groups.map(|it| workload_and_load(context, it)));
                 listed(&names, "and")
             }
-            count if workloads.len() > MOST_WORKLOADS => counted(count, "configuration"),
+            count if workloads.len() > MOST_WORKLOADS => pluralize(count, "configuration"),
             count => format!("{count} configurations of {}", listed(&workloads, "and")),
         })
     }
@@ -180,7 +180,7 @@ impl Disturbance<'_, '_> {
 fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
     let drifts = !unsteady(group).is_empty();
-    let mut calm = group.counted.clone();
+    let mut calm = group.valid_runs.clone();
     calm.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
     calm.retain(|run| !stalls.iter().any(|it| std::ptr::eq(it.0, *run)));
     if calm.len() == group.runs.len() {
@@ -210,9 +210,9 @@ fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
 /// Returns the trials of a group that were not steady. A short trial may have met a slow moment of the machine, so short trials
 /// count only if they are the majority.
 fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
-    let mut runs = group.counted.clone();
+    let mut runs = group.valid_runs.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
-    let is_majority = runs.len() * 2 > group.counted.len();
+    let is_majority = runs.len() * 2 > group.valid_runs.len();
     runs.retain(|run| is_majority || run.is_long());
     runs
 }
@@ -220,10 +220,11 @@ fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
 /// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.
 fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
     let waits = |run: &&'a Run| Some((*run, Waits::of(run, context.data)?));
-    let trials: Vec<(&Run, Waits)> = group.counted.iter().filter_map(waits).collect();
+    let trials: Vec<(&Run, Waits)> = group.valid_runs.iter().filter_map(waits).collect();
     let stall_us = Waits::stall_us(trials.iter().map(|it| it.1));
     let stalled = trials.into_iter().filter(|it| it.1.reach(stall_us));
-    let wait_ms = |run: &Run, waits: Waits| waits.longest_us.map_or(run.any().duration_s * 1e3, ms);
+    let wait_ms =
+        |run: &Run, waits: Waits| waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
     stalled
         .map(|(run, waits)| (run, wait_ms(run, waits)))
         .collect()

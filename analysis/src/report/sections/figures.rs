@@ -8,6 +8,7 @@ use super::results::{latency, stages};
 use crate::groups::differences::{same_but, same_but_replicas};
 use crate::groups::group::Group;
 use crate::groups::id;
+use crate::input::run::{P50, P99};
 use crate::input::system::with_replicas;
 use crate::lists::{evenly, grouped_by_fit};
 use crate::plots::{self, MOST_LINES};
@@ -49,10 +50,11 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
 fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> {
     let mut figures = Vec::new();
     let mut workloads = Vec::from_iter(by_workload(&context.groups).take(MAX_PERCENTILES));
-    workloads
-        .sort_by_key(|groups| first.is_none_or(|it| it.any().workload != groups[0].any().workload));
+    workloads.sort_by_key(|groups| {
+        first.is_none_or(|it| it.config().workload != groups[0].config().workload)
+    });
     for groups in workloads {
-        let workload = &groups[0].any().workload;
+        let workload = &groups[0].config().workload;
         let series = groups.iter().filter_map(|group| {
             let pooled = group.latencies(main_op(group), "")?;
             let points = pooled.latencies.steps(pooled.missed);
@@ -60,7 +62,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
             let due = pooled.latencies.count().saturating_add(pooled.missed) as f64;
             let last = 1.0 - 0.5 / due.max(1.0);
             let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
-            let valid = group.counted.len();
+            let valid = group.valid_runs.len();
             let label = match pooled.left_out {
                 0 => group.system(),
                 out => format!(
@@ -101,7 +103,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
 
 /// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the rate.
 fn system(context: &Context<'_>, group: &Group<'_>) -> String {
-    let row = group.any();
+    let row = group.config();
     let named = context.named_in_label(group).into_iter();
     let named = named.filter(|setting| *setting != Setting::Rate);
     named.fold(with_replicas(row), |text, it| {
@@ -113,20 +115,24 @@ fn system(context: &Context<'_>, group: &Group<'_>) -> String {
 pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     let is_probe = |group: &&Group<'_>| context.source(group).is_search();
     let others = context.groups.iter().filter(|group| !is_probe(group));
-    let with_rate = others.filter(|group| group.any().target_rate_per_s.is_some());
+    let with_rate = others.filter(|group| group.config().target_rate_per_s.is_some());
     // The configurations of a curve differ only in the offered rate.
     let mut curves = grouped_by_fit(with_rate, |curve, group| {
         same_but(group, curve[0], &[Setting::Rate])
     });
     curves.retain(|curve| curve.len() >= MIN_OFFERED);
-    let workloads = BTreeSet::from_iter(curves.iter().map(|curve| &curve[0].any().workload));
+    let workloads = BTreeSet::from_iter(curves.iter().map(|curve| &curve[0].config().workload));
     // Curves of one workload differ in the system.
     let colour = |group: &Group<'_>| match workloads.len() {
         0 | 1 => colours::of_system(context, group),
-        _ => colours::of_workload(context, &group.any().workload),
+        _ => colours::of_workload(context, &group.config().workload),
     };
     let series = curves.iter().map(|curve| plots::offered::Series {
-        label: format!("{}, {}", curve[0].any().workload, system(context, curve[0])),
+        label: format!(
+            "{}, {}",
+            curve[0].config().workload,
+            system(context, curve[0])
+        ),
         colour: colour(curve[0]),
         points: curve.iter().copied().filter_map(offered_point).collect(),
     });
@@ -153,10 +159,10 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
 fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
     let at = |per_mille| latency_in_plot(response(group, main_op(group), per_mille));
     Some(plots::offered::Point {
-        offered_per_s: group.any().target_rate_per_s?,
-        p50: at(500),
-        p99: at(990),
-        valid: !group.counted.is_empty(),
+        offered_per_s: group.config().target_rate_per_s?,
+        p50: at(P50),
+        p99: at(P99),
+        valid: !group.valid_runs.is_empty(),
     })
 }
 

@@ -24,16 +24,17 @@ const COLUMNS: [Column; 7] = [
 
 /// A row for each generator of each configuration.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let groups = context.select(|group| group.counted.iter().any(|it| !it.generators.is_empty()));
+    let groups =
+        context.select(|group| group.valid_runs.iter().any(|it| !it.generators.is_empty()));
     let mut table = context.table(TableId::Generators, CAPTION, &groups, &COLUMNS);
     for group in groups {
-        let rows = group.counted.iter().flat_map(|run| &run.generators);
+        let rows = group.valid_runs.iter().flat_map(|run| &run.generators);
         for trials in grouped_by(rows, |row| &row.generator) {
             let seconds: f64 = trials.iter().map(|it| it.duration_s).sum();
             let completed: f64 = trials.iter().map(|it| it.ok_per_s * it.duration_s).sum();
             let uncertainty_us = trials.iter().map(|it| it.start_uncertainty_us).max();
             table.row(vec![
-                Cell::text(&group.any().workload),
+                Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(&trials[0].generator),
                 Cell::number((seconds > 0.0).then(|| completed / seconds)),

@@ -12,33 +12,36 @@ use crate::input::system::is_default;
 use crate::lists::{distinct, listed};
 use crate::report::document::{Block, Figure, Link, OPEN_PLOTS, Section, TableId, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
 const MOST_NAMES: usize = 3;
 
 /// Says what was measured: `1, 3 and 5 replicas under chat`.
 pub(super) fn headline(context: &Context<'_>) -> Option<String> {
-    let mut groups = context.select(|it| !it.is_baseline());
+    let mut groups = context.select(|it| !it.is_null_system());
     let is_stress = groups.iter().all(|it| it.is_stress());
     groups.retain(|it| it.is_stress() == is_stress);
-    let first = groups.first()?.any();
+    let first = groups.first()?.config();
     let named = |name: fn(&Group<'_>) -> String, noun| {
         let names = distinct(groups.iter().map(|it| name(it)));
         match names.len() {
             ..=MOST_NAMES => listed(&names, "and"),
-            many => counted(many, noun),
+            many => pluralize(many, noun),
         }
     };
-    let mut sizes = distinct(groups.iter().map(|it| it.any().replicas));
+    let mut sizes = distinct(groups.iter().map(|it| it.config().replicas));
     sizes.sort_unstable();
     let mut text = match sizes[..] {
-        [only] => counted(only, "replica"),
+        [only] => pluralize(only, "replica"),
         [least, _, _, .., _, most] => format!("{least} to {most} replicas"),
         _ => listed(&sizes, "and") + " replicas",
     };
-    if !is_default(first) || groups.iter().any(|it| it.any().system != first.system) {
-        text += &format!(" of {}", named(|it| it.any().system.to_string(), "system"));
+    if !is_default(first) || groups.iter().any(|it| it.config().system != first.system) {
+        text += &format!(
+            " of {}",
+            named(|it| it.config().system.to_string(), "system")
+        );
     }
     if is_stress {
         return Some(text + " under faults");
@@ -51,7 +54,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     }
     text += &format!(
         " under {}",
-        named(|it| it.any().workload.clone(), "workload")
+        named(|it| it.config().workload.clone(), "workload")
     );
     if has_search(context) {
         return Some(format!("Capacity of {text}"));

@@ -5,7 +5,7 @@ use telegraft_formats::results::cause::{verdict_advice, why_invalid};
 
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
-use crate::input::run::{Run, missed, recorded};
+use crate::input::run::{P50, P99, Run, missed, recorded};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{latency, why_not};
 use crate::report::wording::context::Context;
@@ -41,8 +41,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Cell::text(&run.name),
             Cell::text(why.trim_start_matches(INVALID)).marked(),
             Cell::number(Some(run.ok_per_s())),
-            at(500),
-            at(990),
+            at(P50),
+            at(P99),
             Cell::text(advice(run)),
         ]);
     }

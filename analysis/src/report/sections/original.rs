@@ -4,13 +4,13 @@ use telegraft_formats::results::RunRow;
 
 use crate::groups::group::{Group, pooled};
 use crate::input::op::ALL;
-use crate::input::run::{Run, missed, sum};
+use crate::input::run::{P50, P95, P99, Run, missed, sum};
 use crate::input::system::is_default;
 use crate::number::Number;
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::cells::{self, why_not_in_words};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
 use crate::stats;
 
@@ -102,11 +102,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut measured = Vec::new();
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
-        let of_target = |g: &&Group<'_>| g.any().workload == name && !g.is_baseline();
+        let of_target = |g: &&Group<'_>| g.config().workload == name && !g.is_null_system();
         let mut shown_replicas: Option<usize> = None;
         for group in context.groups.iter().filter(of_target) {
             measured.push(group);
-            let replicas = group.any().replicas;
+            let replicas = group.config().replicas;
             let line = published
                 .iter()
                 .find(|line| line.target == target && line.replicas == replicas);
@@ -116,16 +116,16 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 if line.is_none() {
                     table.notes.push(Text::plain(format!(
                         "The original published nothing for {name} with {}.",
-                        counted(replicas, "replica")
+                        pluralize(replicas, "replica")
                     )));
                 }
             }
-            let runs = &group.counted;
+            let runs = &group.valid_runs;
             let mark = if runs.is_empty() { "⚠ " } else { "" };
-            let who = if is_default(group.any()) {
+            let who = if is_default(group.config()) {
                 format!("{mark}here{}", group.label)
             } else {
-                format!("{mark}here, {}{}", group.any().system, group.label)
+                format!("{mark}here, {}{}", group.config().system, group.label)
             };
             table.row(row(&name, replicas, &who, ours(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
@@ -178,12 +178,12 @@ fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
         runs => Cell::count(sum(runs.iter().map(|run| run.total(count)))),
     };
     [
-        offered(group.any().target_rate_per_s),
+        offered(group.config().target_rate_per_s),
         Cell::number(group.ok_per_s(op)),
         Cell::number(mean_ms.map(|mean| mean.value)),
-        at(500),
-        at(950),
-        at(990),
+        at(P50),
+        at(P95),
+        at(P99),
         at(1000),
         count(&missed),
         count(&|row| row.ok.saturating_add(missed(row))),

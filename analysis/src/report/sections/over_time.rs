@@ -25,7 +25,7 @@ const LEAST_DURATION_S: f64 = 2.5;
 const SAME_CHECKPOINT_S: f64 = 2.0;
 
 fn is_short(run: &Run) -> bool {
-    run.any().duration_s < LEAST_DURATION_S && !run.has_faults()
+    run.config().duration_s < LEAST_DURATION_S && !run.has_faults()
 }
 
 /// Selects the runs to plot: first one run with faults of each configuration, then one run of each
@@ -33,7 +33,7 @@ fn is_short(run: &Run) -> bool {
 fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     let happened = |run: &&&Run| run.has_faults();
     // A single configuration has no other plot of its rate.
-    let is_alone = context.select(|it| !it.is_baseline()).len() == 1;
+    let is_alone = context.select(|it| !it.is_null_system()).len() == 1;
     // Invalid runs are plotted too, with a warning mark.
     let drawn = |run: &&&Run| run.timeline.is_some() && (!is_short(run) || is_alone);
     // Stress runs have their own plots.
@@ -98,14 +98,14 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
                 tenths: match run.events.as_slice() {
                     [] if !is_short(run) => Vec::new(),
                     _ => timeline
-                        .tenths(op, run.any().duration_s)
+                        .tenths(op, run.config().duration_s)
                         .unwrap_or_default(),
                 },
                 seconds: seconds
                     .iter()
                     .map(|second| plots::timeline::Second {
                         at_s: f64::from(second.second),
-                        ops_per_s: second.ok_per_s(run.any().duration_s),
+                        ops_per_s: second.ok_per_s(run.config().duration_s),
                         p99: latency_in_plot(second.p99()),
                     })
                     .collect(),
@@ -121,11 +121,11 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
         let what = "One run, from the start of the measurement window.";
         let mut figure = Figure::from_plot(plots::timeline::draw(&input), what);
         // Only a system with metrics reports its leader in each second.
-        if run.any().promises().has(Promise::Metrics) && !input.marks.is_empty() {
+        if run.config().promises().has(Promise::Metrics) && !input.marks.is_empty() {
             figure = figure.noting(Text::plain(" Leader changes are detected up to 1 s late."));
         }
-        let timeout = election_timeout(run.any()).filter(|_| run.has_faults());
-        let note = timeout.map(|it| Text::plain(format!(" {}: {it}.", run.any().system)));
+        let timeout = election_timeout(run.config()).filter(|_| run.has_faults());
+        let note = timeout.map(|it| Text::plain(format!(" {}: {it}.", run.config().system)));
         figures.push(figure.noting(note.unwrap_or_default()));
     }
     figures

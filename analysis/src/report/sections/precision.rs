@@ -11,7 +11,7 @@ use crate::groups::pairing::difference;
 use crate::input::data::Data;
 use crate::number::{all_digits, percent_off};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{counted, main_op};
+use crate::report::wording::phrases::{main_op, pluralize};
 
 /// Returns half the width of the widest 95 % interval that `bench --precision` narrows, as a fraction. It is infinite if a row has no
 /// interval, and `None` if no trial counts.
@@ -32,7 +32,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
     }
     let is_own = |it: &Group<'_>| !it.is_stress() && it.runs.iter().all(|run| run.source == source);
     // `null` is only the ceiling, and may saturate the generator in every trial.
-    let is_needed = |it: &Group<'_>| !(it.is_baseline() && it.counted.is_empty());
+    let is_needed = |it: &Group<'_>| !(it.is_null_system() && it.valid_runs.is_empty());
     let mut widths = Vec::new();
     let own_groups = || context.groups.iter().filter(|it| is_own(it));
     for group in own_groups().filter(|it| is_needed(it)) {
@@ -51,7 +51,7 @@ fn widest(context: &Context<'_>, source: usize) -> Option<f64> {
         let own = intervals.iter().map(|it| (it.high / it.low).sqrt() - 1.0);
         widths.push(own.reduce(f64::max).unwrap_or(f64::INFINITY));
     }
-    let has_trials = own_groups().any(|it| !it.counted.is_empty());
+    let has_trials = own_groups().any(|it| !it.valid_runs.is_empty());
     widths.into_iter().reduce(f64::max).filter(|_| has_trials)
 }
 
@@ -67,8 +67,8 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
         let goal = precision_of(data.sources[at].suite.as_ref()?)?;
         let width = widest(&Context::new(data), at).filter(|width| *width > goal)?;
         let runs = data.runs_in(at);
-        let runs = runs.filter(|run| run.any().verdict != RunVerdict::Interrupted);
-        let rounds = runs.map(|run| run.any().trial).max()?;
+        let runs = runs.filter(|run| run.config().verdict != RunVerdict::Interrupted);
+        let rounds = runs.map(|run| run.config().trial).max()?;
         let is_unfinished = rounds < MOST_ROUNDS.max(data.sources[at].planned_trials.unwrap_or(0));
         let (name, goal) = (&data.sources[at].name, all_digits(goal * 100.0));
         let reached = if width.is_finite() {
@@ -77,7 +77,7 @@ pub(crate) fn shortfalls(data: &Data) -> Vec<Shortfall> {
             "have a row without a CI".to_owned()
         };
         let end = if is_unfinished {
-            let rounds = counted(rounds as usize, "round");
+            let rounds = pluralize(rounds as usize, "round");
             format!("after {rounds}; finish it with `telegraft bench --resume`")
         } else {
             format!("after the maximum of {rounds} rounds")

@@ -8,7 +8,7 @@ use crate::number::rounded_seconds;
 use crate::report::document::text::one_line;
 use crate::report::document::{Block, Section, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// Returns the commands, and each distinct suite with the directories that use it.
 pub(super) fn section(context: &Context<'_>) -> Section {
@@ -17,12 +17,12 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     if data.runs.is_empty() && data.stress.is_empty() && !data.situations.is_empty() {
         return section;
     }
-    let runs = data.runs.iter().map(|run| run.any());
+    let runs = data.runs.iter().map(|run| run.config());
     let seconds: f64 = runs.map(|row| row.warmup_s + row.duration_s).sum();
     section.paragraph(Text::plain(format!(
         "This takes {} s of load in {}, plus the time to start and audit each cluster.",
         rounded_seconds(seconds),
-        counted(data.runs.len(), "run")
+        pluralize(data.runs.len(), "run")
     )));
     let mut stressed: Vec<String> = Vec::new();
     for (at, source) in data.sources.iter().enumerate() {
@@ -90,7 +90,7 @@ in that program's directory.";
 
 /// Returns the options that name the systems of a directory, if one of them has a system file.
 fn system_options(runs: &[&Run]) -> String {
-    let rows = runs.iter().map(|run| run.any());
+    let rows = runs.iter().map(|run| run.config());
     let (files, built_in): (Vec<_>, Vec<_>) = rows.partition(|row| has_system_file(row));
     // A name from someone else's results must not add to the command.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');

@@ -86,7 +86,7 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         measured |= found.iter().any(Option::is_some) || !steady.is_empty();
         let mut cells = vec![Cell::text(marked(run)), Cell::text(run.verdict())];
         cells.extend(found.map(|us| Cell::number(us.map(ms))));
-        let row = run.any();
+        let row = run.config();
         cells.push(Cell::number(Some(row.generator_cpu_cores)));
         let shares = [row.machine_busy, row.machine_stolen];
         measured |= shares.iter().any(Option::is_some);

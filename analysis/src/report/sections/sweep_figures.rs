@@ -7,6 +7,7 @@ use super::results::{latency, sharing};
 use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, ceiling};
 use crate::groups::metric::{self, Metric};
+use crate::input::run::P50;
 use crate::lists::{distinct, present};
 use crate::plots::sweep::{self, Ceiling, Point, Quantity};
 use crate::plots::{Colour, saturation};
@@ -29,7 +30,7 @@ type Curve<'c, 'a> = Vec<&'c Group<'a>>;
 /// Plots throughput and response time by a setting.
 pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
-    let valid = |curve: &Curve<'_, '_>| curve.iter().filter(|it| !it.counted.is_empty()).count();
+    let valid = |curve: &Curve<'_, '_>| curve.iter().filter(|it| !it.valid_runs.is_empty()).count();
     let has_line = curves.iter().any(|curve| valid(curve) > 1);
     curves.retain(|curve| has_line && valid(curve) > 0);
     // Faults would hide the effect of the number of replicas, and the usual response times of systems.
@@ -42,7 +43,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let cost = (varied.setting == Setting::Replicas).then(|| sharing::figure(context));
     let cost = cost.flatten();
     // That plot has the replicas with a share each, whose rates need another scale.
-    curves.retain(|curve| cost.is_none() || curve[0].any().cpus().is_none());
+    curves.retain(|curve| cost.is_none() || curve[0].config().cpus().is_none());
     // A side question on the clients has its own plot, which shows the replicas too.
     let by_clients = client_curves(context).concat();
     let is_side_question = !context.swept().any(|it| it.setting == Setting::Clients);
@@ -100,7 +101,7 @@ pub(super) fn metric_along<'c, 'a>(
 pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, 'a>> {
     let mut curves = context.curves_of(Setting::Clients);
     for curve in &mut curves {
-        curve.retain(|it| !it.counted.is_empty() && !it.is_open() && !context.is_overload(it));
+        curve.retain(|it| !it.valid_runs.is_empty() && !it.is_open() && !context.is_overload(it));
     }
     curves.retain(|curve| curve.len() >= MIN_CLIENT_COUNTS);
     let first = curves.first().cloned().unwrap_or_default();
@@ -109,7 +110,7 @@ pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, '
             .iter()
             .any(|it| first.iter().any(|other| same_but_replicas(it, other)))
     });
-    curves.sort_by_key(|curve| curve[0].any().replicas);
+    curves.sort_by_key(|curve| curve[0].config().replicas);
     curves
 }
 
@@ -118,7 +119,7 @@ pub(crate) fn fewest_and_most_clients<'c, 'a>(
     context: &'c Context<'a>,
 ) -> Option<[&'c Group<'a>; 2]> {
     let curves = client_curves(context).into_iter();
-    let curve = curves.min_by_key(|curve| curve[0].any().replicas != USUAL_REPLICAS)?;
+    let curve = curves.min_by_key(|curve| curve[0].config().replicas != USUAL_REPLICAS)?;
     Some([curve.first()?, curve.last()?])
 }
 
@@ -128,9 +129,9 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
     let first = curves.first()?[0];
     let point = |group: &&Group<'_>| {
         Some(saturation::Point {
-            clients: group.any().clients,
+            clients: group.config().clients,
             ok_per_s: group.ok_per_s(main_op(group))?,
-            p50_ms: response_ms(group, main_op(group), 500)?,
+            p50_ms: response_ms(group, main_op(group), P50)?,
         })
     };
     let series = curves.iter().map(|curve| saturation::Series {
@@ -143,7 +144,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         &series.collect::<Vec<_>>(),
     );
     let what = "Each line is one cluster with an increasing number of clients.";
-    let mut load = vec![first.any().workload.clone()];
+    let mut load = vec![first.config().workload.clone()];
     load.extend(phrases::settings(
         context,
         first,
@@ -176,7 +177,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         let firsts: Vec<&Group<'_>> = curves.iter().map(|curve| curve[0]).collect();
         let facets = Facets::new(context, setting, &firsts);
         let groups = curves.iter().flatten();
-        let mut values = distinct(groups.filter_map(|group| setting.of(group.any())));
+        let mut values = distinct(groups.filter_map(|group| setting.of(group.config())));
         values.sort_by(|one, other| by_value(Some(one), Some(other)));
         let mut series: Vec<(String, Colour)> = Vec::new();
         for group in firsts {
@@ -207,7 +208,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         }
         let has_ceiling = quantities.iter().any(|it| !it.ceilings.is_empty())
             || self.series.iter().any(|it| it.1 == Colour::Baseline);
-        let what = if has_ceiling && !self.curves[0][0].is_baseline() {
+        let what = if has_ceiling && !self.curves[0][0].is_null_system() {
             "Successful operations of all kinds. The grey ceiling is the same server without consensus and log."
         } else {
             "Successful operations of all kinds."
@@ -246,7 +247,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
     }
 
     fn place(&self, group: &Group<'_>) -> usize {
-        let own = self.setting.of(group.any());
+        let own = self.setting.of(group.config());
         let place = self.values.iter().position(|it| Some(it) == own.as_ref());
         place.unwrap_or(self.values.len())
     }

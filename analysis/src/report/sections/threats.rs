@@ -8,12 +8,12 @@ use super::disturbed;
 use super::results::stress::effective_faults;
 use crate::groups::group::Group;
 use crate::input::run::Run;
-use crate::input::system::is_baseline;
+use crate::input::system::is_null_system;
 use crate::lists::{distinct, listed};
 use crate::number::{sig3, spread};
 use crate::report::document::Text;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, counted, some_of};
+use crate::report::wording::phrases::{capitalised, pluralize, some_of};
 use crate::report::wording::site::{self, is_local};
 use crate::report::wording::{hosts, trials};
 use crate::stats::MIN_TRIALS;
@@ -62,7 +62,7 @@ fn machines(context: &Context<'_>) -> Threat {
                 .to_owned(),
         );
     }
-    if runs.iter().any(|run| run.any().cpus().is_some()) {
+    if runs.iter().any(|run| run.config().cpus().is_some()) {
         found.push(SHARES.to_owned());
     }
     found.extend(generator(runs));
@@ -79,8 +79,8 @@ fn machines(context: &Context<'_>) -> Threat {
 
 /// Reports the largest share of processor time that the generator used.
 fn generator(runs: &[Run]) -> Option<String> {
-    let ours = |run: &&Run| run.valid() && !is_baseline(run.any()) && is_local(run);
-    let rows = runs.iter().filter(ours).map(Run::any);
+    let ours = |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
+    let rows = runs.iter().filter(ours).map(Run::config);
     let shares =
         rows.map(|it| it.generator_cpu_cores / (it.generator_cpu_cores + it.cluster_cpu_cores));
     let most = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
@@ -92,7 +92,7 @@ fn generator(runs: &[Run]) -> Option<String> {
 
 /// Reports a disk that stalls even without load, if replicas synced to it.
 pub(super) fn stalling_disk(context: &Context<'_>) -> Option<String> {
-    let syncs_here = |run: &&Run| is_local(run) && run.any().durability == LogStorage::Fsync;
+    let syncs_here = |run: &&Run| is_local(run) && run.config().durability == LogStorage::Fsync;
     let runs = context.data.runs.iter().filter(syncs_here);
     let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);
     // A single stall may be an accident.
@@ -140,7 +140,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     }
     found.extend(noise(&groups));
     found.extend(disturbed::harmless(context));
-    let has_few = |group: &&&Group<'_>| group.counted.len() < MIN_TRIALS;
+    let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
         let verb = if few == 1 { "has" } else { "have" };
         let few = capitalised(&some_of(few, groups.len(), "configuration"));
@@ -172,12 +172,12 @@ fn faults(context: &Context<'_>) -> Threat {
     let stress = &context.data.stress;
     let mut found = Vec::new();
     if !stress.is_empty() {
-        let runs = counted(stress.len(), "stress run");
+        let runs = pluralize(stress.len(), "stress run");
         found.push(format!(
             "The results cover {runs}; other seeds give other fault schedules. No power loss or disk corruption was injected, so a \
              missing fsync would go undetected."
         ));
-        let mut rows = context.data.runs.iter().map(Run::any);
+        let mut rows = context.data.runs.iter().map(Run::config);
         let has_lease = rows.any(|row| row.promises().has(Promise::Lease));
         found.extend(has_lease.then(|| CLOCKS.to_owned()));
         let effective = effective_faults(stress);
@@ -196,7 +196,10 @@ fn faults(context: &Context<'_>) -> Threat {
 /// Says what audits and stress runs cannot see.
 fn checks(context: &Context<'_>) -> Threat {
     let runs = context.data.runs.iter().filter(|run| !run.is_stress());
-    let clusters: Vec<_> = runs.map(Run::any).filter(|row| !is_baseline(row)).collect();
+    let clusters: Vec<_> = runs
+        .map(Run::config)
+        .filter(|row| !is_null_system(row))
+        .collect();
     let mut found = Vec::new();
     if !clusters.is_empty() {
         found.push(

@@ -10,27 +10,31 @@ use crate::groups::causes::{mixed_rates, summarise};
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
+use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{has_many_invalid, warning, why_not_in_words};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
-use crate::report::wording::reader::Reader;
 
 /// With fewer clients, a slow leader would often wait for its followers.
 const FEWEST_CLIENTS_FOR_SHARES: usize = 8;
 
 /// Returns the warnings of a report.
 pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
-    let sentences = sentences(context, Reader::User);
+    let sentences = sentences(context, Audience::User);
     sentences.into_iter().map(warning).collect()
 }
 
 /// Returns the warnings without their marks.
-pub(crate) fn sentences(context: &Context<'_>, reader: Reader) -> Vec<String> {
-    [misleading(context, reader), under_table(context, reader)].concat()
+pub(crate) fn sentences(context: &Context<'_>, audience: Audience) -> Vec<String> {
+    [
+        misleading(context, audience),
+        under_table(context, audience),
+    ]
+    .concat()
 }
 
 /// Returns the warnings without which the summary's table would mislead. They stand above it.
-fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
+fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let runs = &context.data.runs;
     let total = runs.len();
     let mut found = Vec::new();
@@ -40,23 +44,23 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     // A paper says this in its abstract.
     found.extend(
         draft(context)
-            .filter(|_| matches!(reader, Reader::User))
+            .filter(|_| matches!(audience, Audience::User))
             .map(|it| it + " Measure without --quick before you quote them."),
     );
     // An overload explains most other warnings.
     let mut overloads = summarise(runs.iter());
     overloads.retain(|it| matches!(it.worst, Cause::Overload(_)));
     found.extend(overloads.iter().map(|it| {
-        let advice = reader.advice(it.advice);
+        let advice = audience.advice(it.advice);
         format!(
             "In {}, {:#}.{advice}",
             some_of(it.runs, total, "run"),
             it.worst
         )
     }));
-    found.extend(elections(runs, reader));
+    found.extend(elections(runs, audience));
     found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalised(&text) + "."));
-    found.extend(runs.iter().filter_map(|run| missing_shards(run, reader)));
+    found.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
     if invalid > 0 && lost_many(context) {
@@ -64,10 +68,10 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
         let reasons = runs
             .iter()
             .filter(is_invalid)
-            .map(|run| format!("{}: {}", run.any().workload, why_not_in_words(run)));
-        let see = match reader {
-            Reader::User => reader.reference("see “Valid and invalid runs”"),
-            Reader::Examiner => format!(" ({})", distinct(reasons).join("; ")),
+            .map(|run| format!("{}: {}", run.config().workload, why_not_in_words(run)));
+        let see = match audience {
+            Audience::User => audience.reference("see “Valid and invalid runs”"),
+            Audience::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
         let runs = phrases::capitalised(&some_of(invalid, total, "run"));
         found.push(format!("{runs} {verb} invalid{see}."));
@@ -76,7 +80,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
     found.extend(runs.iter().filter_map(uneven_shards));
     found.extend(no_fail_over(runs));
     found.extend(few_clients(context));
-    found.extend(own_program::warnings(context, reader));
+    found.extend(own_program::warnings(context, audience));
     found.extend(delivery::missed(context));
     found.extend(context.data.warnings());
     for source in &context.data.sources {
@@ -88,7 +92,7 @@ fn misleading(context: &Context<'_>, reader: Reader) -> Vec<String> {
             ));
         }
     }
-    let is_in_memory = |run: &&Run| run.any().durability == LogStorage::Tmpfs;
+    let is_in_memory = |run: &&Run| run.config().durability == LogStorage::Tmpfs;
     if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
         let runs = phrases::capitalised(&some_of(memory, total, "run"));
         let their = if memory == 1 { "its" } else { "their" };
@@ -108,7 +112,7 @@ pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
 }
 
 /// Returns the warnings that stand under the summary's table.
-pub(super) fn under_table(context: &Context<'_>, reader: Reader) -> Vec<String> {
+pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let imprecise = precision::shortfalls(context.data).into_iter();
     let mut found = Vec::from_iter(imprecise.map(|it| phrases::capitalised(&it.text) + "."));
     let judged = slos::judged(context);
@@ -116,7 +120,7 @@ pub(super) fn under_table(context: &Context<'_>, reader: Reader) -> Vec<String> 
         let missed = some_of(missed, context.groups.len(), "configuration");
         found.push(phrases::capitalised(&missed) + " missed an SLO.");
     }
-    found.extend(disturbed::warnings(context, reader));
+    found.extend(disturbed::warnings(context, audience));
     found
 }
 
@@ -131,15 +135,15 @@ fn has_unplanned_election(run: &Run) -> bool {
     let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
     // A lost host interrupts its run, and its replicas explain an election.
     let may_have_lost_host =
-        run.any().hosts.is_some() && run.line().verdict == RunVerdict::Interrupted;
+        run.config().hosts.is_some() && run.line().verdict == RunVerdict::Interrupted;
     !is_unknown && !may_have_lost_host && run.leader_changes() > planned.count() as u64
 }
 
 /// Warns of elections that nobody planned.
-fn elections(runs: &[Run], reader: Reader) -> Option<String> {
+fn elections(runs: &[Run], audience: Audience) -> Option<String> {
     let hit = Vec::from_iter(runs.iter().filter(|run| has_unplanned_election(run)));
     let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
-    let advice = reader.advice(match worst.any().cpus() {
+    let advice = audience.advice(match worst.config().cpus() {
         Some(_) => "Raise --cpus or lower --clients.",
         None => {
             "The leader stalled or crashed, or the election timeout is too short for this load."
@@ -148,7 +152,7 @@ fn elections(runs: &[Run], reader: Reader) -> Option<String> {
     Some(format!(
         "In {}, there was an unplanned election, so the results are not steady-state{}.{advice}",
         some_of(hit.len(), runs.len(), "run"),
-        reader.reference(&worst.name)
+        audience.reference(&worst.name)
     ))
 }
 
@@ -156,7 +160,7 @@ fn elections(runs: &[Run], reader: Reader) -> Option<String> {
 fn few_clients(context: &Context<'_>) -> Option<String> {
     let closed = context.groups.iter().filter(|it| !it.is_open());
     let mut limited = closed
-        .map(|it| it.any())
+        .map(|it| it.config())
         .filter(|it| it.cpus().is_some() && it.replicas > 1);
     limited.any(|it| it.clients < FEWEST_CLIENTS_FOR_SHARES).then(|| {
         format!(
@@ -183,7 +187,7 @@ pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
 fn no_fail_over(runs: &[Run]) -> Option<String> {
     let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
     let down = runs.iter().filter(stayed_down);
-    let systems = distinct(down.map(|run| run.any().system.to_string()));
+    let systems = distinct(down.map(|run| run.config().system.to_string()));
     (!systems.is_empty()).then(|| {
         format!(
             "In a run of {}, no write succeeded after the fault. There was no failover, or the run was too short.",
@@ -193,9 +197,9 @@ fn no_fail_over(runs: &[Run]) -> Option<String> {
 }
 
 /// Says that a run is sound so far, and how to add its other shards.
-fn missing_shards(run: &Run, reader: Reader) -> Option<String> {
+fn missing_shards(run: &Run, audience: Audience) -> Option<String> {
     let shares = run.shares.as_ref().filter(|_| run.only_lacks_shards())?;
-    let advice = reader
+    let advice = audience
         .advice("Merge the directories of all shards: telegraft report DIR1 DIR2 … --out DIR");
     Some(format!(
         "The results of {} need all its shards, and {}.{advice}",
@@ -229,7 +233,7 @@ fn staggered_shards(run: &Run) -> Option<String> {
         format!(
             "{started} by the clocks of their generators, and none ran longer than {:.1} s. Throughput is computed as if \
              all had run at the same time. That is right only if the cause is clock skew: check the clocks.",
-            run.any().duration_s
+            run.config().duration_s
         )
     })
 }

@@ -21,7 +21,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     if usual.is_empty() {
         usual = context.usual_closed();
         // The legend and the titles name one cluster and one number of clients.
-        let size = |it: &Group<'_>| (it.any().replicas, it.any().clients);
+        let size = |it: &Group<'_>| (it.config().replicas, it.config().clients);
         let first = size(usual.first()?);
         usual.retain(|group| size(group) == first);
     }
@@ -31,7 +31,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         ("without fsync".to_owned(), Colour::Hue(1)),
         ("ceiling".to_owned(), Colour::Baseline),
     ];
-    let clients = |it: &Group<'_>| Setting::Clients.phrase(it.any());
+    let clients = |it: &Group<'_>| Setting::Clients.phrase(it.config());
     let panel = |same: &[&Group<'_>]| {
         let mut points = vec![Vec::new(); series.len()];
         for (place, group) in same.iter().copied().enumerate() {
@@ -51,7 +51,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         if same.iter().all(|it| clients(it) == clients(same[0])) {
             title += &format!(", {}", clients(same[0]));
         }
-        let workloads = same.iter().map(|it| it.any().workload.clone());
+        let workloads = same.iter().map(|it| it.config().workload.clone());
         Quantity {
             title,
             axis: "throughput (ops/s)".to_owned(),

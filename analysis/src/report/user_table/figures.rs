@@ -5,7 +5,7 @@ use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 use crate::number::{Number, mean};
 use crate::report::document::Cell;
 use crate::report::document::text::one_line;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
 
@@ -166,8 +166,8 @@ pub(super) fn varied(table: &RunTable) -> Vec<&Column> {
 pub(super) fn phrase(settings: &[&Column], rows: &[usize]) -> String {
     let given = settings.iter().filter(|it| !it.texts[rows[0]].is_empty());
     let phrases = given.map(|it| match (it.meaning, it.numbers[rows[0]]) {
-        (Meaning::Replicas, Some(count)) => counted(count as usize, "replica"),
-        (Meaning::Clients, Some(count)) => counted(count as usize, "client"),
+        (Meaning::Replicas, Some(count)) => pluralize(count as usize, "replica"),
+        (Meaning::Clients, Some(count)) => pluralize(count as usize, "client"),
         _ => format!("{} {}", it.name, it.texts[rows[0]]),
     });
     match Vec::from_iter(phrases).join(", ") {

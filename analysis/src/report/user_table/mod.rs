@@ -19,7 +19,7 @@ use crate::report::document::{
     Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, Text, interned,
 };
 use crate::report::output::own_files;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 pub(super) use dataset::UserDataset;
 use figures::{Measure, columns, has_percentages, head, measures, other_measures, outcome_cell};
 use sentences::Sentences;
@@ -108,14 +108,14 @@ pub(super) fn compose(table: &RunTable, name: &str) -> (Document, Vec<Block>) {
     let mut results = results(table, &figures);
     let others = add_other_metrics(table, &mut results);
     let rows = match &table.requests {
-        Some(requests) => counted(requests.counts.iter().sum(), "request"),
-        None => counted(table.runs(), "run"),
+        Some(requests) => pluralize(requests.counts.iter().sum(), "request"),
+        None => pluralize(table.runs(), "run"),
     };
     let mut plots = plots::plots(table, &axes, &figures);
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
         "The table has {rows} of {}.",
-        counted(table.configurations.len(), "configuration")
+        pluralize(table.configurations.len(), "configuration")
     ))));
     lead.warnings(notes::warnings(table));
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));

@@ -11,7 +11,7 @@ use crate::number::times;
 use crate::report::document::Text;
 use crate::report::document::text::shortened;
 use crate::report::wording::cells;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// The most characters of a list of line numbers, or of a condition's value.
 const LONGEST_LIST: usize = 60;
@@ -122,7 +122,7 @@ fn errors(table: &RunTable) -> Vec<String> {
         Some(format!(
             "Operations failed in {} of {}, so their results may mislead. In the worst run, {:?} is {}{}.",
             failed.len(),
-            counted(table.configurations.len(), "configuration"),
+            pluralize(table.configurations.len(), "configuration"),
             column.name,
             shortened(&column.texts[worst], LONGEST_LIST),
             with(table, &[worst])
@@ -259,7 +259,7 @@ fn far_apart(table: &RunTable) -> Option<Text> {
 fn counted_lines(lines: &[impl ToString]) -> String {
     let list = Vec::from_iter(lines.iter().take(LONGEST_LIST).map(ToString::to_string)).join(", ");
     let list = shortened(&list, LONGEST_LIST);
-    format!("{} (line {list})", counted(lines.len(), "line"))
+    format!("{} (line {list})", pluralize(lines.len(), "line"))
 }
 
 /// Names the runs that a column calls failed, and shares of errors in two notations.
@@ -278,7 +278,7 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
         if let Some(requests) = &table.requests {
             let count: usize = failed.map(|row| requests.counts[row]).sum();
             return (count > 0)
-                .then(|| format!("{name:?} says that {} failed.", counted(count, "request")));
+                .then(|| format!("{name:?} says that {} failed.", pluralize(count, "request")));
         }
         let lines = Vec::from_iter(failed.map(|at| &column.lines[at]));
         ((column.is_unknown() || column.meaning.is_outcome()) && !lines.is_empty()).then(|| {
@@ -300,7 +300,7 @@ fn left_out(table: &RunTable) -> Vec<String> {
     }
     if let Some(requests) = &table.requests {
         let lacking: usize = requests.without_latency.iter().sum();
-        found.extend((lacking > 0).then(|| format!("The mean and percentiles omit {} without a latency. If these timed out, the tail is understated.", counted(lacking, "request"))));
+        found.extend((lacking > 0).then(|| format!("The mean and percentiles omit {} without a latency. If these timed out, the tail is understated.", pluralize(lacking, "request"))));
         return found;
     }
     let gaps = |it: &&Column| {

@@ -84,7 +84,7 @@ pub(crate) fn finding(run: &Run) -> &str {
 /// Names the systems whose audits read only some replicas, if the runs have other systems too.
 pub(crate) fn systems_audited_in_part<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let audited: Vec<&Run> = runs.filter(|run| run.audited()).collect();
-    let name = |run: &&Run| run.any().system.to_string();
+    let name = |run: &&Run| run.config().system.to_string();
     let in_part = audited.iter().filter(|run| run.audited_in_part().is_some());
     let in_part = distinct(in_part.map(name));
     let has_others = audited.iter().any(|run| !in_part.contains(&name(run)));

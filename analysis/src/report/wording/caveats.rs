@@ -21,8 +21,8 @@ const FAR_BEHIND_S: f64 = 0.5;
 pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
     // A cause that hit few of its trials has hardly shaped a figure. The threats to validity count all.
     let causes = groups.iter().flat_map(|group| {
-        let trials = group.counted.len();
-        let found = summarise(group.counted.iter().copied()).into_iter();
+        let trials = group.valid_runs.len();
+        let found = summarise(group.valid_runs.iter().copied()).into_iter();
         found.filter(move |it| it.runs * 2 > trials).map(move |it| {
             let (hit, cause, load) = (it.runs, it.worst, workload_and_load(context, group));
             let trials = some_of(hit, trials, "trial");
@@ -51,7 +51,7 @@ pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Str
 /// Names the systems whose answers wait for a delayed ACK.
 pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
     let waiting = groups.iter().filter(|it| waits_for_ack(it));
-    distinct(waiting.map(|it| it.any().system.to_string()))
+    distinct(waiting.map(|it| it.config().system.to_string()))
 }
 
 /// Returns a short caveat for a table of rates. The paper explains the wait with the response times.
@@ -63,7 +63,7 @@ pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the median of a measured column over the trials that count.
 pub(crate) fn median(group: &Group<'_>, column: Measurement) -> Option<f64> {
-    Some(spread(group.per_trial(|run| run.any().measures.value(column)))?.median)
+    Some(spread(group.per_trial(|run| run.config().measures.value(column)))?.median)
 }
 
 /// Whether the server's answers waited for a delayed ACK in at least half of the trials.
@@ -75,7 +75,7 @@ pub(crate) fn waits_for_ack(group: &Group<'_>) -> bool {
 pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut words = vec![phrases::replicas(context, group)];
     words.extend(phrases::load(context, group, &[]));
-    format!("{} ({})", group.any().workload, words.join(", "))
+    format!("{} ({})", group.config().workload, words.join(", "))
 }
 
 /// Returns the most entries that a replica lacked at the end of a second.
@@ -88,9 +88,9 @@ pub(crate) fn lag(run: &Run) -> Option<u64> {
 pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let mut far = Vec::new();
     for group in groups.iter().filter(|it| !it.is_stress()) {
-        for run in group.counted.iter().filter(|it| !it.has_faults()) {
+        for run in group.valid_runs.iter().filter(|it| !it.has_faults()) {
             // Even a replica that keeps up may lack the entries of all open requests.
-            let entries = lag(run).filter(|entries| *entries > group.any().clients as u64);
+            let entries = lag(run).filter(|entries| *entries > group.config().clients as u64);
             let behind = entries.map(|entries| (entries, entries as f64 / run.ok_per_s()));
             let behind = behind.filter(|(_, seconds)| (FAR_BEHIND_S..f64::MAX).contains(seconds));
             far.extend(behind.map(|(entries, seconds)| (*group, entries, seconds)));
@@ -102,13 +102,13 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
         0 => String::new(),
         others => format!(
             " Replicas also lagged in {} of other configurations.",
-            phrases::counted(others, "trial")
+            phrases::pluralize(others, "trial")
         ),
     };
     Some(format!(
         "In {} of {}, replication lag reached {} entries ({} s).{others} \
          A commit needs only a majority, so such a trial does not show a rate that all replicas can sustain.",
-        some_of(hit, group.counted.len(), "trial"),
+        some_of(hit, group.valid_runs.len(), "trial"),
         workload_and_load(context, group),
         count(*entries),
         sig3(*seconds)

@@ -27,14 +27,14 @@ pub(crate) fn has_many_invalid(group: &Group<'_>) -> bool {
 
 /// Returns a group's system, with a mark if many of its trials are invalid.
 pub(crate) fn system(group: &Group<'_>) -> Cell {
-    let replicas = group.any().replicas as u64;
+    let replicas = group.config().replicas as u64;
     let cell = Cell::System(group.system(), (replicas > 0).then_some(replicas));
     cell.marked_if(has_many_invalid(group))
 }
 
 /// Returns the cells that say what a row is about: workload, operation and system.
 pub(crate) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
-    let workload = Cell::text(&group.any().workload);
+    let workload = Cell::text(&group.config().workload);
     vec![workload, Cell::text(op), system(group)]
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn warning(text: impl Into<String>) -> Text {
 
 /// Returns a cell with the number of valid trials, out of all trials.
 pub(crate) fn trials(group: &Group<'_>) -> Cell {
-    trials_of(group.counted.len(), group)
+    trials_of(group.valid_runs.len(), group)
 }
 
 /// The number of `counted` trials, out of all trials.

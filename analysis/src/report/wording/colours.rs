@@ -14,7 +14,9 @@ use crate::plots::Colour;
 /// Returns the colour of a workload, by the report's order of workloads.
 pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
     let groups = context.groups.iter();
-    let mut workloads: Vec<&str> = groups.map(|group| group.any().workload.as_str()).collect();
+    let mut workloads: Vec<&str> = groups
+        .map(|group| group.config().workload.as_str())
+        .collect();
     // The groups of a workload follow each other.
     workloads.dedup();
     let at = workloads.iter().position(|other| *other == workload);
@@ -23,12 +25,15 @@ pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
 
 /// Returns the colour of a group's system: that of its number of replicas, or that of the baseline.
 pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
-    if group.is_baseline() {
+    if group.is_null_system() {
         return Colour::Baseline;
     }
-    let systems = context.groups.iter().filter(|other| !other.is_baseline());
-    let replicas: BTreeSet<usize> = systems.map(|other| other.any().replicas).collect();
-    Colour::Shade(replicas.range(..group.any().replicas).count())
+    let systems = context
+        .groups
+        .iter()
+        .filter(|other| !other.is_null_system());
+    let replicas: BTreeSet<usize> = systems.map(|other| other.config().replicas).collect();
+    Colour::Shade(replicas.range(..group.config().replicas).count())
 }
 
 /// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the plot `is_split` into panels,

@@ -28,7 +28,7 @@ impl Conditions {
     pub(crate) fn of(data: &Data, runs: &[&Run]) -> Self {
         let is_listed = |setting| !matches!(setting, Setting::Targets | Setting::Rate);
         let with_values = |aspect: Aspect| {
-            let mut values = distinct(runs.iter().map(|run| aspect.value(run.any())));
+            let mut values = distinct(runs.iter().map(|run| aspect.value(run.config())));
             values.retain(|value| value != NOTHING && !value.is_empty());
             let is_assumed = values.iter().all(|value| aspect.is_assumed(value));
             (!is_assumed).then_some((aspect, values))
@@ -36,7 +36,7 @@ impl Conditions {
         let aspects = Aspect::all().filter(|aspect| aspect.is(is_listed));
         Conditions {
             aspects: aspects.filter_map(with_values).collect(),
-            has_proxies: runs.iter().any(|run| has_proxies(run.any())),
+            has_proxies: runs.iter().any(|run| has_proxies(run.config())),
             machine: one_line(&machine(data, runs)),
         }
     }

@@ -13,11 +13,11 @@ use crate::groups::group::{Group, groups};
 use crate::groups::id;
 use crate::groups::settings::Aspect;
 use crate::input::data::{Data, Source};
-use crate::input::run::Run;
+use crate::input::run::{P99, Run};
 use crate::input::system::is_default;
 use crate::lists::distinct;
 use crate::report::document::{Column, MARK, Table, TableId, Text};
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
@@ -47,8 +47,9 @@ impl<'a> Context<'a> {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
         for similar in by_workload(&groups) {
-            let varies = |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::any));
-            let workload = similar[0].any().workload.as_str();
+            let varies =
+                |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::config));
+            let workload = similar[0].config().workload.as_str();
             varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
         }
         let mut context = Context {
@@ -74,12 +75,12 @@ impl<'a> Context<'a> {
 
     /// Whether a group measured the system that the answers are about.
     pub(crate) fn is_subject(&self, group: &Group<'_>) -> bool {
-        group.any().system.as_str() == self.data.subject.name()
+        group.config().system.as_str() == self.data.subject.name()
     }
 
     /// Returns a group's label with all settings that must be named. The first of several similar groups gets its settings too.
     fn whole_label(&self, group: &Group<'_>) -> String {
-        let row = group.any();
+        let row = group.config();
         let is_missing = |setting: &Setting| !group.labelled.contains(&Aspect::Of(*setting));
         let missing = self.named_in_label(group).into_iter().filter(is_missing);
         missing
@@ -91,7 +92,7 @@ impl<'a> Context<'a> {
     /// Returns the settings that a sentence about a group must name: those that differ from the default, and
     /// those of the load that differ from a neighbour's.
     pub(crate) fn named(&self, group: &Group<'_>) -> Vec<Setting> {
-        let is_named = |it: &Setting| it.is_unusual(group.any()) || self.load_varies(group, *it);
+        let is_named = |it: &Setting| it.is_unusual(group.config()) || self.load_varies(group, *it);
         Setting::further().filter(is_named).collect()
     }
 
@@ -112,7 +113,7 @@ impl<'a> Context<'a> {
     }
 
     fn load_varies(&self, group: &Group<'_>, setting: Setting) -> bool {
-        let row = group.any();
+        let row = group.config();
         setting.of(row).is_some() && self.varied_loads.contains(&(&row.workload, setting))
     }
 
@@ -128,13 +129,13 @@ impl<'a> Context<'a> {
             varied.is_further()
                 && first.directory() == self.groups.iter().map(Group::directory).min().unwrap_or(0)
                 && !self.source(first).is_search()
-                && !SUITES_WITH_HEADLINE.contains(&first.any().suite.as_str())
+                && !SUITES_WITH_HEADLINE.contains(&first.config().suite.as_str())
         })
     }
 
     /// Returns the effects of a setting over all its curves.
     pub(crate) fn effects(&self, setting: Setting) -> Vec<Effect<'_>> {
-        let tail = self.data.percentiles.last().copied().unwrap_or(990.into());
+        let tail = self.data.percentiles.last().copied().unwrap_or(P99.into());
         effects(setting, &self.curves_of(setting), tail)
     }
 
@@ -168,7 +169,7 @@ impl<'a> Context<'a> {
 
     /// Whether a group belongs to an experiment on actors, elections, places or shares, and so does not show the usual cluster.
     pub(crate) fn has_own_section(&self, group: &Group<'_>) -> bool {
-        let row = group.any();
+        let row = group.config();
         let is_elsewhere = row.places().is_some() || row.cpus().is_some();
         self.is_overload(group) || group.has_elections() || is_elsewhere
     }
@@ -223,10 +224,11 @@ impl<'a> Context<'a> {
     pub(crate) fn usual_groups<'c>(&'c self) -> Vec<&'c Group<'a>> {
         let is_plain = |it: &Group<'_>| !it.is_stress() && !self.has_own_section(it);
         let has_plain = self.groups.iter().any(is_plain);
-        let is_compared =
-            |it: &&Group<'_>| !it.is_baseline() && !it.is_stress() && (is_plain(it) || !has_plain);
+        let is_compared = |it: &&Group<'_>| {
+            !it.is_null_system() && !it.is_stress() && (is_plain(it) || !has_plain)
+        };
         let rank = |group: &&Group<'_>| {
-            let row = group.any();
+            let row = group.config();
             (
                 !self.is_subject(group),
                 group.directory(),
@@ -238,7 +240,9 @@ impl<'a> Context<'a> {
         let usual = |same: &'c [Group<'a>]| {
             same.iter().find(is_compared)?;
             // The first one of equal rank.
-            same.iter().filter(|it| !it.is_baseline()).min_by_key(rank)
+            same.iter()
+                .filter(|it| !it.is_null_system())
+                .min_by_key(rank)
         };
         let mut found: Vec<_> = by_workload(&self.groups).filter_map(usual).collect();
         found.sort_by_key(|group| !self.is_subject(group));
@@ -250,7 +254,7 @@ impl<'a> Context<'a> {
 pub(crate) fn by_workload<'c, 'a>(
     groups: &'c [Group<'a>],
 ) -> impl Iterator<Item = &'c [Group<'a>]> {
-    groups.chunk_by(|one, other| one.any().workload == other.any().workload)
+    groups.chunk_by(|one, other| one.config().workload == other.config().workload)
 }
 
 /// Says what the ratios between these groups come from. Trials from different directories did not run side by side.
@@ -280,7 +284,7 @@ pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
         let reasons = || invalid.iter().map(|(_, why)| why);
         let with_count = |why: &String| {
             let runs = reasons().filter(|it| *it == why).count();
-            format!("{} ({why})", counted(runs, "run"))
+            format!("{} ({why})", pluralize(runs, "run"))
         };
         distinct(reasons()).into_iter().map(with_count).collect()
     };

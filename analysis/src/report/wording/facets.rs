@@ -22,8 +22,8 @@ enum Facet {
 impl Facet {
     fn text(self, group: &Group<'_>) -> String {
         match self {
-            Facet::Workload => group.any().workload.clone(),
-            Facet::Of(setting) => setting.phrase(group.any()),
+            Facet::Workload => group.config().workload.clone(),
+            Facet::Of(setting) => setting.phrase(group.config()),
         }
     }
 
@@ -31,7 +31,7 @@ impl Facet {
     fn needs_words(self, context: &Context<'_>, group: &Group<'_>) -> bool {
         match self {
             Facet::Workload | Facet::Of(Setting::Replicas) => true,
-            Facet::Of(Setting::System) => !is_default(group.any()),
+            Facet::Of(Setting::System) => !is_default(group.config()),
             Facet::Of(setting) => context.named(group).contains(&setting),
         }
     }
@@ -58,7 +58,7 @@ impl<'c, 'a> Facets<'c, 'a> {
         // A default value does not count as varied only because another system lacks the setting.
         let varies = |facet: &Facet| match facet {
             Facet::Of(setting) if !curves.iter().any(|it| facet.needs_words(context, it)) => {
-                setting.varies(curves.iter().map(|group| group.any()))
+                setting.varies(curves.iter().map(|group| group.config()))
             }
             _ => kinds(&[*facet]) > 1,
         };
@@ -124,7 +124,7 @@ impl<'c, 'a> Facets<'c, 'a> {
     /// Returns the colour of a group's curve, which has the `nth` label.
     pub(crate) fn colour(&self, group: &Group<'_>, nth: usize) -> Colour {
         match self.of_lines[..] {
-            [] | [Facet::Workload] => colours::of_workload(self.context, &group.any().workload),
+            [] | [Facet::Workload] => colours::of_workload(self.context, &group.config().workload),
             _ => Colour::Hue(nth),
         }
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use telegraft_formats::results::{Environment, Testbed, TestbedHost};
 
-use super::phrases::counted;
+use super::phrases::pluralize;
 use crate::input::data::Data;
 use crate::input::hosts::{first_generator, leader, names};
 use crate::input::run::Run;
@@ -38,7 +38,7 @@ pub(crate) fn one_line_description(testbed: &Testbed) -> String {
     let hosts = || testbed.hosts.iter();
     let processors = distinct(hosts().map(|host| processor(&host.environment)));
     let file_systems = distinct(hosts().map(|host| host.environment.file_system.clone()));
-    let count = counted(hosts().len(), "host");
+    let count = pluralize(hosts().len(), "host");
     let machines = format!("{count}: {}", processors.join("; "));
     let mut parts = vec![machines, listed(&file_systems, "and")];
     parts.extend(span(hosts().map(sync_ms), sig3).map(|ms| format!("fdatasync p50 {ms} ms")));
@@ -92,7 +92,7 @@ pub(crate) fn table(data: &Data) -> Table {
 /// Says what the hosts share, because it makes them less than separate machines, and what was not run or measured on them.
 pub(crate) fn limits(data: &Data) -> Vec<String> {
     let mut found = Vec::new();
-    let shared = data.runs.iter().map(|run| names(run.any()));
+    let shared = data.runs.iter().map(|run| names(run.config()));
     let shared = shared.filter(|names| distinct(names.iter()).len() < names.len());
     if let Some(fewest) = shared.map(|names| names.len()).min() {
         found.push(format!(
@@ -114,8 +114,8 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
             ));
         }
     }
-    if data.runs.iter().any(|run| run.any().hosts.is_some()) {
-        let on_hosts = data.runs.iter().filter(|run| run.any().hosts.is_some());
+    if data.runs.iter().any(|run| run.config().hosts.is_some()) {
+        let on_hosts = data.runs.iter().filter(|run| run.config().hosts.is_some());
         let busy = on_hosts.filter_map(|run| run.line().machine_busy);
         let busy = span(busy, |share| format!("{:.0}", share * 100.0));
         found.extend(
@@ -129,12 +129,12 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
 
 /// Says where the parts of a job with a user's program ran, what was not checked, and where the leaders were.
 fn own_programs(data: &Data) -> Vec<String> {
-    let is_such = |run: &&Run| has_system_file(run.any()) && run.any().hosts.is_some();
+    let is_such = |run: &&Run| has_system_file(run.config()) && run.config().hosts.is_some();
     let runs = Vec::from_iter(data.runs.iter().filter(is_such));
     if runs.is_empty() {
         return Vec::new();
     }
-    let programs = listed(distinct(runs.iter().map(|it| &it.any().system)), "and");
+    let programs = listed(distinct(runs.iter().map(|it| &it.config().system)), "and");
     let generators = distinct(runs.iter().flat_map(|run| generators(data, run)));
     let situations = text_if(!data.situations.is_empty(), " and the fault scenarios");
     let mut found = vec![format!(
@@ -145,13 +145,13 @@ fn own_programs(data: &Data) -> Vec<String> {
     let mut leaders = BTreeMap::<Option<&str>, usize>::new();
     for run in runs
         .iter()
-        .filter(|it| it.any().replicas > 1 && !it.is_stress())
+        .filter(|it| it.config().replicas > 1 && !it.is_stress())
     {
         *leaders.entry(leader(run.line())).or_default() += 1;
     }
     let counts = leaders.iter().map(|(host, runs)| match host {
-        Some(host) => format!("on {host} in {}", counted(*runs, "run")),
-        None => format!("changing or unknown in {}", counted(*runs, "run")),
+        Some(host) => format!("on {host} in {}", pluralize(*runs, "run")),
+        None => format!("changing or unknown in {}", pluralize(*runs, "run")),
     });
     let counts = listed(counts, "and");
     found.extend(
@@ -175,5 +175,5 @@ pub(crate) fn memory(e: &Environment) -> String {
 }
 
 pub(crate) fn processor(e: &Environment) -> String {
-    format!("{}, {} usable", e.cpu, counted(e.cpus, "CPU"))
+    format!("{}, {} usable", e.cpu, pluralize(e.cpus, "CPU"))
 }

@@ -3,11 +3,12 @@
 //! | file | contents |
 //! |---|---|
 //! | `context.rs`, `varied.rs` | the configurations, and which settings were varied, which decides what a sentence must name |
-//! | `phrases.rs`, `english.rs`, `trials.rs`, `reader.rs` | parts of sentences |
+//! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | where figures were measured, and what limits them |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `colours.rs`, `facets.rs` | colours and panels of plots |
 
+pub(crate) mod audience;
 pub(crate) mod audit;
 pub(crate) mod caveats;
 pub(crate) mod cells;
@@ -18,7 +19,6 @@ pub(crate) mod english;
 pub(crate) mod facets;
 pub(crate) mod hosts;
 pub(crate) mod phrases;
-pub(crate) mod reader;
 pub(crate) mod site;
 pub(crate) mod trials;
 pub(crate) mod units;

@@ -11,13 +11,13 @@ use super::varied::Varied;
 use crate::groups::group::Group;
 use crate::groups::pairing::{Change, Difference};
 use crate::input::op::{ALL, Op, SEND};
-use crate::input::system::{is_baseline, is_default};
+use crate::input::system::{is_default, is_null_system};
 use crate::lists::{distinct, join_filled, listed, text_if};
 use crate::number::{all_digits, change_in_words, count, signed_percent, than_or_as};
 use crate::stats::MIN_TRIALS;
 
 /// For example `1 run` or `1,200 runs`.
-pub(crate) fn counted(number: usize, noun: &str) -> String {
+pub(crate) fn pluralize(number: usize, noun: &str) -> String {
     let ending = if noun.ends_with('s') { "es" } else { "s" };
     let plural = if number == 1 { "" } else { ending };
     format!("{} {noun}{plural}", count(number as u64))
@@ -42,15 +42,15 @@ pub(crate) fn plural(op: &Op) -> String {
 
 /// For example `3 replicas`.
 pub(crate) fn size(replicas: usize) -> String {
-    counted(replicas, "replica")
+    pluralize(replicas, "replica")
 }
 
 /// Names a configuration: `3 replicas`. It names the system too, unless all clusters of the report are Telegraft's.
 pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
-    let row = group.any();
+    let row = group.config();
     let replicas = size(row.replicas);
-    let mut clusters = context.groups.iter().map(Group::any);
-    let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_baseline(row));
+    let mut clusters = context.groups.iter().map(Group::config);
+    let is_obvious = is_default(row) && clusters.all(|row| is_default(row) || is_null_system(row));
     match (row.replicas, is_obvious) {
         (0, _) => row.system.to_string(),
         (_, true) => replicas,
@@ -69,8 +69,8 @@ pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting
     // A sweep has no main configuration, so a default is not assumed either.
     let applies = |varied: &&Varied| {
         let mut points = varied.curves.iter().flatten();
-        points.any(|at| context.groups[*at].any().workload == group.any().workload)
-            && varied.setting.of(group.any()).is_some()
+        points.any(|at| context.groups[*at].config().workload == group.config().workload)
+            && varied.setting.of(group.config()).is_some()
     };
     let swept = context
         .swept()
@@ -79,7 +79,7 @@ pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting
     let named = distinct(named).into_iter();
     // Elections are timed after the load, so their number does not affect the load's figures.
     let named = named.filter(|it| !said.contains(it) && *it != Setting::Elections);
-    let named = named.map(|it| setting(it, group.any()));
+    let named = named.map(|it| setting(it, group.config()));
     named.chain(think_time(context, group)).collect()
 }
 
@@ -95,7 +95,7 @@ fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
 /// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends on them.
 pub(crate) fn load(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
     let needs_clients = !group.is_open() && !said.contains(&Setting::Clients);
-    let clients = needs_clients.then(|| setting(Setting::Clients, group.any()));
+    let clients = needs_clients.then(|| setting(Setting::Clients, group.config()));
     distinct(clients.into_iter().chain(settings(context, group, said)))
 }
 
@@ -107,7 +107,8 @@ pub(crate) fn ended_with_load(
     group: &Group<'_>,
     said: &[Setting],
 ) -> String {
-    let trials = few_trials(group.counted.len()).map_or(String::new(), |it| format!(", in {it}"));
+    let trials =
+        few_trials(group.valid_runs.len()).map_or(String::new(), |it| format!(", in {it}"));
     let with = with_clause(&load(context, group, said));
     capitalised(&format!("{text}{with}{trials}."))
 }
@@ -136,7 +137,7 @@ pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Differen
 pub(crate) fn few_trials(trials: usize) -> Option<String> {
     (1..MIN_TRIALS)
         .contains(&trials)
-        .then(|| counted(trials, "trial"))
+        .then(|| pluralize(trials, "trial"))
 }
 
 /// Returns a remark in parentheses if ratios have too few trials for a test, or span directories.
@@ -162,7 +163,7 @@ fn limit_notes(ratios: &[Difference]) -> String {
 
 /// Names a configuration as the subject of `verb`: `1 replica handles`, `3 replicas handle`.
 pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) -> String {
-    let ending = if group.any().replicas > 1 { "" } else { "s" };
+    let ending = if group.config().replicas > 1 { "" } else { "s" };
     format!("{} {verb}{ending}", replicas(context, group))
 }
 
@@ -178,9 +179,9 @@ pub(crate) fn capitalised(text: &str) -> String {
 /// Describes a workload by its most frequent operations: `90 % sends`.
 pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let operations = group.operations();
-    if Setting::Reads.is_unusual(group.any()) {
+    if Setting::Reads.is_unusual(group.config()) {
         // The sentence names the share among its settings.
-        return group.any().workload.clone();
+        return group.config().workload.clone();
     }
     if let [only] = operations.as_slice() {
         return format!("only {}", plural(only));
@@ -188,7 +189,7 @@ pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     let of = |op| group.ok_per_s(op).unwrap_or(0.0);
     let sends = share_of_sends(context, group);
     match (of(ALL) > 0.0, sends >= 0.5) {
-        (false, _) => group.any().workload.clone(),
+        (false, _) => group.config().workload.clone(),
         (true, true) => format!("{:.0} % sends", sends * 100.0),
         (true, false) => format!("{:.0} % reads", (1.0 - sends) * 100.0),
     }
@@ -201,7 +202,7 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
 
 /// Returns the share of an operation: by the weights of a closed loop, or else as measured.
 pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
-    let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.any());
+    let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.config());
     let workload = context.workload(group).filter(|_| has_own_weights);
     if let OrOther::Known(Operation::Kind(kind)) = op
         && let Some(share) = workload.and_then(|it| share_by_weight(it, *kind))
@@ -225,7 +226,7 @@ fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
 }
 
 /// Describes a difference that the trials do not show, with its interval. Returns `None` if they show it, or are too few.
-pub(crate) fn unseen_change(difference: Difference) -> Option<String> {
+pub(crate) fn insignificant_change(difference: Difference) -> Option<String> {
     let range = difference.ratio.interval?.as_changes();
     let percent = signed_percent(difference.ratio.value);
     Some(match difference.change() {
@@ -239,8 +240,8 @@ pub(crate) fn unseen_change(difference: Difference) -> Option<String> {
 }
 
 /// Returns the same as a clause that follows the two figures.
-pub(crate) fn unseen(difference: Difference) -> Option<String> {
-    Some(format!(", {}", unseen_change(difference)?))
+pub(crate) fn insignificant(difference: Difference) -> Option<String> {
+    Some(format!(", {}", insignificant_change(difference)?))
 }
 
 /// Returns a clause with the two figures behind a ratio: `, at 7.78 vs 11.9 ms as geometric means`. It is empty if the
@@ -267,7 +268,7 @@ pub(crate) const PER_SECOND: &str = " ops/s";
 /// Describes the ratio of two throughputs, after `handles`. It may name the `other` side: `32 % fewer than 1`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
     let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
-    if let Some(unseen) = unseen(difference) {
+    if let Some(unseen) = insignificant(difference) {
         return figures(difference, unit, &other("with")) + &unseen;
     }
     let change = change_in_words(difference.ratio.value, ["fewer", "more", "many"]);
@@ -283,14 +284,14 @@ pub(crate) fn latency(difference: Difference) -> String {
 /// Describes a ratio after `throughput is`: `32 % lower with 5`. `side` names the first side, or is empty.
 pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) -> String {
     let change = change_in_words(difference.ratio.value, ["lower", "higher", "high"]);
-    match unseen(difference) {
+    match insignificant(difference) {
         Some(unseen) => figures(difference, &format!("{unit}{side}"), "") + &unseen,
         None => change + side + &basis(difference),
     }
 }
 
 pub(crate) fn is_socket(group: &Group<'_>) -> bool {
-    Setting::Transport.is_unusual(group.any())
+    Setting::Transport.is_unusual(group.config())
 }
 
 /// Returns `over HTTP` or `over WebSocket`.

@@ -2,20 +2,20 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::phrases::counted;
+use super::phrases::pluralize;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::lists::{distinct, text_if};
 
 /// Whether the generator and the replicas shared the machine of the command.
 pub(crate) fn is_local(run: &Run) -> bool {
-    !run.is_external() && run.any().hosts.is_none()
+    !run.is_external() && run.config().hosts.is_none()
 }
 
 /// Whether delays stood in for a slower network or disk.
 pub(crate) fn is_simulated(run: &Run) -> bool {
-    let is_slower = |it: Setting| it.is_condition() && it.is_unusual(run.any());
-    run.any().places().is_some() || Setting::further().any(is_slower)
+    let is_slower = |it: Setting| it.is_condition() && it.is_unusual(run.config());
+    run.config().places().is_some() || Setting::further().any(is_slower)
 }
 
 /// Says where a run ran.
@@ -37,18 +37,20 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
                 let machines = distinct(kernels).len();
                 let shared = text_if(
                     machines < hosts,
-                    format!(", which shared {}", counted(machines, "machine")),
+                    format!(", which shared {}", pluralize(machines, "machine")),
                 );
-                format!("The replicas ran on {}{shared}.", counted(hosts, "host"))
+                format!("The replicas ran on {}{shared}.", pluralize(hosts, "host"))
             }
             None => "The replicas ran on other hosts.".to_owned(),
         };
     }
     // Only a virtual machine can lose processor time to its host (steal time).
-    let has_steal_time = |it: &Run| it.any().machine_stolen > Some(0.0);
+    let has_steal_time = |it: &Run| it.config().machine_stolen > Some(0.0);
     let kind = text_if(data.runs_in(run.source).any(has_steal_time), "virtual ");
     let cpus = source.environment.as_ref().map(|it| it.cpus);
-    let cpus = cpus.map_or(String::new(), |it| format!(" with {}", counted(it, "CPU")));
+    let cpus = cpus.map_or(String::new(), |it| {
+        format!(" with {}", pluralize(it, "CPU"))
+    });
     format!(
         "The replicas and the load generator shared one {kind}machine{cpus}, and communicated over loopback."
     )

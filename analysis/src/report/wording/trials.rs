@@ -18,8 +18,8 @@ struct Extent {
 impl Extent {
     /// Returns `None` if no trial counts.
     fn of(groups: &[&Group<'_>]) -> Option<Self> {
-        let counts = groups.iter().map(|group| group.counted.len() as f64);
-        let runs = groups.iter().flat_map(|group| &group.counted);
+        let counts = groups.iter().map(|group| group.valid_runs.len() as f64);
+        let runs = groups.iter().flat_map(|group| &group.valid_runs);
         Some(Extent {
             trials: span(counts.filter(|count| *count > 0.0), all_digits)?,
             seconds: span(runs.map(|run| seconds(run)), all_digits)?,
@@ -40,11 +40,11 @@ pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the extents with the names of their workloads. Returns `None` unless workloads differ in them, and have one each.
 fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
-    let plan = |group: &Group<'_>| Some((group.runs.len(), seconds(group.counted.first()?)));
+    let plan = |group: &Group<'_>| Some((group.runs.len(), seconds(group.valid_runs.first()?)));
     let described = |one| {
         let own = groups.iter().copied().filter(|it| plan(it) == Some(one));
         let own: Vec<&Group<'_>> = own.collect();
-        let names = distinct(own.iter().map(|group| group.any().workload.as_str()));
+        let names = distinct(own.iter().map(|group| group.config().workload.as_str()));
         Some((Extent::of(&own)?, names))
     };
     let plans = distinct(groups.iter().filter_map(|group| plan(group)));
@@ -83,7 +83,7 @@ pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Returns the length of a trial to the millisecond, because a recording may end at any time.
 fn seconds(run: &Run) -> f64 {
-    (run.any().duration_s * 1e3).round() / 1e3
+    (run.config().duration_s * 1e3).round() / 1e3
 }
 
 /// Returns the sentence that ends a caption: ` From 20 trials of 0.35 s.`

@@ -36,9 +36,9 @@ impl Varied {
 /// what is measured leads, and the settings with the most values follow. The replicas are last, because nearly every suite
 /// varies them.
 pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
-    let only_baseline = groups.iter().all(Group::is_baseline);
+    let only_null = groups.iter().all(Group::is_null_system);
     let is_compared =
-        |at: &usize| !groups[*at].is_stress() && groups[*at].is_baseline() == only_baseline;
+        |at: &usize| !groups[*at].is_stress() && groups[*at].is_null_system() == only_null;
     let compared: Vec<usize> = (0..groups.len()).filter(is_compared).collect();
     let mut found: Vec<Varied> = Vec::new();
     for setting in Setting::ALL {
@@ -61,7 +61,7 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
         }
     }
     // One share for several numbers of replicas belongs to the question on replicas.
-    let has_share = |at: &usize| groups[*at].any().cpus().is_some();
+    let has_share = |at: &usize| groups[*at].config().cpus().is_some();
     let of_replicas = found.iter().filter(|it| it.setting == Setting::Replicas);
     if of_replicas
         .flat_map(|it| it.curves.concat())
@@ -86,14 +86,14 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
 
 /// Returns the curves of a setting.
 fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec<usize>> {
-    let value = |at: usize| setting.of(groups[at].any());
-    if !setting.varies(compared.iter().map(|at| groups[*at].any())) {
+    let value = |at: usize| setting.of(groups[at].config());
+    if !setting.varies(compared.iter().map(|at| groups[*at].config())) {
         return Vec::new();
     }
     let mut compared = compared.to_vec();
     compared.retain(|at| value(*at).is_some());
     // The curves follow the order of the default system's configurations, and begin with them.
-    compared.sort_by_key(|at| !is_default(groups[*at].any()));
+    compared.sort_by_key(|at| !is_default(groups[*at].config()));
     let mut curves = grouped_by_fit(compared, |curve, at| {
         share_curve(&groups[curve[0]], &groups[*at], setting, groups)
     });

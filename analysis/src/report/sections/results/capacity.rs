@@ -55,7 +55,7 @@ impl<'a> Searched<'a> {
         let name = |capacity: &Capacity<'a>| {
             let settings = keys.iter().filter_map(|key| match key {
                 // The name is the id of a row.
-                Key::Of(Setting::Cpus) => Some(in_macro(Setting::Cpus, group(capacity)?.any())),
+                Key::Of(Setting::Cpus) => Some(in_macro(Setting::Cpus, group(capacity)?.config())),
                 _ => Some(key.phrase(&group(capacity)?)),
             });
             join_filled(
@@ -129,7 +129,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     // The probes above the highest rate are meant to be overloaded.
     (table.notes, table.caveats) = Default::default();
     table.caption = Text::plain(format!("{CAPTION}{slo}"));
-    let mut doubts = Vec::new();
+    let mut inconclusive_reasons = Vec::new();
     for (name, capacity) in named.iter().filter(|_| named.len() > 1) {
         let (rate, rates) = (capacity.rate_per_s(), capacity.rates_per_s());
         let own = present([
@@ -138,7 +138,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             capacity.is_unstable().then(|| "unstable".to_owned()),
         ]);
         let is_marked = !own.is_empty();
-        doubts.extend(own.into_iter().map(|doubt| (name, doubt)));
+        inconclusive_reasons.extend(own.into_iter().map(|doubt| (name, doubt)));
         let rate = rate
             .map(Number::setting)
             .map_or(Cell::Unknown, Cell::Number);
@@ -153,7 +153,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::count(rates.len() as u64),
         ]);
     }
-    for same in grouped_by(doubts, |(_, doubt)| doubt.clone()) {
+    for same in grouped_by(inconclusive_reasons, |(_, doubt)| doubt.clone()) {
         let names = listed(same.iter().map(|(name, _)| name), "and");
         table
             .notes

@@ -12,7 +12,7 @@ use crate::report::document::{Cell, Column, MARK, Table, TableId, Text};
 use crate::report::wording::audit::{Audit, finding, systems_audited_in_part};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// Counts the checks that passed, such as `15 audited runs and 25 situations`; `None` if none did.
 pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
@@ -35,7 +35,7 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
         (situations.count(), "situation"),
     ];
     let passed = counts.into_iter().filter(|(count, _)| *count > 0);
-    let text = listed(passed.map(|(count, noun)| counted(count, noun)), "and");
+    let text = listed(passed.map(|(count, noun)| pluralize(count, noun)), "and");
     (!text.is_empty()).then_some(text)
 }
 
@@ -58,14 +58,14 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let whole = runs().filter(|run| run.audited()).count() - in_part.len();
     if whole > 0 {
         let mut all = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
-        let is_single = all.all(|run| run.any().replicas == 1);
+        let is_single = all.all(|run| run.config().replicas == 1);
         let place = if is_single { "the only" } else { "every" };
         found.push(Text::plain(match wrong.len() {
             0 => format!(
                 "The audit of {} found every acknowledged message on {place} replica.",
-                counted(whole, "run")
+                pluralize(whole, "run")
             ),
-            _ => format!("{} passed the audit.", counted(whole, "other run")),
+            _ => format!("{} passed the audit.", pluralize(whole, "other run")),
         }));
     }
     if !in_part.is_empty() {
@@ -74,10 +74,10 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let why = " Without local reads, the audit can read only the leader.";
-        let why = text_if(rows.any(|run| has_system_file(run.any())), why);
+        let why = text_if(rows.any(|run| has_system_file(run.config())), why);
         found.push(Text::plain(format!(
             "{MARK} In {}{of}, the audit read only {} replicas, and these have every acknowledged message.{why}",
-            counted(in_part.len(), "run"),
+            pluralize(in_part.len(), "run"),
 listed(distinct(shares), "or")
         )));
     }
@@ -119,15 +119,19 @@ fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     };
     // A run of less than a second may have no sample.
     let is_sampled =
-        |group: &Group<'_>| group.any().duration_s >= 1.0 || group.runs.iter().any(has_lag);
-    context.select(|group| !group.is_baseline() && !group.is_stress() && is_sampled(group))
+        |group: &Group<'_>| group.config().duration_s >= 1.0 || group.runs.iter().any(has_lag);
+    context.select(|group| !group.is_null_system() && !group.is_stress() && is_sampled(group))
 }
 
 /// Lag and staleness of replicas by workload and system.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Consistency, CAPTION, &clusters(context), &COLUMNS);
     for group in clusters(context) {
-        let clusters: Vec<_> = group.counted.iter().flat_map(|run| &run.cluster).collect();
+        let clusters: Vec<_> = group
+            .valid_runs
+            .iter()
+            .flat_map(|run| &run.cluster)
+            .collect();
         let replicas = || clusters.iter().flat_map(|it| it.replicas.values());
         let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
         let worst = |of: fn(&ReplicaTotals) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
@@ -140,9 +144,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let stalest = stale(|over| over.max).zip(sends_per_s);
         let stale_ms = stalest.map(|(entries, rate)| entries as f64 / rate * 1000.0);
         let audited = group.runs.iter().filter(|run| run.audited()).count();
-        let changes = group.counted.iter().map(|run| run.leader_changes());
+        let changes = group.valid_runs.iter().map(|run| run.leader_changes());
         table.row(vec![
-            Cell::text(&group.any().workload),
+            Cell::text(&group.config().workload),
             cells::system(group),
             match Audit::of(group) {
                 Audit::Skipped => Audit::Skipped.cell(),

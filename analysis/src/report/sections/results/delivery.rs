@@ -6,7 +6,7 @@ use telegraft_formats::results::LatencyUs;
 
 use crate::groups::group::Group;
 use crate::input::op::{SEND, seen};
-use crate::input::run::sum;
+use crate::input::run::{P50, P99, sum};
 use crate::lists::listed;
 use crate::number::{count, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -45,8 +45,8 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
     let groups = context.select(|group| has_seen(group) && group.directory() == directory);
     let median = |group: &&Group<'_>| {
-        let workload = &group.any().workload;
-        let alike = groups.iter().filter(|it| it.any().workload == *workload);
+        let workload = &group.config().workload;
+        let alike = groups.iter().filter(|it| it.config().workload == *workload);
         let name = if alike.count() == 1 {
             workload.clone()
         } else {
@@ -59,8 +59,8 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
             LatencyUs::None => None,
         };
         Some(match groups.len() {
-            1 => format!("{}, and p99 is {}", at(500)?, at(990)?),
-            _ => format!("{} ({name})", at(500)?),
+            1 => format!("{}, and p99 is {}", at(P50)?, at(P99)?),
+            _ => format!("{} ({name})", at(P50)?),
         })
     };
     let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
@@ -88,7 +88,7 @@ pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(has_seen);
     // The answer quotes the usual percentiles, so they stay beside the chosen ones.
-    let shown = &context.data.percentiles | &BTreeSet::from([500_u64, 990, 1000].map(Into::into));
+    let shown = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
     let times = shown.iter().map(|at| Column {
         head: Column::percentile("", *at).head,
         ..Column::percentile("seen ", *at)
@@ -99,12 +99,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let op = seen();
     for group in groups {
         let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
-        let rows = || group.counted.iter().copied().filter_map(|run| run.row(&op));
-        let mut row = vec![Cell::text(&group.any().workload), cells::system(group)];
+        let rows = || {
+            group
+                .valid_runs
+                .iter()
+                .copied()
+                .filter_map(|run| run.row(&op))
+        };
+        let mut row = vec![Cell::text(&group.config().workload), cells::system(group)];
         row.extend(shown.iter().map(|at| cells::pooled(times.as_deref(), *at)));
-        let cores = group.per_trial(|run| Some(run.any().cluster_cpu_cores));
+        let cores = group.per_trial(|run| Some(run.config().cluster_cpu_cores));
         row.extend([
-            cells::pooled(sends.as_deref(), 500),
+            cells::pooled(sends.as_deref(), P50),
             Cell::count(sum(rows().map(|row| row.ok))),
             Cell::count(sum(rows().map(|row| row.unfinished))),
             Cell::number(mean(&cores)),

@@ -32,18 +32,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Efficiency, CAPTION, &context.all(), &COLUMNS);
     for group in &context.groups {
         let trials = group.per_trial(|run| {
-            let (cores, seconds) = (run.any().cluster_cpu_cores, run.any().duration_s);
+            let (cores, seconds) = (run.config().cluster_cpu_cores, run.config().duration_s);
             (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
         });
         let [per_cpu_s, interval] = estimate(stats::rate(&trials));
         let mean = |values: Vec<f64>| Cell::number(mean(&values));
         table.row(vec![
-            Cell::text(&group.any().workload),
+            Cell::text(&group.config().workload),
             cells::system(group),
             per_cpu_s,
             interval,
-            mean(group.per_trial(|run| Some(run.any().cluster_cpu_cores))),
-            mean(group.per_trial(|run| Some(run.any().generator_cpu_cores))),
+            mean(group.per_trial(|run| Some(run.config().cluster_cpu_cores))),
+            mean(group.per_trial(|run| Some(run.config().generator_cpu_cores))),
             mean(group.per_trial(|run| per_message(run, |replica| replica.log_bytes))),
             mean(group.per_trial(|run| {
                 let syncs = per_message(run, |replica| replica.fdatasyncs)?;

@@ -14,7 +14,7 @@ use crate::plots::cumulative::{self, Series};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::{Context, of_first_directory};
-use crate::report::wording::phrases::{self, counted, replicas};
+use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
 Time from killing the idle leader until another replica reports that it is leader, over all trials without a failed audit. An \
@@ -112,14 +112,17 @@ fn is_of_cluster(setting: Setting) -> bool {
 }
 
 fn timeout(group: &Group<'_>) -> [Option<u64>; 2] {
-    [group.any().election_min_ms, group.any().election_max_ms]
+    [
+        group.config().election_min_ms,
+        group.config().election_max_ms,
+    ]
 }
 
 /// For example `150–300 ms`. The timeout of a user's program is unknown.
 fn range(group: &Group<'_>) -> String {
     match timeout(group) {
         [Some(least), Some(most)] => format!("{}–{} ms", count(least), count(most)),
-        _ => format!("the timeout of {}", group.any().system),
+        _ => format!("the timeout of {}", group.config().system),
     }
 }
 
@@ -131,15 +134,18 @@ fn differences<'c, 'a: 'c>(
     name: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
     let alike = all.filter(|it| timeout(it) == timeout(group));
-    let alike = alike.map(|it| it.any());
+    let alike = alike.map(|it| it.config());
     let mut parts = Vec::new();
-    if alike.clone().any(|it| it.workload != group.any().workload) {
-        parts.push(group.any().workload.clone());
+    if alike
+        .clone()
+        .any(|it| it.workload != group.config().workload)
+    {
+        parts.push(group.config().workload.clone());
     }
     let varied = Setting::ALL
         .into_iter()
         .filter(|it| it.varies(alike.clone()) || is_of_cluster(*it) && wanted(*it));
-    parts.extend(varied.map(|setting| name(setting, group.any())));
+    parts.extend(varied.map(|setting| name(setting, group.config())));
     parts
 }
 
@@ -157,10 +163,10 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
     };
     let label = |group: &Group<'_>| {
         // Labels name the settings in which a group differs from the last one, which serves as the reference.
-        let with_last = [group.any(), groups[groups.len() - 1].any()];
+        let with_last = [group.config(), groups[groups.len() - 1].config()];
         let all = groups.iter().copied();
         let mut parts = differences(group, all, |it| it.varies(with_last), id);
-        parts.extend((!context.is_subject(group)).then(|| group.any().system.to_string()));
+        parts.extend((!context.is_subject(group)).then(|| group.config().system.to_string()));
         if parts.is_empty() {
             range(group)
         } else {
@@ -184,7 +190,7 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let all = of_first_directory(measured(context), |it| it.group.directory());
     let last = all.last()?.group;
-    let is_shared = |setting: Setting| !setting.varies(all.iter().map(|it| it.group.any()));
+    let is_shared = |setting: Setting| !setting.varies(all.iter().map(|it| it.group.config()));
     // Configurations that differ only in their timeouts share a clause.
     let mut clauses: Vec<(Vec<String>, Vec<String>)> = Vec::new();
     for (nth, it) in all.iter().enumerate().take(MAX_NAMED) {
@@ -215,12 +221,12 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         unended => format!(
             " {} of {} had no winner within the time limit.",
             count(unended),
-            counted(all.iter().map(|it| it.rows.len()).sum(), "election"),
+            pluralize(all.iter().map(|it| it.rows.len()).sum(), "election"),
         ),
     };
     let conditions = Setting::further()
-        .filter(|it| it.is_condition() && it.is_unusual(last.any()) && is_shared(*it))
-        .map(|it| phrases::setting(it, last.any()));
+        .filter(|it| it.is_condition() && it.is_unusual(last.config()) && is_shared(*it))
+        .map(|it| phrases::setting(it, last.config()));
     let size = text_if(is_shared(Setting::Replicas), replicas(context, last));
     let setup = join_filled([size].into_iter().chain(conditions), ", ");
     let setup = text_if(!setup.is_empty(), format!(" ({setup})"));
@@ -256,22 +262,26 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
     let mut loaded = failover::usual(context)?.into_iter();
     let loaded = loaded.find(|it| context.is_subject(it))?;
     let (idle, outage) = (all.last()?, cells::rounded(failover::outage_ms(loaded)?));
-    let rows = || all.iter().map(|it| it.group.any()).chain([loaded.any()]);
+    let rows = || {
+        all.iter()
+            .map(|it| it.group.config())
+            .chain([loaded.config()])
+    };
     let settings = Setting::ALL.into_iter().filter(|it| is_of_cluster(*it));
     let settings = Vec::from_iter(settings.filter(|it| it.varies(rows())));
     let cluster = |group: &Group<'_>| {
         let conditions = settings.iter().filter(|it| it.is_condition());
-        let added = conditions.filter(|it| it.is_unusual(group.any()));
-        let added = Vec::from_iter(added.map(|it| phrases::setting(*it, group.any())));
+        let added = conditions.filter(|it| it.is_unusual(group.config()));
+        let added = Vec::from_iter(added.map(|it| phrases::setting(*it, group.config())));
         let with = match phrases::with_clause(&added) {
             none if none.is_empty() && settings.iter().any(|it| it.is_condition()) => {
                 " without added delays".to_owned()
             }
             with => with,
         };
-        phrases::size(group.any().replicas) + &with
+        phrases::size(group.config().replicas) + &with
     };
-    let own_timeout = election_timeout(loaded.any())
+    let own_timeout = election_timeout(loaded.config())
         .filter(|_| all.iter().any(|it| timeout(it.group) != timeout(loaded)))
         .map_or(String::new(), |it| format!(" ({it})"));
     let terms = idle

@@ -84,8 +84,8 @@ pub(crate) fn is_outage(group: &Group<'_>) -> bool {
 
 /// Returns the mean of a column, if all valid trials have it.
 fn mean_of(group: &Group<'_>, column: Measurement) -> Option<f64> {
-    let values = group.per_trial(|run| run.any().measures.value(column));
-    let is_complete = !values.is_empty() && values.len() == group.counted.len();
+    let values = group.per_trial(|run| run.config().measures.value(column));
+    let is_complete = !values.is_empty() && values.len() == group.valid_runs.len();
     is_complete.then(|| values.iter().sum::<f64>() / values.len() as f64)
 }
 
@@ -137,7 +137,7 @@ pub(crate) fn faults(group: &Group<'_>) -> String {
 
 /// Returns the kinds of faults without articles, for example `leader crash`.
 fn fault_names(group: &Group<'_>) -> Vec<String> {
-    let events = group.counted.iter().flat_map(|run| &run.events);
+    let events = group.valid_runs.iter().flat_map(|run| &run.events);
     // Events that end a fault have no detail.
     let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
     let known = distinct(faults.map(|it| match it.event.known() {
@@ -155,7 +155,9 @@ fn fault_names(group: &Group<'_>) -> Vec<String> {
 /// Fail-over times of the configurations with faults.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = with_faults(context).concat();
-    let has_timeouts = all.iter().any(|group| election_ms(group.any()).is_some());
+    let has_timeouts = all
+        .iter()
+        .any(|group| election_ms(group.config()).is_some());
     let has_bounds = all.iter().any(|group| unended(group) > 0);
     let has_leaders = all
         .iter()
@@ -181,15 +183,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             (range, unended_trials) = (Cell::Unknown, Cell::count(count as u64));
         }
         table.row(vec![
-            Cell::text(&group.any().workload),
+            Cell::text(&group.config().workload),
             cells::system(group),
             mean,
             interval,
             range,
-            election_ms(group.any())
+            election_ms(group.config())
                 .map_or(Cell::Unknown, |[least, most]| Cell::Interval(least, most)),
             group
-                .any()
+                .config()
                 .attempt_limit_ms
                 .map_or(Cell::Unknown, Cell::count),
             cells::trials_of(by_trial.len(), group),
@@ -225,7 +227,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         Some(Text::plain(format!(
             "After {} ({}), the write outage on {}{} was {}{} ms {trials}.{}",
             faults(group),
-            group.any().workload,
+            group.config().workload,
             replicas(context, group),
             phrases::with_clause(&phrases::settings(context, group, &said)),
             bound(group),
@@ -254,7 +256,7 @@ pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a
         (
             !is_outage(set[0]),
             set.len() == 1,
-            set[0].any().replicas != USUAL_REPLICAS,
+            set[0].config().replicas != USUAL_REPLICAS,
         )
     })
 }
@@ -345,7 +347,8 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     if sig3(trials.min) != sig3(trials.max) && unended(group) == 0 {
         time = format!("{range} ms, {time} on average");
     }
-    let timeout = election_timeout(group.any()).map_or(String::new(), |text| format!(" ({text})"));
+    let timeout =
+        election_timeout(group.config()).map_or(String::new(), |text| format!(" ({text})"));
     let text = format!("After {fault}, the write outage on {cluster} was {time}{timeout}");
     Some(ended(context, &text, group) + &explanation(group))
 }
@@ -366,11 +369,12 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
         });
         let mut notes = Vec::new();
         if only_systems_differ {
-            text += &format!(" with {}", group.any().system);
+            text += &format!(" with {}", group.config().system);
             // Only the first range is named, so that the sentence fits into a terminal.
             let name = text_if(std::ptr::eq(*group, first), "election timeout ");
-            notes
-                .extend(election_ms(group.any()).map(|[min, max]| format!("{name}{min}–{max} ms")));
+            notes.extend(
+                election_ms(group.config()).map(|[min, max]| format!("{name}{min}–{max} ms")),
+            );
         } else {
             notes.push(label(context, group, groups));
         }
@@ -415,8 +419,8 @@ fn new_leader(group: &Group<'_>) -> String {
 /// Returns a further sentence if the clients' time limit may explain an outage. A killed replica closes its connections, so
 /// no client waits for it.
 fn client_limit(group: &Group<'_>) -> Option<String> {
-    let limit = group.any().attempt_limit_ms?;
-    let mut events = group.counted.iter().flat_map(|run| &run.events);
+    let limit = group.config().attempt_limit_ms?;
+    let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
     let may_hang =
         events.any(|row| row.event == EventKind::Pause || row.event == EventKind::Partition);
     // An attempt may have begun a little before the fault.
@@ -469,13 +473,13 @@ fn by_system(context: &Context<'_>) -> Option<Figure> {
     sets.retain(|set| set.len() > 1);
     let firsts: Vec<&Group<'_>> = sets.iter().map(|set| set[0]).collect();
     let facets = Facets::new(context, Setting::System, &firsts);
-    let rows = || sets.iter().flatten().map(|group| group.any());
+    let rows = || sets.iter().flatten().map(|group| group.config());
     let places = distinct(rows().map(|row| row.system.to_string()));
     let point = |group: &&Group<'_>| {
         Some(Point {
             place: places
                 .iter()
-                .position(|name| name == group.any().system.as_str())?,
+                .position(|name| name == group.config().system.as_str())?,
             ..point(group)
         })
     };

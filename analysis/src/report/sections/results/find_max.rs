@@ -11,6 +11,7 @@ use super::capacity::Searched;
 use crate::groups::group::pooled;
 use crate::groups::search::Capacity;
 use crate::input::op::{ALL, Op};
+use crate::input::run::{P50, P99, P999};
 use crate::lists::text_if;
 use crate::number::Number;
 use crate::plots::search;
@@ -29,7 +30,7 @@ const COLUMNS: [Column; 3] = [
 ];
 
 /// The percentiles in the row of a probe, in thousandths.
-const RECORDED: [u64; 3] = [500, 990, 999];
+const RECORDED: [u64; 3] = [P50, P99, P999];
 
 /// Returns a percentile from the row of a probe, or else from its run.
 fn latency(capacity: &Capacity<'_>, probe: &ProbeRow, op: &Op, at: Percentile) -> LatencyUs {
@@ -68,7 +69,7 @@ fn deciding_goal(capacity: &Capacity<'_>) -> Option<(Op, Percentile, Duration)> 
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let figure = |(nth, (name, capacity)): (usize, (String, Capacity<'_>))| {
         let goal = deciding_goal(&capacity);
-        let (op, at) = goal.as_ref().map_or((ALL, 990.into()), |it| (&it.0, it.1));
+        let (op, at) = goal.as_ref().map_or((ALL, P99.into()), |it| (&it.0, it.1));
         let point = |probe: &ProbeRow| search::Point {
             offered_per_s: probe.rate_per_s,
             latency: latency_in_plot(latency(&capacity, probe, op, at)),

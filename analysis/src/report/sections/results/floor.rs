@@ -8,6 +8,7 @@ use telegraft_formats::workload::AS_NEEDED;
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
+use crate::input::run::P50;
 use crate::input::system::has_system_file;
 use crate::lists::{evenly, span};
 use crate::number::{sig3, spread};
@@ -40,7 +41,7 @@ const MIN_POINTS: usize = 3;
 
 /// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it is unknown.
 fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
-    let row = group.any();
+    let row = group.config();
     if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
         return None;
     }
@@ -62,7 +63,7 @@ fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
 
 /// Returns the median response time of sends over all trials, in milliseconds.
 pub(crate) fn p50_ms(group: &Group<'_>) -> Option<f64> {
-    cells::response_ms(group, SEND, 500)
+    cells::response_ms(group, SEND, P50)
 }
 
 /// Configurations with their floors, if they ran on hosts or under several conditions.
@@ -74,7 +75,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
         .filter_map(|group| Some((group, floor_ms(context, group)?)))
         .collect();
     let slower = |(group, _): &(&Group<'_>, f64)| {
-        let row = group.any();
+        let row = group.config();
         row.hosts.is_some()
             || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
                 .into_iter()
@@ -96,7 +97,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 /// Like [`measured`], but only with single clients if there are several such configurations.
 pub(crate) fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let mut alone = measured(context);
-    alone.retain(|(group, _)| group.any().clients == 1);
+    alone.retain(|(group, _)| group.config().clients == 1);
     if alone.len() < 2 {
         measured(context)
     } else {
@@ -130,14 +131,14 @@ fn table_of(
     ];
     let groups: Vec<&Group<'_>> = measured.iter().map(|(group, _)| *group).collect();
     let mut caption = CAPTION.to_owned();
-    if groups.iter().any(|group| group.any().hosts.is_some()) {
+    if groups.iter().any(|group| group.config().hosts.is_some()) {
         caption += ON_HOSTS;
     }
     let mut table = context.table(TableId::Floor, &caption, &groups, &columns);
     for (group, floor_ms) in measured {
-        let (clients, p50_ms) = (group.any().clients, p50_ms(group));
+        let (clients, p50_ms) = (group.config().clients, p50_ms(group));
         table.row(vec![
-            Cell::text(&group.any().workload),
+            Cell::text(&group.config().workload),
             system(group),
             Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),
             Cell::number(Some(floor_ms)),
@@ -153,8 +154,13 @@ fn table_of(
 /// do not say how the program uses its disk.
 pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut curves = context.curves_of(Setting::Rtt);
-    curves.retain(|curve| has_system_file(curve[0].any()));
-    let rank = |it: &Group<'_>| (it.any().replicas != USUAL_REPLICAS, it.any().clients != 1);
+    curves.retain(|curve| has_system_file(curve[0].config()));
+    let rank = |it: &Group<'_>| {
+        (
+            it.config().replicas != USUAL_REPLICAS,
+            it.config().clients != 1,
+        )
+    };
     curves.sort_by_key(|curve| (curve[0].directory(), rank(curve[0])));
     curves.into_iter().next().unwrap_or_default()
 }
@@ -167,7 +173,7 @@ pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
 /// Says how far a single client's sends are above the floor, or else how they grow with the round trip.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [near, .., far] = by_round_trip(context)[..] {
-        let change = english::change(&[Setting::Rtt], far.any(), near.any());
+        let change = english::change(&[Setting::Rtt], far.config(), near.config());
         let [slow, fast] = [p50_ms(far)?, p50_ms(near)?].map(sig3);
         let who = phrases::replicas(context, far);
         let text = format!("{change}, median send latency is {slow} instead of {fast} ms on {who}");
@@ -179,7 +185,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         ));
     }
     let alone = measured(context).into_iter().filter(|(group, _)| {
-        let row = group.any();
+        let row = group.config();
         row.clients == 1 && row.replicas > 1
     });
     let alone = of_first_directory(alone.collect(), |(group, _)| group.directory()).into_iter();
@@ -202,7 +208,7 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     for (base, _) in &measured {
         for (what, names) in VARIED {
             let differs_so = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
-            let row = base.any();
+            let row = base.config();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
             let similar: Vec<_> = measured.iter().filter(differs_so).collect();
             if !is_base || similar.len() < MIN_POINTS {

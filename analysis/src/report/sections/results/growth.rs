@@ -155,7 +155,7 @@ fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
     };
     let groups = context.groups.iter().filter(|group| !group.is_stress());
     groups
-        .filter_map(|group| Some((group, group.counted.iter().copied().find(grows)?)))
+        .filter_map(|group| Some((group, group.valid_runs.iter().copied().find(grows)?)))
         .collect()
 }
 
@@ -172,7 +172,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             };
             let ratio = usual.filter(|_| task.is_some());
             table.row(vec![
-                Cell::text(&group.any().workload),
+                Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(task.map_or("no additional work".to_owned(), |task| task.to_string())),
                 measured.entries.map_or(Cell::Unknown, Cell::count),
@@ -213,7 +213,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let entries = usual.entries?;
         let mut text = format!(
             "{}, with {} entries in the log of {}",
-            group.any().workload,
+            group.config().workload,
             count(entries),
             group.system()
         );

@@ -9,7 +9,7 @@ use crate::groups::findings::peaks;
 use crate::groups::group::{Group, baseline_of};
 use crate::groups::metric::{Figure, Metric};
 use crate::input::op::ALL;
-use crate::input::run::Run;
+use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::listed;
 use crate::number::{Number, sig3};
 use crate::report::document::{Cell, Column, MARK, Table, TableId, Text, interned};
@@ -67,7 +67,7 @@ fn pooled(
     groups: &[&Group<'_>],
     suffix: &str,
 ) -> Table {
-    let mut shown = context.data.percentiles_or(&[500, 900, 990, 999]);
+    let mut shown = context.data.percentiles_or(&[P50, P90, P99, P999]);
     shown.push(1000.into());
     shown.dedup();
     let mut columns = NAMES.to_vec();
@@ -80,7 +80,7 @@ fn pooled(
             let mut cells = cells::names(group, op);
             let found = group.latencies(op, suffix);
             cells.extend(shown.iter().map(|at| cells::pooled(found.as_deref(), *at)));
-            let some = !group.counted.is_empty();
+            let some = !group.valid_runs.is_empty();
             lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
             cells.push(match &found {
                 Some(found) => Cell::count(found.operations()).marked_if(found.left_out > 0),
@@ -96,7 +96,7 @@ fn pooled(
 
 /// Percentiles with their intervals.
 pub(crate) fn intervals(context: &Context<'_>) -> Table {
-    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    let (shown, mut columns) = (context.data.percentiles_or(&[P50, P99]), NAMES.to_vec());
     for at in &shown {
         let key = interned(format!("{}_95_ms", at.key()));
         columns.push(Column::percentile("", *at));
@@ -130,7 +130,7 @@ pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
 
 /// Offered and achieved rates of open loops, with response and service times.
 pub(crate) fn open(context: &Context<'_>) -> Table {
-    let (shown, mut columns) = (context.data.percentiles_or(&[500, 990]), NAMES.to_vec());
+    let (shown, mut columns) = (context.data.percentiles_or(&[P50, P99]), NAMES.to_vec());
     columns.push(Column::number("offered_per_s", "offered", "ops/s"));
     columns.push(Column::number("achieved_per_s", "achieved", "ops/s"));
     for at in &shown {
@@ -143,7 +143,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
         let operations = group.operations();
         for op in &operations {
             // The offered rate is that of all operations together.
-            let offered = group.any().target_rate_per_s;
+            let offered = group.config().target_rate_per_s;
             let offered = offered.filter(|_| *op == ALL || operations.len() == 1);
             let (response, service) =
                 (group.latencies(op, ""), group.latencies(op, SERVICE_SUFFIX));
@@ -167,7 +167,7 @@ pub(crate) fn open(context: &Context<'_>) -> Table {
 /// Counts the groups in which the load generator's own delay was a large part of the p99. Response times include this delay.
 pub(crate) fn with_late_generator(groups: &[&Group<'_>]) -> usize {
     let is_late = |group: &&&Group<'_>| {
-        let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), 990) else {
+        let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), P99) else {
             return false;
         };
         let late = group.per_trial(|run| {
@@ -175,7 +175,7 @@ pub(crate) fn with_late_generator(groups: &[&Group<'_>]) -> usize {
             let delays = rows.map(|it| it.schedule_lag_p99_us.max(it.generator_delay_p99_us));
             delays.max()?.filter(|us| *us > p99_us / 4)
         });
-        late.len() * 2 > group.counted.len()
+        late.len() * 2 > group.valid_runs.len()
     };
     groups.iter().filter(is_late).count()
 }
@@ -211,7 +211,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let group = peak.map_or(usual, |peak| peak.group);
     deliveries(context).or_else(|| {
         let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
-        let load = conditions(context, group, &group.any().workload)?;
+        let load = conditions(context, group, &group.config().workload)?;
         let times = format!("{} ({load}).", times.join(", "));
         Some(waits(context).map_or(times.clone(), |waits| format!("{times} {waits}")))
     })
@@ -224,7 +224,10 @@ pub(crate) fn deliveries(context: &Context<'_>) -> Option<String> {
 
 /// Returns a caveat if the usual cluster's operations waited for the generator's connections.
 pub(crate) fn waits(context: &Context<'_>) -> Option<String> {
-    let mut causes = usual(context)?.counted.iter().flat_map(|run| run.causes());
+    let mut causes = usual(context)?
+        .valid_runs
+        .iter()
+        .flat_map(|run| run.causes());
     let has_waited = causes.any(|it| matches!(it, Cause::Connections(..) | Cause::Opening(_)));
     has_waited.then(|| WAITED.to_owned())
 }
@@ -254,7 +257,7 @@ fn percentiles(
     word: fn(&str, &str) -> String,
 ) -> Option<Vec<String>> {
     let pooled = group.latencies(main_op(group), "")?;
-    let shown = context.data.percentiles_or(&[500, 990]).into_iter();
+    let shown = context.data.percentiles_or(&[P50, P99]).into_iter();
     let known = shown.filter_map(|at| match pooled.at(at) {
         LatencyUs::Known(us) => Some(word(&at.name(), &format!("{} ms", sig3(ms(us))))),
         LatencyUs::BeyondTimeout => Some(word(&at.name(), "above the timeout")),
@@ -268,7 +271,7 @@ fn percentiles(
 fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
-        let due = |run: &Run| Some((run.row(op)?.due(), run.any().duration_s));
+        let due = |run: &Run| Some((run.row(op)?.due(), run.config().duration_s));
         let rate = group.ok_per_s(op)?;
         let offered = stats::rate(&group.per_trial(due))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
@@ -278,14 +281,14 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
             format!("{label} at {}{PER_SECOND}", sig3(rate))
         }
     } else {
-        format!("{label} with {}", Setting::Clients.phrase(group.any()))
+        format!("{label} with {}", Setting::Clients.phrase(group.config()))
     };
     let mut parts = vec![load, phrases::replicas(context, group)];
     let said = implied_settings(context, group);
     parts.extend(phrases::settings(context, group, &said));
-    parts.extend(phrases::few_trials(group.counted.len()));
+    parts.extend(phrases::few_trials(group.valid_runs.len()));
     let pooled = group.latencies(op, "")?;
-    let mut shown = context.data.percentiles_or(&[990]).into_iter();
+    let mut shown = context.data.percentiles_or(&[P99]).into_iter();
     let sparse = shown.find(|at| pooled.has_few_samples(*at));
     parts.extend(sparse.map(|at| format!("too few samples for a {}", at.name())));
     Some(parts.join(", "))
@@ -301,14 +304,14 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let op = main_op(group);
     let at = |group: &Group<'_>| {
         let latencies = group.latencies(op, "")?;
-        Some([500, 990].map(|at| cells::latency_in_plot(latencies.at(at))))
+        Some([P50, P99].map(|at| cells::latency_in_plot(latencies.at(at))))
     };
     let [p50, p99] = at(group)?;
     let baseline = baseline_of(group, &context.groups).and_then(at);
     let baseline = baseline.map_or(String::new(), |[p50, p99]| {
         format!(" Without consensus and log, they are {p50} and {p99}.")
     });
-    let valid = group.counted.len();
+    let valid = group.valid_runs.len();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
         // Without any histogram, the percentiles come from a trial's row.
         out if out == 0 || out >= valid => String::new(),
@@ -320,13 +323,16 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let mut load = vec![phrases::replicas(context, group)];
     let said = implied_settings(context, group);
     load.extend(phrases::settings(context, group, &said));
-    load.push(match group.any().target_rate_per_s {
+    load.push(match group.config().target_rate_per_s {
         Some(rate) => format!("{}{PER_SECOND} offered", crate::number::all_digits(rate)),
-        None => format!("{} in a closed loop", Setting::Clients.phrase(group.any())),
+        None => format!(
+            "{} in a closed loop",
+            Setting::Clients.phrase(group.config())
+        ),
     });
     Some(Text::plain(format!(
         "In {},{}, p50 is {p50} and p99 is {p99}{partly}.{baseline}",
-        group.any().workload,
+        group.config().workload,
         phrases::with_clause(&load),
     )))
 }

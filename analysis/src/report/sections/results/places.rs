@@ -12,7 +12,7 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::input::op::SEND;
-use crate::input::run::Run;
+use crate::input::run::{P50, Run};
 use crate::lists::{distinct, grouped_by_fit, listed};
 use crate::number::{all_digits, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
@@ -54,9 +54,9 @@ fn has_kept_leader(run: &Run, places: &Places) -> bool {
 impl<'c, 'a> Row<'c, 'a> {
     /// Returns none if the group has no such operation, or no floor for it.
     fn of(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
-        let row = group.any();
+        let row = group.config();
         let places = row.places()?;
-        let mut runs = group.counted.iter();
+        let mut runs = group.valid_runs.iter();
         if !runs.all(|run| has_kept_leader(run, &places)) {
             return None;
         }
@@ -83,7 +83,7 @@ impl<'c, 'a> Row<'c, 'a> {
             entry: places.entry(targets)?.0,
             floor_ms: to_ms(floor),
             slowest: places.slowest(even),
-            p50_ms: response_ms(group, &op, 500)?,
+            p50_ms: response_ms(group, &op, P50)?,
             places,
         })
     }
@@ -92,7 +92,7 @@ impl<'c, 'a> Row<'c, 'a> {
     fn operation(&self) -> String {
         match self.kind {
             Kind::Send => "send".to_owned(),
-            _ => format!("{} read", self.group.any().consistency.as_str()),
+            _ => format!("{} read", self.group.config().consistency.as_str()),
         }
     }
 
@@ -107,7 +107,7 @@ impl<'c, 'a> Row<'c, 'a> {
     /// Describes all replicas: `virginia, ohio (fsync 50 ms), tokyo`.
     fn replicas(&self, site_name: fn(&str) -> String, disk: &str) -> String {
         let named =
-            (1..=self.group.any().replicas as u64).map(|id| match self.places.slow_disk() {
+            (1..=self.group.config().replicas as u64).map(|id| match self.places.slow_disk() {
                 Some((slow, time)) if slow == id => {
                     format!(
                         "{} ({disk} {} ms)",
@@ -223,7 +223,7 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
 
 /// Says how close single clients come to their floors.
 fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
-    let alone = rows.iter().filter(|row| row.group.any().clients == 1);
+    let alone = rows.iter().filter(|row| row.group.config().clients == 1);
     let above = alone.map(|row| row.p50_ms - row.floor_ms);
     let most = sig3(above.reduce(f64::max)?.max(0.0));
     Some(format!(
@@ -243,15 +243,15 @@ pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
 
 /// Whether every run has a single client and simulated sites or disks. The report then has no use for sweeps and throughputs.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
-    let mut rows = context.groups.iter().map(Group::any);
+    let mut rows = context.groups.iter().map(Group::config);
     rows.all(|row| row.places().is_some() && row.clients == 1)
 }
 
 /// Warns of the runs in which another replica than the requested one was the leader.
 pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
-    let counted = context.groups.iter().flat_map(|group| &group.counted);
+    let counted = context.groups.iter().flat_map(|group| &group.valid_runs);
     let moved = counted.filter(|run| {
-        run.any()
+        run.config()
             .places()
             .is_some_and(|it| !has_kept_leader(run, &it))
     });
@@ -315,7 +315,7 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
             Cell::text(row.operation()),
             Cell::text(id),
             Cell::text(row.replica(row.places.leader(), site_name)),
-            Cell::text(row.group.any().clients.to_string() + &site.unwrap_or_default()),
+            Cell::text(row.group.config().clients.to_string() + &site.unwrap_or_default()),
             Cell::text(row.replica(row.entry, site_name)),
             Cell::number(Some(row.floor_ms)),
             Cell::number(Some(row.p50_ms)),

@@ -8,13 +8,14 @@ use super::replicas::{curves, sizes_of};
 use crate::groups::group::Group;
 use crate::groups::id;
 use crate::groups::pairing::difference;
+use crate::input::run::P50;
 use crate::input::system::is_default;
 use crate::lists::{distinct, listed, text_if};
 use crate::number::{sig3, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{ACROSS_DIRECTORIES, counted, main_op};
+use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
@@ -36,10 +37,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         );
         rows = distinct(rows);
     }
-    let sizes = BTreeSet::from_iter(rows.iter().flatten().map(|it| it.any().replicas));
+    let sizes = BTreeSet::from_iter(rows.iter().flatten().map(|it| it.config().replicas));
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
-        let [key, head] = [format!("replicas_{size}"), counted(*size, "replica")].map(interned);
+        let [key, head] = [format!("replicas_{size}"), pluralize(*size, "replica")].map(interned);
         columns.push(Column::text(key, head));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
@@ -49,7 +50,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let metric = base.main_metric();
         let mut own_values = Vec::new();
         let cell = |size: &usize| {
-            let group = groups.iter().find(|it| it.any().replicas == *size)?;
+            let group = groups.iter().find(|it| it.config().replicas == *size)?;
             if *group == base {
                 return figure(base);
             }
@@ -89,7 +90,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Names the workload, and what else tells the row from those of the main table.
 fn name(context: &Context<'_>, group: &Group<'_>) -> String {
-    let row = group.any();
+    let row = group.config();
     let mut parts = vec![row.workload.clone()];
     let is_obvious = is_default(row) && context.is_subject(group);
     parts.extend((!is_obvious).then(|| row.system.to_string()));
@@ -104,7 +105,7 @@ fn figure(group: &Group<'_>) -> Option<String> {
     Some(if group.is_open() {
         format!(
             "p50 {} ms",
-            sig3(cells::response_ms(group, main_op(group), 500)?)
+            sig3(cells::response_ms(group, main_op(group), P50)?)
         )
     } else {
         format!("{} ops/s", sig3(group.ok_per_s(main_op(group))?))

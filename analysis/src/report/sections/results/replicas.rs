@@ -100,7 +100,7 @@ pub(crate) fn comparison(
         .into_iter()
         .chain(p99)
         .reduce(|rate, p99| format!("{rate}, and {p99}"))?;
-    let mut shared = vec![group.any().workload.clone()];
+    let mut shared = vec![group.config().workload.clone()];
     if !changed.contains(&Setting::Replicas) {
         shared.push(phrases::replicas(context, group));
     }
@@ -116,8 +116,8 @@ pub(crate) fn sizes_of<'c, 'a>(
     usual: &Group<'_>,
 ) -> Option<Vec<&'c Group<'a>>> {
     let mut groups =
-        context.select(|group| same_but_replicas(group, usual) && !group.counted.is_empty());
-    groups.sort_by_key(|group| group.any().replicas);
+        context.select(|group| same_but_replicas(group, usual) && !group.valid_runs.is_empty());
+    groups.sort_by_key(|group| group.config().replicas);
     (groups.len() > 1).then_some(groups)
 }
 
@@ -136,7 +136,7 @@ pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>
     else {
         return Vec::new();
     };
-    let has_share = |group: &Group<'_>| group.any().cpus().is_some();
+    let has_share = |group: &Group<'_>| group.config().cpus().is_some();
     let is_twin = |it: &&Group<'_>| {
         has_share(it)
             && (sizes.iter()).any(|own| !has_share(own) && same_but(it, own, &[Setting::Cpus]))
@@ -151,7 +151,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let main = curves.last()?;
     let (text, ratios) = effect(context, main)?;
-    let load = main[0].any().workload.clone();
+    let load = main[0].config().workload.clone();
     let common = [vec![load], phrases::load(context, main[0], &[])].concat();
     let mut first = ended_comparison(&text, &common, &ratios);
     if let Some(others) = by_other_loads(context, main) {
@@ -167,7 +167,7 @@ pub(crate) fn in_sweep(context: &Context<'_>) -> Option<Line> {
     let has_limits = context
         .groups
         .iter()
-        .any(|group| group.any().cpus().is_some());
+        .any(|group| group.config().cpus().is_some());
     if has_limits || !context.data.runs.iter().any(site::is_simulated) {
         line.text += &remarks(&curves(context), None);
     }
@@ -204,10 +204,10 @@ pub(crate) fn further_evidence<'c, 'a>(
     let ends = |curve: Vec<&'c Group<'a>>| {
         let like = |own: &Group<'_>| {
             let is_like = |it: &&Group<'_>| {
-                it.any().replicas == own.any().replicas
+                it.config().replicas == own.config().replicas
                     && it.runs[0].pool() == own.runs[0].pool()
-                    && it.any().system == own.any().system
-                    && (conditions.iter()).all(|of| of.of(it.any()) == of.of(own.any()))
+                    && it.config().system == own.config().system
+                    && (conditions.iter()).all(|of| of.of(it.config()) == of.of(own.config()))
             };
             curve.iter().copied().find(is_like)
         };
@@ -217,7 +217,7 @@ pub(crate) fn further_evidence<'c, 'a>(
     };
     let curves = context.curves_of(Setting::Replicas).into_iter();
     let own = difference(large, small, main_op(large), Metric::OkPerS);
-    let is_needed = own.is_some_and(|it| it.is_unsettled());
+    let is_needed = own.is_some_and(|it| it.is_inconclusive());
     curves.filter(|_| is_needed).filter_map(ends).collect()
 }
 
@@ -235,11 +235,11 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
             slower += usize::from(many < few);
         }
     }
-    let seen = loads.iter().filter(|it| it.1.is_seen());
+    let seen = loads.iter().filter(|it| it.1.is_significant());
     let changes = Vec::from_iter(seen.map(|([_, large], found)| {
         let load = phrases::load(context, large, &[]).join(", ");
         let percent = signed_percent(found.ratio.value);
-        format!("{percent} % in {} ({load})", large.any().workload)
+        format!("{percent} % in {} ({load})", large.config().workload)
     }));
     let significant = format!(
         " The change is significant for {} of these loads: {}.",
@@ -250,8 +250,8 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
     Some(format!(
         "Across {} loads, {} were slower than {} in {slower} of {pairs} paired trials.{significant}",
         loads.len(),
-        phrases::size(large.any().replicas),
-        small.any().replicas
+        phrases::size(large.config().replicas),
+        small.config().replicas
     ))
 }
 
@@ -285,12 +285,12 @@ impl<'a> WithShares<'a> {
         };
         let twin = |own: &Group<'_>| {
             let mut shares = shares.iter();
-            shares.find(|it| it.any().replicas == own.any().replicas)
+            shares.find(|it| it.config().replicas == own.config().replicas)
         };
         let largest = main[1..].iter().rfind(|it| twin(it).is_some())?;
         let ratio = |of, to| difference(of, to, main_op(largest), Metric::OkPerS);
         Some(WithShares {
-            row: twin(largest)?.any(),
+            row: twin(largest)?.config(),
             together: ratio(largest, main[0])?,
             apart: ratio(twin(largest)?, twin(main[0])?)?,
         })
@@ -352,10 +352,10 @@ impl LowerBound {
 fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
     let shares = curves
         .first()
-        .filter(|it| it[0].any().cpus().is_some() && !it[0].is_open())?;
+        .filter(|it| it[0].config().cpus().is_some() && !it[0].is_open())?;
     let unlimited_us = |own: &Group<'_>| {
         let mut unlimited = curves.get(1)?.iter();
-        sharing::leader_us(unlimited.find(|it| it.any().replicas == own.any().replicas)?)
+        sharing::leader_us(unlimited.find(|it| it.config().replicas == own.config().replicas)?)
     };
     let mut larger = shares[1..].iter().rev();
     let Some((largest, expected)) =
@@ -365,16 +365,16 @@ fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
     };
     let found = difference(largest, shares[0], main_op(largest), Metric::OkPerS)?;
     let [found, percent] = [found.ratio.value, expected].map(|it| ((1.0 - it) * 100.0).round());
-    let replicas = largest.any().replicas;
+    let replicas = largest.config().replicas;
     (percent > found.max(0.0)).then_some(LowerBound::Suggested { percent, replicas })
 }
 
 /// Returns a clause if the replicas of the largest cluster competed for processors.
 fn busy(sizes: &[&Group<'_>]) -> Option<&'static str> {
-    let text = match sizes[0].any().cpus() {
+    let text = match sizes[0].config().cpus() {
         Some(_) => "the machine was busy, so the replicas may have had less CPU than their limit",
         // A user's program may not survive the stops of a share.
-        None if has_system_file(sizes[0].any()) => "the replicas competed for CPU",
+        None if has_system_file(sizes[0].config()) => "the replicas competed for CPU",
         None => "the replicas competed for CPU; --cpus 0.1 gives each a fixed CPU limit",
     };
     sharing::competed(sizes.last()?).then_some(text)
@@ -402,7 +402,7 @@ pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
 /// the largest.
 fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
     let (smallest, largest) = (*sizes.first()?, *sizes.last()?);
-    let fewest = smallest.any().replicas;
+    let fewest = smallest.config().replicas;
     if smallest.is_open() {
         let found = difference(largest, smallest, main_op(largest), Metric::P50)?;
         let text = format!(
@@ -413,14 +413,14 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
         return Some((text, vec![found]));
     }
     let (mut parts, mut ratios) = (Vec::new(), Vec::new());
-    let named = [USUAL_REPLICAS, largest.any().replicas];
+    let named = [USUAL_REPLICAS, largest.config().replicas];
     for more in sizes[1..]
         .iter()
-        .filter(|it| named.contains(&it.any().replicas))
+        .filter(|it| named.contains(&it.config().replicas))
     {
         let found = difference(more, smallest, main_op(more), Metric::OkPerS)?;
         ratios.push(found);
-        let side = format!(" with {}", more.any().replicas);
+        let side = format!(" with {}", more.config().replicas);
         parts.push(phrases::lower_or_higher(found, PER_SECOND, &side));
     }
     let (base, changes) = (phrases::replicas(context, smallest), parts.join(", and "));
@@ -434,11 +434,11 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c
     let with_base = |group: &'c Group<'a>| {
         let groups = context.groups.iter();
         let similar = groups.filter(|other| same_but_replicas(group, other));
-        let size = |it: &Group<'_>| it.any().replicas;
+        let size = |it: &Group<'_>| it.config().replicas;
         let base = similar.min_by_key(|it| (size(it) != USUAL_REPLICAS, size(it)))?;
         (size(base) != size(group)).then_some((group, base))
     };
-    let groups = context.select(|group| !group.is_baseline() && !group.is_stress());
+    let groups = context.select(|group| !group.is_null_system() && !group.is_stress());
     groups.into_iter().filter_map(with_base).collect()
 }
 
@@ -449,7 +449,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let change = format!(
             "with {} instead of {}",
             phrases::replicas(context, group),
-            base.any().replicas
+            base.config().replicas
         );
         comparison(context, [group, base], &change, &[Setting::Replicas])
     });

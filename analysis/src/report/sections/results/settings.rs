@@ -11,6 +11,7 @@ use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
+use crate::input::run::{P50, P99};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::{Context, kind_of_trials};
@@ -42,7 +43,7 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
     let mut free: Vec<Setting> = Setting::further().collect();
     free.retain(|setting| *setting != Setting::Rate);
     for (at, group) in context.groups.iter().enumerate() {
-        if group.is_baseline() {
+        if group.is_null_system() {
             continue;
         }
         let earlier = context.groups[..at].iter();
@@ -106,7 +107,7 @@ fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
             && !same_but(one, other, &[Setting::Targets])
     };
     let has_twin = |one: &Group<'_>| context.groups.iter().any(|it| differs_in_reads(one, it));
-    context.select(|group| !group.is_baseline() && has_twin(group))
+    context.select(|group| !group.is_null_system() && has_twin(group))
 }
 
 /// Compares the read modes of workloads that ran with several ones.
@@ -127,7 +128,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::ReadModes, READ_CAPTION, &groups, &columns);
     let mut lacking = false;
     for group in groups {
-        let row = group.any();
+        let row = group.config();
         let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
         let is_read = |op: &&Op| reads.iter().any(|read| **op == *read);
         for op in group.operations().into_iter().filter(is_read) {
@@ -143,8 +144,8 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
                 Cell::text(&row.targets),
                 rate,
                 interval,
-                at(500),
-                at(990),
+                at(P50),
+                at(P99),
                 cells::trials(group),
             ]);
         }
@@ -158,7 +159,7 @@ pub(crate) fn twin_without_syncs<'c, 'a>(
     context: &'c Context<'a>,
     synced: &Group<'_>,
 ) -> Option<&'c Group<'a>> {
-    let syncs = |group: &Group<'_>| group.any().durability != LogStorage::NotSynced;
+    let syncs = |group: &Group<'_>| group.config().durability != LogStorage::NotSynced;
     let mut others = context.groups.iter().filter(|group| !syncs(group));
     others.find(|group| syncs(synced) && same_but(group, synced, &[Setting::Durability]))
 }
@@ -173,7 +174,7 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
             phrases::lower_or_higher(found, phrases::PER_SECOND, "")
         );
         let mut common = vec![
-            usual.any().workload.clone(),
+            usual.config().workload.clone(),
             phrases::replicas(context, usual),
         ];
         common.extend(phrases::load(context, usual, &[]));
@@ -190,7 +191,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         pairs.retain(|pair| !context.has_own_section(pair.group));
     }
     let sentences = pairs.into_iter().filter_map(|pair| {
-        let (own, other) = (pair.group.any(), pair.base.any());
+        let (own, other) = (pair.group.config(), pair.base.config());
         let differs = |it: &Setting| it.of(own).zip(it.of(other)).is_some_and(|(a, b)| a != b);
         let changed: Vec<Setting> = Setting::further().filter(differs).collect();
         let change = match changed.as_slice() {

@@ -22,7 +22,7 @@ use crate::stats;
 pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
     let trials = group.per_trial(|run| {
         let cores = run.cluster.as_ref()?.leader_cores?.per_s();
-        let seconds = run.any().duration_s;
+        let seconds = run.config().duration_s;
         Some((run.ok_per_s() * seconds, cores * seconds))
     });
     let per_cpu_s = stats::rate(&trials)?.value;
@@ -31,17 +31,17 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 
 /// Whether the replicas competed for the processors of one machine.
 pub(crate) fn competed(group: &Group<'_>) -> bool {
-    site::is_local(group.runs[0]) && has_busy_processors(&group.counted)
+    site::is_local(group.runs[0]) && has_busy_processors(&group.valid_runs)
 }
 
 /// Plots the relative throughput of replicas with a share each, beside that on the whole machine.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let curves = <[_; 2]>::try_from(replicas::curves(context)).ok()?;
     let first = Some(curves[0][0]).filter(|it| !it.is_open())?;
-    let sizes = curves.iter().flatten().map(|it| it.any().replicas);
+    let sizes = curves.iter().flatten().map(|it| it.config().replicas);
     let sizes = Vec::from_iter(BTreeSet::from_iter(sizes));
     let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
-        place: sizes.partition_point(|it| *it < group.any().replicas),
+        place: sizes.partition_point(|it| *it < group.config().replicas),
         value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
             _ if group == smallest => PointValue::Known(DrawnEstimate {
                 value: 1.0,
@@ -54,7 +54,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let points = (curves.iter()).map(|curve| curve.iter().map(|it| point(it, curve[0])).collect());
     let series = (curves.iter().zip(0..)).map(|(curve, nth)| {
         (
-            phrases::setting(Setting::Cpus, curve[0].any()),
+            phrases::setting(Setting::Cpus, curve[0].config()),
             Colour::Hue(nth),
         )
     });
@@ -75,7 +75,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let what = "Each curve is normalized to its smallest cluster.";
     let note = Text::plain(format!(
         " A CPU limit emulates one slow machine per replica. The workload is {}.",
-        first.any().workload
+        first.config().workload
     ));
     Some(Figure::from_plot(plot, what).noting(note.then(trials::in_caption(&curves.concat()))))
 }

@@ -6,7 +6,7 @@ use crate::input::run::Run;
 use crate::lists::distinct;
 use crate::report::document::{MARK, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 /// The verdict on a configuration whose workload has SLOs.
 pub(crate) struct Judged<'c, 'a> {
@@ -44,10 +44,10 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         .into_iter()
         .partition(|it| it.misses.is_empty());
     let sentences = missed.iter().map(|it| {
-        let trials = counted(it.trials, "trial");
+        let trials = pluralize(it.trials, "trial");
         format!(
             "{MARK} {}: {} missed an SLO in {trials}: {}.",
-            it.group.any().workload,
+            it.group.config().workload,
             it.group.system(),
             it.misses.join("; ")
         )

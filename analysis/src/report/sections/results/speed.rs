@@ -46,7 +46,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
             let at = table.rows.len();
             table.set_rates.extend(group.is_open().then_some(at));
             table.row(vec![
-                Cell::text(&group.any().workload),
+                Cell::text(&group.config().workload),
                 Cell::text(op),
                 cells::system(group),
                 rate,
@@ -84,7 +84,7 @@ pub(crate) fn own_figures(share: Difference) -> String {
 fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let key = |it: &Group<'_>| {
         let load = phrases::load(context, it, &[]);
-        (it.any().replicas, it.any().system.to_string(), load)
+        (it.config().replicas, it.config().system.to_string(), load)
     };
     let mut groups = context.usual_closed();
     let first = groups.first().map(|it| key(it));
@@ -97,7 +97,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let mut groups = similar_closed(context);
     let first = *groups.first()?;
     groups.truncate(MAX_WORKLOADS);
-    let name = |nth: usize| &groups[nth].any().workload;
+    let name = |nth: usize| &groups[nth].config().workload;
     let rate = |group: &Group<'_>| group.throughput(main_op(group)).map(rounded);
     let parts = groups.iter().enumerate().filter_map(|(nth, group)| {
         let unit = if nth == 0 { PER_SECOND } else { "" };
@@ -154,7 +154,7 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     });
     Some(Text::plain(format!(
         "In {}, {} {}{PER_SECOND}{}.{share}",
-        group.any().workload,
+        group.config().workload,
         phrases::with_verb(context, group, "handle"),
         rounded(group.throughput(op)?),
         phrases::with_clause(&phrases::load(context, group, &[])),

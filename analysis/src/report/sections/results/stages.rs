@@ -29,7 +29,7 @@ const COLUMNS: [Column; 7] = [
 /// Returns the mean times of a group's valid trials.
 pub(crate) fn means(group: &Group<'_>) -> StageMeans {
     StageMeans {
-        label: format!("{}, {}", group.any().workload, group.system()),
+        label: format!("{}, {}", group.config().workload, group.system()),
         queue_ms: mean_ms(group, "queue"),
         log_write_ms: mean_ms(group, "log_write"),
         commit_ms: mean_ms(group, "commit"),
@@ -48,7 +48,7 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
 /// from the replica that led the longest.
 fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
     let (mut sum, mut count) = (0.0, 0.0);
-    for run in &group.counted {
+    for run in &group.valid_runs {
         let leader = leader(&run.stages);
         let counts = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
         let rows = run.stages.iter().filter(|row| row.stage == stage);
@@ -88,7 +88,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let means = means(group);
         let p99 = group.per_trial(commit_p99_ms);
         table.row(vec![
-            Cell::text(&group.any().workload),
+            Cell::text(&group.config().workload),
             cells::system(group),
             Cell::number(means.queue_ms),
             Cell::number(means.commit_ms),

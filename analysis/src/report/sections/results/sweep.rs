@@ -31,7 +31,7 @@ pub(crate) struct Line {
 
 impl Line {
     fn new(context: &Context<'_>, label: String, text: String) -> Line {
-        let clusters = context.select(|group| !group.is_baseline() && !group.is_stress());
+        let clusters = context.select(|group| !group.is_null_system() && !group.is_stress());
         let each = clusters.iter().map(|group| {
             let subject = names(group, &[Key::Workload, Key::Of(Setting::Replicas)]);
             [subject, phrases::load(context, group, &[])].concat()
@@ -52,8 +52,8 @@ impl Line {
 fn names(group: &Group<'_>, keys: &[Key]) -> Vec<String> {
     let known = keys.iter().filter(|key| key.value(group).is_some());
     let name = |key: &Key| match key {
-        Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.any())),
-        Key::Of(Setting::Build) => format!("the {} build", Setting::Build.amount(group.any())),
+        Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
+        Key::Of(Setting::Build) => format!("the {} build", Setting::Build.amount(group.config())),
         key => key.phrase(group),
     };
     known.map(name).collect()
@@ -61,8 +61,8 @@ fn names(group: &Group<'_>, keys: &[Key]) -> Vec<String> {
 
 /// Returns the keys that tell a group from the other clusters. A workload's name implies its own load.
 fn distinguishing(context: &Context<'_>, group: &Group<'_>) -> Vec<Key> {
-    let mut clusters =
-        context.select(|other| other.is_baseline() == group.is_baseline() && !other.is_stress());
+    let mut clusters = context
+        .select(|other| other.is_null_system() == group.is_null_system() && !other.is_stress());
     let mut keys = Key::varying(&clusters);
     let subject = [Key::Workload, Key::Of(Setting::System)];
     clusters.retain(|other| {
@@ -97,10 +97,10 @@ fn peak(context: &Context<'_>, peak: &Peak<'_>) -> String {
     };
     let remark = if group.is_open() {
         // Among configurations that keep up with one rate, the fastest is a matter of chance.
-        let rate = |other: &Group<'_>| other.keeps_up().then_some(other.any().target_rate_per_s);
+        let rate = |other: &Group<'_>| other.keeps_up().then_some(other.config().target_rate_per_s);
         let mut equals = peak.among.clone();
         equals.retain(|other| {
-            group.keeps_up() && !other.counted.is_empty() && rate(other) == rate(group)
+            group.keeps_up() && !other.valid_runs.is_empty() && rate(other) == rate(group)
         });
         keys.retain(|key| !Key::varying(&equals).contains(key));
         let mut behind = peak.among.clone();
@@ -108,7 +108,7 @@ fn peak(context: &Context<'_>, peak: &Peak<'_>) -> String {
         let rates = spread(
             behind
                 .iter()
-                .filter_map(|other| other.any().target_rate_per_s),
+                .filter_map(|other| other.config().target_rate_per_s),
         );
         let lowest = rates
             .filter(|_| behind.len() > 1)
@@ -127,13 +127,13 @@ fn peak(context: &Context<'_>, peak: &Peak<'_>) -> String {
         let ties = format!("; not significantly lower with {}", described(&peak.ties));
         text_if(!peak.ties.is_empty(), ties)
     };
-    let offered = group.any().target_rate_per_s;
+    let offered = group.config().target_rate_per_s;
     let is_above = offered.is_some_and(|rate| peak.throughput.value > rate * (1.0 + NOISE));
     let place = with_clause(&names(group, &keys))
         + &text_if(is_above, " (arrivals vary around the target rate)");
     // A configuration without a result may be the fastest, or the largest effect of all.
     let mut invalid = peak.among.clone();
-    invalid.retain(|other| other.counted.is_empty());
+    invalid.retain(|other| other.valid_runs.is_empty());
     let lack = text_if(
         !invalid.is_empty(),
         format!(" There is no valid run with {}.", described(&invalid)),
@@ -174,7 +174,7 @@ fn effect(context: &Context<'_>, effect: &Effect<'_>) -> String {
     } = *effect;
     let values = |step: &Step<'_>| {
         [step.from, step.to]
-            .map(|end| setting.amount(end.any()))
+            .map(|end| setting.amount(end.config()))
             .join(" → ")
     };
     let place = |step: &Step<'_>| {
@@ -183,7 +183,7 @@ fn effect(context: &Context<'_>, effect: &Effect<'_>) -> String {
         let is_assumed = |key: Key| match key {
             _ if context.is_sweep() || key.value(largest.to) != key.value(smallest.to) => false,
             Key::Workload | Key::Of(Setting::System) => false,
-            Key::Of(Setting::Replicas) => step.to.any().replicas == USUAL_REPLICAS,
+            Key::Of(Setting::Replicas) => step.to.config().replicas == USUAL_REPLICAS,
             Key::Of(other) => !context.named(step.to).contains(&other),
         };
         keys.retain(|key| *key != Key::Of(setting) && !is_assumed(*key));
@@ -215,7 +215,7 @@ fn effect(context: &Context<'_>, effect: &Effect<'_>) -> String {
     } else {
         let ratios = effect.parallel.iter().map(|step| step.difference);
         let range = span(ratios.clone().map(|ratio| ratio.ratio.value), factor).unwrap_or_default();
-        let significant = ratios.clone().filter(Difference::is_seen).count();
+        let significant = ratios.clone().filter(Difference::is_significant).count();
         let is_mixed = significant < count && ratios.clone().any(|ratio| ratio.is_tested());
         let some = text_if(
             is_mixed,
@@ -287,9 +287,9 @@ pub(crate) fn grid(context: &Context<'_>) -> Option<Table> {
         .swept()
         .min_by_key(|varied| (widest(varied), Reverse(varied.setting)));
     let setting = across.filter(|_| context.is_sweep())?.setting;
-    let value = |group: &Group<'_>| setting.of(group.any());
+    let value = |group: &Group<'_>| setting.of(group.config());
     let mut groups = context
-        .select(|group| !group.is_baseline() && !group.has_faults() && value(group).is_some());
+        .select(|group| !group.is_null_system() && !group.has_faults() && value(group).is_some());
     if !groups.iter().all(|group| group.is_open()) {
         groups.retain(|group| !group.is_open());
     }

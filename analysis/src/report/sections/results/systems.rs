@@ -9,6 +9,7 @@ use crate::groups::differences::are_rivals;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{difference, in_same_trials};
+use crate::input::run::{P50, P99};
 use crate::input::system::is_default;
 use crate::lists::{distinct, grouped_by_fit, listed};
 use crate::number::{Number, spread};
@@ -44,14 +45,14 @@ pub(crate) fn beside<'c, 'a>(
 /// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this key does not depend on the
 /// order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
-    let unusual = Setting::further().filter(|it| it.is_unusual(group.any()));
-    (unusual.count(), &group.any().config_hash)
+    let unusual = Setting::further().filter(|it| it.is_unusual(group.config()));
+    (unusual.count(), &group.config().config_hash)
 }
 
 /// Returns the configuration of the default system with which another system is compared. Several fit if they differ in a
 /// setting that the other system lacks, such as the transport.
 fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
-    let ours = beside(context, group).filter(|it| is_default(it.any()));
+    let ours = beside(context, group).filter(|it| is_default(it.config()));
     ours.min_by_key(|it| plainest_first(it))
 }
 
@@ -64,9 +65,10 @@ pub(crate) fn side_by_side<'c, 'a>(
     // The grouping below puts each configuration into the first set that fits. Sort the default system's plainest configuration
     // first, so that other systems land beside the one that they are compared with.
     let mut groups = groups.to_vec();
-    for of_workload in groups.chunk_by_mut(|one, other| one.any().workload == other.any().workload)
+    for of_workload in
+        groups.chunk_by_mut(|one, other| one.config().workload == other.config().workload)
     {
-        of_workload.sort_by_key(|group| (!is_default(group.any()), plainest_first(group).0));
+        of_workload.sort_by_key(|group| (!is_default(group.config()), plainest_first(group).0));
     }
     grouped_by_fit(groups, |set, group| {
         set.iter().all(|it| are_rivals(it, group, &context.groups))
@@ -77,17 +79,17 @@ pub(crate) fn side_by_side<'c, 'a>(
 /// programs' flushes can distort a single count.
 pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
-    match spread(runs.filter_map(|run| run.any().flushes_per_write)) {
+    match spread(runs.filter_map(|run| run.config().flushes_per_write)) {
         Some(counts) if counts.median >= SYNCED => "yes",
         Some(counts) if counts.median <= NOT_SYNCED => "no",
-        None if group.any().hosts.is_some() => "not checked",
+        None if group.config().hosts.is_some() => "not checked",
         _ => "unknown",
     }
 }
 
 /// Lists the promises that a configuration does without.
 fn not_used(group: &Group<'_>) -> String {
-    let (row, promises) = (group.any(), group.any().promises());
+    let (row, promises) = (group.config(), group.config().promises());
     let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
     let has_reads = group
         .operations()
@@ -112,9 +114,9 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let usual = context.usual_groups();
     let later = context.select(|it| it.directory() > 0 && !it.is_stress());
     let mut own = [usual, later].concat();
-    own.retain(|it| !it.is_open() && !it.counted.is_empty() && context.is_subject(it));
+    own.retain(|it| !it.is_open() && !it.valid_runs.is_empty() && context.is_subject(it));
     let sets = own.into_iter().map(|own| {
-        let others = beside(context, own).filter(|it| !it.counted.is_empty());
+        let others = beside(context, own).filter(|it| !it.valid_runs.is_empty());
         Vec::from_iter(std::iter::once(own).chain(others))
     });
     let sets = Vec::from_iter(sets.filter(|set| set.len() > 1));
@@ -128,7 +130,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let named = |it: &&Group<'_>| {
         let rate = rounded(it.throughput(main_op(it))?);
-        Some((it.any().system.to_string(), rate))
+        Some((it.config().system.to_string(), rate))
     };
     let mut rates = Vec::from_iter(groups.iter().filter_map(named));
     rates.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
@@ -141,7 +143,7 @@ fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     load.insert(0, mix(context, groups[0]));
     Some(format!(
         "On {} ({}), {}, in {}.",
-        Setting::Replicas.phrase(groups[0].any()),
+        Setting::Replicas.phrase(groups[0].config()),
         load.join(", "),
         listed(rates.iter().enumerate().map(clause), "and"),
         trials::extent(groups)?
@@ -166,21 +168,22 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     ];
     // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
     // settings.
-    let others = context.select(|it| !it.is_baseline() && !is_default(it.any()));
-    let workloads = distinct(others.iter().map(|it| &it.any().workload));
-    let groups = context.select(|it| !it.is_baseline() && workloads.contains(&&it.any().workload));
+    let others = context.select(|it| !it.is_null_system() && !is_default(it.config()));
+    let workloads = distinct(others.iter().map(|it| &it.config().workload));
+    let groups =
+        context.select(|it| !it.is_null_system() && workloads.contains(&&it.config().workload));
     let groups = side_by_side(context, &groups).concat();
     let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
     let mut table = context.table(TableId::Systems, &caption, &groups, &columns);
     let others = groups
         .iter()
-        .map(|it| it.any())
+        .map(|it| it.config())
         .filter(|row| !is_default(row));
     let versions = distinct(
         others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
     );
     for group in groups {
-        let row = group.any();
+        let row = group.config();
         let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
         let at = |per_mille| cells::percentile(group, op, per_mille);
@@ -194,8 +197,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             cells::system(group),
             rate,
             interval,
-            at(500),
-            at(990),
+            at(P50),
+            at(P99),
             Cell::text(synced(group)),
             Cell::text(not_used(group)),
             ratio,

@@ -5,6 +5,7 @@ use telegraft_formats::settings::Setting;
 use super::speed::{own_figures, share_of_ceiling};
 use crate::groups::differences::same_but;
 use crate::groups::group::{Group, ceiling};
+use crate::input::run::{P50, P99};
 use crate::lists::{listed, text_if};
 use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate, percent_of_ceiling, rounded};
@@ -63,7 +64,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     }
     let mut table = context.table(TableId::Transports, CAPTION, &groups, &COLUMNS);
     for group in groups {
-        let (row, op) = (group.any(), main_op(group));
+        let (row, op) = (group.config(), main_op(group));
         let [rate, interval] = estimate(group.throughput(op));
         let [most, _] = estimate(ceiling(group, &context.groups).and_then(|it| it.throughput(op)));
         let share = share_of_ceiling(group, op, context);
@@ -78,8 +79,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             share.map_or(Cell::Unknown, |share| {
                 Cell::Number(percent_of_ceiling(share.ratio))
             }),
-            cells::pooled(pooled.as_deref(), 500),
-            cells::pooled(pooled.as_deref(), 990),
+            cells::pooled(pooled.as_deref(), P50),
+            cells::pooled(pooled.as_deref(), P99),
             cells::own_figures(share),
         ]);
     }
@@ -95,10 +96,10 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
             let op = main_op(group);
             let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);
             let unit = text_if(rates.is_empty(), phrases::PER_SECOND);
-            let clients = Setting::Clients.phrase(group.any());
+            let clients = Setting::Clients.phrase(group.config());
             rates.push(format!(
                 "{rate}{unit} ({}, {clients})",
-                group.any().workload
+                group.config().workload
             ));
             let share = share_of_ceiling(group, op, context)?;
             shares.push(format!(

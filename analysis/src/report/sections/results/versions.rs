@@ -84,7 +84,7 @@ impl Pair<'_, '_> {
 
     /// Says how the throughput changed, or for a set rate the median: `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
-        let [before, after] = self.whole.map(|it| it.any().system.as_str());
+        let [before, after] = self.whole.map(|it| it.config().system.as_str());
         let found = self.difference(self.after.main_metric())?;
         let change = if self.after.is_open() {
             let how = phrases::latency(found);
@@ -93,7 +93,7 @@ impl Pair<'_, '_> {
             let how = phrases::throughput(found, PER_SECOND, Some(before));
             format!("{after} handles {how}")
         };
-        let interval = found.ratio.interval.filter(|_| found.is_seen());
+        let interval = found.ratio.interval.filter(|_| found.is_significant());
         let interval = interval.map(|it| {
             let [low, high] = [it.low, it.high].map(|end| Number::sig3(end).apart_from(1.0));
             let ratio = sig3(found.ratio.value);
@@ -115,14 +115,14 @@ impl Pair<'_, '_> {
 
     /// For example `write-heavy (3 replicas, 64 clients)`.
     fn load(&self, context: &Context<'_>) -> String {
-        let mut words = vec![phrases::size(self.after.any().replicas)];
+        let mut words = vec![phrases::size(self.after.config().replicas)];
         words.extend(phrases::load(context, &self.after, &[]));
-        format!("{} ({})", self.after.any().workload, words.join(", "))
+        format!("{} ({})", self.after.config().workload, words.join(", "))
     }
 
     /// Like [`Pair::load`], but as the id of a row in CSV, JSON and write-ups. ⚠ Its spelling never changes.
     fn id(&self, context: &Context<'_>) -> String {
-        let row = self.after.any();
+        let row = self.after.config();
         let mut numbers = "no one two three four five six seven eight nine ten".split(' ');
         let size = numbers
             .nth(row.replicas)
@@ -168,22 +168,22 @@ impl<'c, 'a> Versions<'c, 'a> {
     pub(crate) fn of(context: &'c Context<'a>) -> Option<Self> {
         let pairs_in = |directory: usize| {
             let mut groups = context.select(|it| it.directory() == directory);
-            groups.retain(|it| has_system_file(it.any()) && !it.is_stress());
+            groups.retain(|it| has_system_file(it.config()) && !it.is_stress());
             groups.retain(|it| !it.has_faults() && !it.has_elections());
             let listed = &context.data.sources[directory].systems;
             let nth = |it: &Group<'_>| {
                 listed
                     .iter()
-                    .position(|name| name == it.any().system.as_str())
+                    .position(|name| name == it.config().system.as_str())
             };
             groups.sort_by_key(|it| nth(it));
-            let names = distinct(groups.iter().map(|it| &it.any().system));
+            let names = distinct(groups.iter().map(|it| &it.config().system));
             let [first, .., last] = names[..] else {
                 return None;
             };
-            groups.sort_by_key(|it| (it.is_open(), it.any().replicas != USUAL_REPLICAS));
+            groups.sort_by_key(|it| (it.is_open(), it.config().replicas != USUAL_REPLICAS));
             let pair = |before: &&'c Group<'a>| {
-                let after = beside(context, before).find(|it| it.any().system == *last)?;
+                let after = beside(context, before).find(|it| it.config().system == *last)?;
                 let whole = [*before, after];
                 let [before, after] = in_same_trials(&whole)?.try_into().ok()?;
                 Some(Pair {
@@ -192,7 +192,7 @@ impl<'c, 'a> Versions<'c, 'a> {
                     after,
                 })
             };
-            let earlier = groups.iter().filter(|it| it.any().system == *first);
+            let earlier = groups.iter().filter(|it| it.config().system == *first);
             Some(Vec::from_iter(earlier.filter_map(pair))).filter(|it| !it.is_empty())
         };
         let pairs = (0..context.data.sources.len()).find_map(pairs_in)?;
@@ -201,7 +201,7 @@ impl<'c, 'a> Versions<'c, 'a> {
 
     /// Returns the names of the earlier and the later version.
     pub(crate) fn names(&self) -> [&'a str; 2] {
-        self.pairs[0].whole.map(|it| it.any().system.as_str())
+        self.pairs[0].whole.map(|it| it.config().system.as_str())
     }
 
     fn groups(&self) -> Vec<&Group<'a>> {
@@ -254,7 +254,7 @@ impl<'c, 'a> Versions<'c, 'a> {
     /// Says how the versions were measured, and what changed under each load.
     pub(crate) fn sentences(&self) -> Vec<String> {
         let [before, after] = self.names();
-        let warmups = self.groups().into_iter().map(|it| it.any().warmup_s);
+        let warmups = self.groups().into_iter().map(|it| it.config().warmup_s);
         let warmup = span(warmups, all_digits).unwrap_or_default();
         let mut found = vec![format!(
             "Trials of {before} (before) and {after} (after) were interleaved, each with a warm-up of {warmup} s."

@@ -114,7 +114,7 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
     }
     usual.extend(defaults(context, groups, columns));
     // The costs of replicas then also have a row with shares.
-    if replicas::curves(context).len() > 1 && groups.iter().all(|it| it.any().cpus().is_none()) {
+    if replicas::curves(context).len() > 1 && groups.iter().all(|it| it.config().cpus().is_none()) {
         usual.push("no CPU limit".to_owned());
     }
     match (usual.is_empty(), clauses(exceptions)) {
@@ -127,11 +127,11 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
 /// Names the clients, the size of messages and the syncs of the groups in which these have their defaults.
 fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Vec<String> {
     let text = |setting: Setting, group: &Group<'_>| {
-        let row = group.any();
+        let row = group.config();
         match setting {
             Setting::Clients if group.is_open() => None,
             // Telegraft cannot make a user's own program sync. `syncs` reports what the program was seen to do.
-            Setting::Durability if groups.iter().any(|it| has_system_file(it.any())) => None,
+            Setting::Durability if groups.iter().any(|it| has_system_file(it.config())) => None,
             Setting::Durability => match row.durability.known()? {
                 LogStorage::Fsync => Some("fsync on a majority".to_owned()),
                 LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
@@ -174,8 +174,12 @@ fn unusual(
 
 /// Names some of the `groups` by their workloads: `chat`, `2 rows of chat`.
 fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
-    let workloads = distinct(indexes.iter().map(|at| groups[*at].any().workload.clone()));
-    let is_similar = |it: &&&Group<'_>| workloads.contains(&it.any().workload);
+    let workloads = distinct(
+        indexes
+            .iter()
+            .map(|at| groups[*at].config().workload.clone()),
+    );
+    let is_similar = |it: &&&Group<'_>| workloads.contains(&it.config().workload);
     let names = listed(&workloads, "and");
     if indexes.len() < groups.iter().filter(is_similar).count() {
         format!("{} of {names}", counted(indexes.len(), "row"))
@@ -186,20 +190,20 @@ fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
 
 /// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system file.
 fn syncs(groups: &[&Group<'_>]) -> Option<String> {
-    let stores = groups.iter().filter(|group| !group.is_baseline());
-    let systems = grouped_by(stores, |group| &group.any().system);
+    let stores = groups.iter().filter(|group| !group.is_null_system());
+    let systems = grouped_by(stores, |group| &group.config().system);
     let each = Vec::from_iter(systems.iter().map(|own| {
         let found = distinct(own.iter().map(|group| synced(group)));
         let rows = text_if(found.len() > 1, " (by configuration)");
-        format!("{}: {}{rows}", own[0].any().system, found.join(" or "))
+        format!("{}: {}{rows}", own[0].config().system, found.join(" or "))
     }));
-    let has_file = groups.iter().any(|group| has_system_file(group.any()));
+    let has_file = groups.iter().any(|group| has_system_file(group.config()));
     has_file.then(|| format!("before the response? {}", each.join(", ")))
 }
 
 /// For example `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % confidence intervals (CI)`.
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
-    let intervals = if groups.iter().any(|it| it.counted.len() >= MIN_TRIALS) {
+    let intervals = if groups.iter().any(|it| it.valid_runs.len() >= MIN_TRIALS) {
         "ranges are 95 % confidence intervals (CI)".to_owned()
     } else {
         format!("confidence intervals need {MIN_TRIALS} trials")
@@ -211,8 +215,8 @@ fn trials(groups: &[&Group<'_>]) -> Option<String> {
 /// Says which limit ended the runs that have a count of operations.
 fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
     let (mut by_count, mut by_time, mut which) = (0, 0, "");
-    for run in groups.iter().flat_map(|group| &group.counted) {
-        match Setting::Operations.of(run.any()).zip(run.row(ALL)) {
+    for run in groups.iter().flat_map(|group| &group.valid_runs) {
+        match Setting::Operations.of(run.config()).zip(run.row(ALL)) {
             Some((SettingValue::Number(count), all)) if all.due() < count => by_time += 1,
             Some(_) => by_count += 1,
             None => which = " that had one",

@@ -14,8 +14,8 @@ use crate::report::sections::results::{
 };
 use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
+use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
-use crate::report::wording::reader::Reader;
 
 type MakeTable = fn(&Context<'_>) -> Table;
 
@@ -104,7 +104,7 @@ impl Layout {
         let mut marked_notes = distinct(tables.iter().flat_map(|it| it.notes.clone()));
         marked_notes.retain(|it| it.is_marked() && !tables[0].notes.contains(it));
         Layout {
-            warnings_below: warnings::under_table(context, Reader::User).len(),
+            warnings_below: warnings::under_table(context, Audience::User).len(),
             second_table: tables.into_iter().next(),
             marked_notes,
             facts: facts(context, &summary.rows),

@@ -9,6 +9,7 @@ use crate::groups::differences::same_but_replicas;
 use crate::groups::group::{Group, pooled};
 use crate::groups::id;
 use crate::input::op::seen;
+use crate::input::run::{P50, P99};
 use crate::input::system::with_replicas;
 use crate::lists::distinct;
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
@@ -88,7 +89,7 @@ impl Interrupted {
         let is_cut_off =
             run.line().verdict == RunVerdict::Interrupted && run.whole() && run.audit_fine();
         let latencies = pooled(&[*run], op, "").filter(|it| is_cut_off && it.operations() > 0)?;
-        let seconds = run.any().duration_s;
+        let seconds = run.config().duration_s;
         Some(Interrupted {
             seconds,
             ops_per_s: stats::rate(&[(run.ok_per_s_of(op)? * seconds, seconds)]),
@@ -180,7 +181,13 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
 fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let usual = context.usual_groups();
     if usual.is_empty() {
-        return vec![context.groups.iter().filter(|g| g.is_baseline()).collect()];
+        return vec![
+            context
+                .groups
+                .iter()
+                .filter(|g| g.is_null_system())
+                .collect(),
+        ];
     }
     let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
@@ -202,13 +209,13 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let usual: Vec<&Group<'_>> = usual_curves(context).concat();
     let varies = |setting: &Setting| {
         groups.iter().any(|one| {
-            let rows = groups.iter().map(|other| other.any());
-            setting.varies(rows.filter(|other| other.workload == one.any().workload))
+            let rows = groups.iter().map(|other| other.config());
+            setting.varies(rows.filter(|other| other.workload == one.config().workload))
         })
     };
     let columns: Vec<Setting> = Setting::further().filter(varies).collect();
     let has_twin = |one: &&Group<'_>| {
-        let key = |it: &Group<'_>| (it.any().workload.clone(), with_replicas(it.any()));
+        let key = |it: &Group<'_>| (it.config().workload.clone(), with_replicas(it.config()));
         let mut elsewhere = groups.iter().filter(|it| it.directory() != one.directory());
         elsewhere.any(|it| key(it) == key(one) && it.settings == one.settings)
     };
@@ -217,30 +224,30 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
         let op = main_op(group);
         let setting = |setting: &Setting| RowSetting {
             setting: *setting,
-            value: setting.of(group.any()),
-            phrase: setting.phrase(group.any()),
-            id: id::in_macro(*setting, group.any()),
+            value: setting.of(group.config()),
+            phrase: setting.phrase(group.config()),
+            id: id::in_macro(*setting, group.config()),
             is_named: context.named(group).contains(setting),
         };
-        let shown = context.data.percentiles_or(&[500, 990]);
+        let shown = context.data.percentiles_or(&[P50, P99]);
         let (mut sparse, pooled) = (shown.clone(), group.latencies(op, ""));
         sparse.retain(|at| pooled.as_ref().is_some_and(|all| all.has_few_samples(*at)));
         Row {
             sparse,
-            workload: group.any().workload.clone(),
-            system: group.any().system.to_string(),
-            replicas: group.any().replicas,
+            workload: group.config().workload.clone(),
+            system: group.config().system.to_string(),
+            replicas: group.config().replicas,
             open_loop: group.is_open(),
             ops_per_s: group.throughput(op),
             of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
-            p50: cells::response(group, op, 500),
-            p99: cells::response(group, op, 990),
+            p50: cells::response(group, op, P50),
+            p99: cells::response(group, op, P99),
             percentiles: shown
                 .iter()
                 .map(|at| (*at, cells::response(group, op, *at)))
                 .collect(),
-            seen_p50: cells::response(group, &seen(), 500),
-            trials: group.counted.len(),
+            seen_p50: cells::response(group, &seen(), P50),
+            trials: group.valid_runs.len(),
             audit: Audit::of(group),
             settings: columns.iter().map(setting).collect(),
             directory: has_twins.then(|| context.source(group).name.clone()),

@@ -7,7 +7,7 @@ use crate::report::document::MARK;
 use crate::report::sections::results::{consistency, situations, stress};
 use crate::report::wording::audit::{finding, systems_audited_in_part};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{counted, some_of};
+use crate::report::wording::phrases::{pluralize, some_of};
 
 /// Returns the verdict of a report. That on a user's program sees only its results, and then names each other system that failed.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
@@ -17,7 +17,7 @@ pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
     {
         text += &format!(
             " This does not cover the failed attempts of {}.",
-            counted(runs, "run")
+            pluralize(runs, "run")
         );
     }
     if context.data.of_program.is_some() {
@@ -95,7 +95,7 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
         return (None, format!("{MARK} {text}"));
     }
     let has_only_leader = |run: &Run| {
-        has_system_file(run.any()) && run.any().audited_replicas.is_none_or(|it| it == 1)
+        has_system_file(run.config()) && run.config().audited_replicas.is_none_or(|it| it == 1)
     };
     let replicas = match clusters().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
@@ -110,7 +110,7 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
     // The verdict on a user's program leaves out the runs of other systems, so it names the program.
     let subject = &context.data.subject;
     let of = text_if(subject.is_program(), format!(" of {}", subject.name()));
-    let runs = counted(audited, "audited run") + &of;
+    let runs = pluralize(audited, "audited run") + &of;
     let skipped = clusters().count() - audited;
     let skipped = match skipped {
         0 => String::new(),

@@ -35,36 +35,36 @@ const REFUSING: Observation = ("the rejection rate", REFUSALS, "requests/s");
 const DELAY: Observation = ("heartbeat delay", HEARTBEAT, "ms");
 
 #[derive(Clone, Copy, PartialEq)]
-enum Bet {
+enum DesignChoice {
     Batches,
     SmallMailbox,
     Lanes,
 }
 
-impl Bet {
+impl DesignChoice {
     fn setting(self) -> Setting {
         match self {
-            Bet::Batches => Setting::Batch,
-            Bet::SmallMailbox => Setting::MailboxSize,
-            Bet::Lanes => Setting::Mailbox,
+            DesignChoice::Batches => Setting::Batch,
+            DesignChoice::SmallMailbox => Setting::MailboxSize,
+            DesignChoice::Lanes => Setting::Mailbox,
         }
     }
 
     /// Ranks a configuration by how strongly it applies the bet.
     fn rank(self, group: &Group<'_>) -> f64 {
         match self {
-            Bet::Batches => self.setting().rank(group.any()),
-            Bet::SmallMailbox => -self.setting().rank(group.any()),
-            Bet::Lanes => f64::from(u8::from(has_lanes(group))),
+            DesignChoice::Batches => self.setting().rank(group.config()),
+            DesignChoice::SmallMailbox => -self.setting().rank(group.config()),
+            DesignChoice::Lanes => f64::from(u8::from(has_lanes(group))),
         }
     }
 
     /// Returns what the bet should improve, and then what else it changes.
     fn observations(self) -> [Observation; 3] {
         match self {
-            Bet::Batches => [RATE, TAIL, SYNCING],
-            Bet::SmallMailbox => [TAIL, RATE, REFUSING],
-            Bet::Lanes => [DELAY, RATE, TAIL],
+            DesignChoice::Batches => [RATE, TAIL, SYNCING],
+            DesignChoice::SmallMailbox => [TAIL, RATE, REFUSING],
+            DesignChoice::Lanes => [DELAY, RATE, TAIL],
         }
     }
 }
@@ -87,7 +87,7 @@ pub(crate) struct Verdict<'c, 'a> {
 
 /// A configuration that follows a bet, and one that does not but is equal otherwise.
 struct Control<'c, 'a> {
-    bet: Bet,
+    bet: DesignChoice,
     with: &'c Group<'a>,
     without: &'c Group<'a>,
 }
@@ -96,7 +96,7 @@ struct Control<'c, 'a> {
 /// the longest queue.
 fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
     let groups = overloaded(context);
-    let of = |bet: Bet| {
+    let of = |bet: DesignChoice| {
         let pairs = groups.iter().flat_map(|&with| {
             let others = groups.iter();
             others.map(move |&without| Control { bet, with, without })
@@ -110,7 +110,11 @@ fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
                 by_syncs.then(depth(one).total_cmp(&depth(other)))
             })
     };
-    let bets = [Bet::Batches, Bet::SmallMailbox, Bet::Lanes];
+    let bets = [
+        DesignChoice::Batches,
+        DesignChoice::SmallMailbox,
+        DesignChoice::Lanes,
+    ];
     bets.into_iter().filter_map(of).collect()
 }
 
@@ -120,7 +124,7 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 
     fn is_synced(&self) -> bool {
-        self.with.any().durability != LogStorage::NotSynced
+        self.with.config().durability != LogStorage::NotSynced
     }
 
     /// Returns the same control without syncs, if it was measured.
@@ -161,11 +165,11 @@ impl<'c, 'a> Control<'c, 'a> {
                 let percent = signed_percent(found.ratio.value);
                 format!(" ({percent} %, 95 % CI {})", range.as_changes())
             }
-            _ => phrases::unseen(found).unwrap_or_else(|| once(&phrases::limits(&[found]))),
+            _ => phrases::insignificant(found).unwrap_or_else(|| once(&phrases::limits(&[found]))),
         };
         let found = self.difference(measure);
         let doubt = found.map(doubt).unwrap_or_default();
-        let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_seen());
+        let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_significant());
         let basis = typical.map(phrases::basis).unwrap_or_default();
         let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
@@ -216,9 +220,9 @@ impl<'c, 'a> Control<'c, 'a> {
         let [deciding, others @ ..] = observations;
         let reason = self.reason(outcome(deciding.1), is_slower);
         let (name, parts) = match self.bet {
-            Bet::Batches => self.batches(context),
-            Bet::SmallMailbox => ("a small mailbox", String::new()),
-            Bet::Lanes => ("the priority mailbox", String::new()),
+            DesignChoice::Batches => self.batches(context),
+            DesignChoice::SmallMailbox => ("a small mailbox", String::new()),
+            DesignChoice::Lanes => ("the priority mailbox", String::new()),
         };
         let (metric, measure, _) = deciding;
         let [better, worse] = match measure {
@@ -240,7 +244,7 @@ impl<'c, 'a> Control<'c, 'a> {
             ),
         };
         let setting = self.bet.setting();
-        let change = english::change(&[setting], self.with.any(), self.without.any());
+        let change = english::change(&[setting], self.with.config(), self.without.config());
         let load = conditions(self.with, Some(setting));
         let lead = format!("For {name}, the {outcome}.");
         let clause = self.clause(deciding, &lead)?;
@@ -252,14 +256,14 @@ impl<'c, 'a> Control<'c, 'a> {
             !details.is_empty(),
             format!(" In the same runs, {}.", details.join("; ")),
         );
-        let elections = text_if(self.bet == Bet::Lanes, self.elections());
+        let elections = text_if(self.bet == DesignChoice::Lanes, self.elections());
         let by_rate = self.difference(deciding.1);
         let by_rate =
-            by_rate.filter(|it| matches!(deciding.1, RunMetric::Throughput) && it.is_seen());
+            by_rate.filter(|it| matches!(deciding.1, RunMetric::Throughput) && it.is_significant());
         Some(Verdict {
             judgement,
             gain: by_rate.map_or(String::new(), |it| {
-                let other = english::with(setting, self.without.any());
+                let other = english::with(setting, self.without.config());
                 format!(
                     " ({})",
                     phrases::throughput(it, phrases::PER_SECOND, Some(&other))
@@ -278,22 +282,26 @@ impl<'c, 'a> Control<'c, 'a> {
         let pays = outcome == Some(stats::Verdict::Faster);
         let is_open = !pays && outcome != Some(stats::Verdict::Slower);
         Some(match self.bet {
-            Bet::Batches if pays && self.is_synced() => format!(
+            DesignChoice::Batches if pays && self.is_synced() => format!(
                 "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
                  {} messages, and one fsync can cover several batches.",
                 of(SYNCS)?,
                 of(RunMetric::Throughput)?,
                 of(BATCH)?
             ),
-            Bet::SmallMailbox if is_slower => format!(
+            DesignChoice::SmallMailbox if is_slower => format!(
                 "A small mailbox sheds no load here, because rejected clients retry: the leader rejects {} requests/s.{}",
                 of(REFUSALS)?,
                 self.quicker_heartbeats().unwrap_or_default()
             ),
-            Bet::Lanes if is_open && [self.with, self.without].map(elections) == [0, 0] => format!(
-                "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether priorities prevent one.",
-                shown(self.without, HEARTBEAT)?
-            ),
+            DesignChoice::Lanes
+                if is_open && [self.with, self.without].map(elections) == [0, 0] =>
+            {
+                format!(
+                    "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether priorities prevent one.",
+                    shown(self.without, HEARTBEAT)?
+                )
+            }
             _ => return None,
         })
     }
@@ -339,12 +347,12 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
             points[usize::from(!it.is_synced())] = bars.map(point).collect();
         }
         let (title, name) = match control.bet {
-            Bet::Batches => ("Batching", "batch"),
-            Bet::SmallMailbox => ("Mailbox size", "size"),
-            Bet::Lanes => ("Mailbox order", "order"),
+            DesignChoice::Batches => ("Batching", "batch"),
+            DesignChoice::SmallMailbox => ("Mailbox size", "size"),
+            DesignChoice::Lanes => ("Mailbox order", "order"),
         };
         let places =
-            [control.without, control.with].map(|it| control.bet.setting().amount(it.any()));
+            [control.without, control.with].map(|it| control.bet.setting().amount(it.config()));
         Quantity {
             title: title.to_owned(),
             axis: axis.to_owned(),
@@ -373,7 +381,7 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
         ..sweep::Sweep::default()
     });
     let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
-    let loads = groups.iter().map(|it| Setting::Clients.amount(it.any()));
+    let loads = groups.iter().map(|it| Setting::Clients.amount(it.config()));
     let what = format!(
         "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {} clients.",
         listed(loads, "and")

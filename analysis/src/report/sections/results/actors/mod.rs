@@ -101,14 +101,14 @@ fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
 }
 
 fn elections(group: &Group<'_>) -> u64 {
-    sum(group.counted.iter().map(|run| run.leader_changes()))
+    sum(group.valid_runs.iter().map(|run| run.leader_changes()))
 }
 
 /// The overloaded configurations, by their clients, syncs and bounds. Lanes come before one queue.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut groups = context.select(|it| context.is_overload(it) && overall(it, DEPTH).is_some());
     groups.sort_by_key(|group| {
-        let row = group.any();
+        let row = group.config();
         let bounds = [Setting::Batch, Setting::MailboxSize].map(|it| it.rank(row).to_bits());
         (
             &row.workload,
@@ -124,7 +124,7 @@ fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
 
 /// Names the settings of the experiment that do not have their defaults, except the clients and one that is `compared`.
 fn in_words(group: &Group<'_>, compared: Option<Setting>) -> Vec<String> {
-    let row = group.any();
+    let row = group.config();
     let unusual = VARIED[1..]
         .iter()
         .filter(|it| Some(**it) != compared && it.is_unusual(row));
@@ -133,13 +133,13 @@ fn in_words(group: &Group<'_>, compared: Option<Setting>) -> Vec<String> {
 
 /// Names the clients and the unusual settings of the experiment, except one that the sentence compares.
 fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
-    let mut named = vec![Setting::Clients.phrase(group.any())];
+    let mut named = vec![Setting::Clients.phrase(group.config())];
     named.extend(in_words(group, compared));
     listed(&named, "and")
 }
 
 fn has_lanes(group: &Group<'_>) -> bool {
-    group.any().mailbox == ReplicaMailbox::Lanes
+    group.config().mailbox == ReplicaMailbox::Lanes
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -150,13 +150,15 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
     let groups = overloaded(context);
     let is_one_set = groups.iter().all(|it| same_but(it, groups[0], &VARIED));
     let settings = |group: &Group<'_>| -> Vec<String> {
-        let unusual = VARIED[2..].iter().filter(|it| it.is_unusual(group.any()));
-        unusual.map(|it| it.phrase(group.any())).collect()
+        let unusual = VARIED[2..]
+            .iter()
+            .filter(|it| it.is_unusual(group.config()));
+        unusual.map(|it| it.phrase(group.config())).collect()
     };
     let has_settings = groups.iter().any(|group| !settings(group).is_empty());
     let mut table = context.table(TableId::Actors, caption, &groups, &COLUMNS);
     for group in groups {
-        let row = group.any();
+        let row = group.config();
         let named = |text: String| Cell::Text(text).only_if(!is_one_set);
         let mut cells = vec![
             named(format!("{}{}", row.workload, group.label)),

@@ -16,19 +16,19 @@ const NEARLY_FULL: f64 = 0.9;
 
 /// Says how large the batches are, with the fewest and the most clients of one series.
 pub(super) fn batches(groups: &[&Group<'_>]) -> Option<String> {
-    let is_unlimited = |group: &&&Group<'_>| !Setting::Batch.is_unusual(group.any());
+    let is_unlimited = |group: &&&Group<'_>| !Setting::Batch.is_unusual(group.config());
     let lightest = *groups.iter().find(is_unlimited)?;
     let series = groups
         .iter()
         .filter(|group| same_but(group, lightest, &[Setting::Clients]));
-    let heaviest = series.max_by_key(|group| group.any().clients)?;
+    let heaviest = series.max_by_key(|group| group.config().clients)?;
     let mut text = format!(
         "The consensus actor has a mean batch size of {} with {}",
         sig3(overall(lightest, BATCH)?),
         conditions(lightest, None)
     );
-    if heaviest.any().clients > lightest.any().clients {
-        let clients = Setting::Clients.phrase(heaviest.any());
+    if heaviest.config().clients > lightest.config().clients {
+        let clients = Setting::Clients.phrase(heaviest.config());
         text += &format!(", and {} with {clients}", sig3(overall(heaviest, BATCH)?));
     }
     Some(text + ".")
@@ -43,14 +43,14 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
         conditions(group, None),
         sig3(rate)
     );
-    let refusing = group.counted.iter().filter(refuses).count();
-    let trials = group.counted.len();
+    let refusing = group.valid_runs.iter().filter(refuses).count();
+    let trials = group.valid_runs.len();
     if refusing < trials {
         let calm = trials - refusing;
         text += &format!(" It rejects none in {calm} of {trials} trials");
         // A p99 beyond the timeout is the highest.
         let p99 = |run: &Run| RunMetric::P99.of(run, group).unwrap_or(f64::INFINITY);
-        let runs = group.counted.iter();
+        let runs = group.valid_runs.iter();
         let worst = runs.max_by(|one, other| p99(one).total_cmp(&p99(other)));
         text += match worst.filter(refuses) {
             Some(_) => ".",
@@ -58,17 +58,17 @@ pub(super) fn refusals(group: &Group<'_>) -> Option<String> {
         };
     }
     let mut reasons: BTreeMap<&str, f64> = BTreeMap::new();
-    for row in group.counted.iter().flat_map(|run| &run.refusals) {
+    for row in group.valid_runs.iter().flat_map(|run| &run.refusals) {
         *reasons.entry(&row.reason).or_default() += row.requests as f64;
     }
     text += &shares(&reasons);
     let depth = overall(group, DEPTH)?;
-    let seems_to_have_room = depth < NEARLY_FULL * Setting::MailboxSize.rank(group.any());
+    let seems_to_have_room = depth < NEARLY_FULL * Setting::MailboxSize.rank(group.config());
     if seems_to_have_room && reasons.contains_key("mailbox") {
         text += &format!(
             " The queue depth of {} is a p99, so it does not show the rare moments at which the mailbox (capacity {}) is full.",
             sig3(depth),
-            Setting::MailboxSize.amount(group.any())
+            Setting::MailboxSize.amount(group.config())
         );
     }
     Some(text)

@@ -14,7 +14,7 @@ use crate::report::document::{Cell, MARK, Text};
 use crate::report::sections::results::situations;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, counted, some_of};
+use crate::report::wording::phrases::{capitalised, pluralize, some_of};
 
 /// The maximum number of runs that are described individually.
 const MAX_TOLD: usize = 20;
@@ -73,7 +73,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
         found.push(format!("no stress run reached the scenario {missed}"));
     }
     let runs = Vec::from_iter(data.stress.iter().filter_map(|it| data.run_of(it)));
-    let kept_leader = |run: &&Run| run.any().replicas > 1 && run.leader_changes() == 0;
+    let kept_leader = |run: &&Run| run.config().replicas > 1 && run.leader_changes() == 0;
     // Without events.csv, the changes of the leader are unknown.
     if !runs.is_empty()
         && runs
@@ -85,7 +85,7 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     let notes = verdicts(&data.stress).flat_map(|it| &it.skipped);
     found.extend(distinct(notes.map(|it| cut(it))));
     if let passed_over @ 1.. = verdicts(&data.stress).map(|it| it.passed_over.len()).sum() {
-        let faults = counted(passed_over, "planned fault");
+        let faults = pluralize(passed_over, "planned fault");
         found.push(format!("{faults} did not start"));
     }
     found.extend(situations::gaps(data));
@@ -140,7 +140,7 @@ fn effective_count(stress: &[Stress]) -> u64 {
 }
 
 fn runs(n: usize) -> String {
-    counted(n, "stress run")
+    pluralize(n, "stress run")
 }
 
 /// Describes how much was checked.
@@ -157,8 +157,8 @@ fn extent(stress: &[Stress]) -> String {
         all_digits(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),
         count(acknowledged),
-        counted(effective_count(stress) as usize, "fault"),
-        counted(effective_faults(stress).len(), "kind"),
+        pluralize(effective_count(stress) as usize, "fault"),
+        pluralize(effective_faults(stress).len(), "kind"),
     )
 }
 
@@ -197,7 +197,7 @@ fn answer(stress: &[Stress]) -> Text {
         (0, open) => format!(
             "{MARK} Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
             some_of(open, all, "stress run"),
-            cut(&distinct(stress.iter().flat_map(Stress::doubts)).join("; ")),
+            cut(&distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")),
             others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
@@ -224,7 +224,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
             if stress.answer() == StressAnswer::Violated {
                 reasons.push(broken(stress));
             }
-            reasons.extend(stress.doubts());
+            reasons.extend(stress.inconclusive_reasons());
             let text = cut(&reasons.join("; "));
             let name = stress.answer();
             Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
@@ -352,7 +352,7 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
         "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. A read \
          missed up to {} of its room.{several}",
         count(reads),
-        counted(messages.max as usize, "message"),
+        pluralize(messages.max as usize, "message"),
     )))
 }
 

@@ -62,7 +62,7 @@ pub(super) fn figures(context: &Context<'_>) -> Vec<Figure> {
 }
 
 fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
-    let end_s = run.any().duration_s;
+    let end_s = run.config().duration_s;
     let replicas = replicas(run);
     let series = run.timeline.iter().flat_map(|timeline| {
         let operations = timeline.operations.iter().filter(|(op, _)| *op == SEND);
@@ -134,7 +134,7 @@ fn replicas(run: &Run) -> Vec<Replica> {
         let mut faults = Vec::new();
         for (kind, letter) in LETTERS {
             let own = run.events.iter().filter(|event| concerns(event, *id));
-            let bands = bands(own, kind.begin(), kind.end(), run.any().duration_s);
+            let bands = bands(own, kind.begin(), kind.end(), run.config().duration_s);
             faults.extend(bands.into_iter().map(|(from, to)| (from, to, letter)));
         }
         faults.sort_by(|one, other| one.0.total_cmp(&other.0));

@@ -11,7 +11,7 @@ use crate::input::stress::{Stress, StressAnswer};
 use crate::number::count;
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 
 const RUNS_CAPTION: &str = "\
 *Operations*: all that were checked, with any outcome. *Messages*: the acknowledged ones. *Unknown*: sends \
@@ -187,7 +187,7 @@ fn of_proxies(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 /// Describes the observed effects of a kind of fault. Events of processes come from `events.csv`,
 /// those of frames from the links.
 fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
-    let several = |n: u64, what| counted(n as usize, what);
+    let several = |n: u64, what| pluralize(n as usize, what);
     let frames = |of, how: &str| format!("{} {how}", several(of_proxies(context, of), "frame"));
     let events = || {
         let runs = context.data.stress.iter();

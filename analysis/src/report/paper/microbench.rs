@@ -8,7 +8,7 @@ use crate::AnalysisError;
 use crate::input::criterion::{self, is_criterion};
 use crate::input::locate::unreadable;
 use crate::report::document::{Table, TableId, Text};
-use crate::report::parts::compose;
+use crate::report::microbench::compose;
 
 /// The macro that makes `main.tex` show the section.
 pub(super) const SWITCH: &str = "HasParts";

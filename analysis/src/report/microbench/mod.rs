@@ -13,7 +13,7 @@ use crate::lists::{distinct, listed};
 use crate::number::{sig3, signed_percent};
 use crate::report::document::{Block, Cell, Column, Document, Section, Table, Text};
 use crate::report::wording::cells::warning;
-use crate::report::wording::phrases::counted;
+use crate::report::wording::phrases::pluralize;
 use crate::stats::{Estimate, Interval};
 use group::{Group, groups, name, ratio, time, time_units};
 
@@ -33,15 +33,15 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
         "Criterion measured {} in {} {}.",
-        counted(benchmarks.len(), "benchmark"),
-        counted(groups.len(), "group"),
+        pluralize(benchmarks.len(), "benchmark"),
+        pluralize(groups.len(), "group"),
         period(benchmarks.iter().map(|it| it.measured_at))
     ))));
     let mut warnings = Vec::from_iter(other_times(benchmarks));
     if !input.incomplete.is_empty() {
         warnings.push(format!(
             "Skipped {}, probably from an interrupted cargo bench: {}.",
-            counted(input.incomplete.len(), "incomplete benchmark"),
+            pluralize(input.incomplete.len(), "incomplete benchmark"),
             listed(&input.incomplete, "and")
         ));
     }
@@ -118,7 +118,7 @@ fn group_names(benchmarks: &[&Benchmark]) -> String {
     let mut names = distinct(benchmarks.iter().map(|it| it.id.group_id.clone()));
     if names.len() > MOST_NAMES {
         let others = names.split_off(MOST_NAMES - 1);
-        names.push(counted(others.len(), "other group"));
+        names.push(pluralize(others.len(), "other group"));
     }
     listed(&names, "and")
 }
@@ -132,7 +132,7 @@ fn other_times(benchmarks: &[Benchmark]) -> Option<String> {
     Some(format!(
         "The benchmarks were measured at different times, so the code or the machine may differ. Earlier, {}: {} of {}.",
         period(earlier.iter().map(|it| it.measured_at)),
-        counted(earlier.len(), "benchmark"),
+        pluralize(earlier.len(), "benchmark"),
         group_names(earlier)
     ))
 }
@@ -145,7 +145,7 @@ fn not_compared(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
         (copies, "is a copy of the last run of"),
     ];
     let sentence = |(some, cause): (Vec<&Benchmark>, &str)| {
-        let (count, groups) = (counted(some.len(), "benchmark"), group_names(&some));
+        let (count, groups) = (pluralize(some.len(), "benchmark"), group_names(&some));
         (!some.is_empty())
             .then(|| format!("The baseline {baseline:?} {cause} {count}, in {groups}."))
     };

@@ -2,27 +2,27 @@
 
 /// Who reads the warnings.
 #[derive(Clone, Copy)]
-pub(crate) enum Reader {
+pub(crate) enum Audience {
     /// Has the report and its runs, and can measure again.
     User,
     /// Has only the paper, and so gets no references and no advice.
     Examiner,
 }
 
-impl Reader {
+impl Audience {
     /// Returns a sentence of advice that follows another sentence.
     pub(crate) fn advice(self, advice: &str) -> String {
         match self {
-            Reader::User => format!(" {advice}"),
-            Reader::Examiner => String::new(),
+            Audience::User => format!(" {advice}"),
+            Audience::Examiner => String::new(),
         }
     }
 
     /// Returns a reference to a run or to a section of the report.
     pub(crate) fn reference(self, place: &str) -> String {
         match self {
-            Reader::User => format!(" ({place})"),
-            Reader::Examiner => String::new(),
+            Audience::User => format!(" ({place})"),
+            Audience::Examiner => String::new(),
         }
     }
 }
