@@ -10,7 +10,6 @@ use std::thread;
 use crate::error::{HistoryError, LineError};
 use crate::explain::explain;
 use crate::feed::{Batch, End, MAX_BATCHES, feed};
-use crate::found::Found;
 use crate::limits::MAX_HISTORY_BYTES;
 use crate::load::{COUNTERS, Loader};
 use crate::memory::History;
@@ -18,9 +17,10 @@ use crate::op::Kind;
 use crate::options::CheckOptions;
 use crate::places::Places;
 use crate::source;
-use crate::store::{Ending, Store};
+use crate::store::{SendOutcome, Store};
 use crate::sweep::sweep;
 use crate::verdict::{Operations, Verdict};
+use crate::violations::Violations;
 use crate::{dropped, inboxes, log_order, mistake, pages, unplaced};
 
 /// Checks the history in a file.
@@ -140,7 +140,7 @@ fn judge(
         Some(stop) if stop.load(Ordering::Relaxed) => Err(HistoryError::Interrupted),
         _ => Ok(()),
     };
-    let mut found = Found::default();
+    let mut found = Violations::default();
     let mut places = Places::of_acknowledged(&store, &mut found);
     pages::record_places(&store, &mut places, &mut found);
     inboxes::record_places(&store, &mut places, &mut found);
@@ -171,7 +171,7 @@ fn judge(
             }
         })?;
     let appeared = |send: &&crate::store::Send| {
-        send.ending == Ending::Unknown && places.seen[send.message as usize]
+        send.ending == SendOutcome::Unknown && places.seen[send.message as usize]
     };
     let operations = COUNTERS.iter().zip(store.outcomes);
     let operations = operations.map(|(&(kind, consistency), outcomes)| Operations {

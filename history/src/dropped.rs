@@ -5,12 +5,12 @@
 //! the earlier ones, this judge moves the page's `after` past them. So the other judges need to know
 //! nothing about dropped messages.
 
-use crate::found::Found;
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{Ending, Inbox, InboxValue, NONE, Read, Skip, Store};
+use crate::store::{Inbox, InboxValue, NONE, Read, SendOutcome, Skip, Store};
+use crate::violations::Violations;
 
-pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Found) {
+pub(crate) fn judge(store: &mut Store, places: &Places, found: &mut Violations) {
     let Some(kept) = store.retain_messages else {
         for skip in &store.skips {
             found.add(Rule::Lost, &skip.lines, || {
@@ -62,8 +62,8 @@ impl<'a> LogBounds<'a> {
         let mut sent = vec![0; store.rooms.len()];
         let mut committed = Vec::new();
         for send in &store.sends {
-            sent[send.room as usize] += u64::from(send.ending != Ending::Failed);
-            if send.ending == Ending::Acknowledged {
+            sent[send.room as usize] += u64::from(send.ending != SendOutcome::Failed);
+            if send.ending == SendOutcome::Acknowledged {
                 committed.push((store.clock.rank(send.invoke), send.log_index - 1));
             }
         }
@@ -87,7 +87,7 @@ impl<'a> LogBounds<'a> {
         }
     }
 
-    fn judge(&self, store: &Store, skip: &Skip, found: &mut Found) {
+    fn judge(&self, store: &Store, skip: &Skip, found: &mut Violations) {
         let [invoke, complete] = skip.lines;
         if skip.applied_index.is_none() && !(1..skip.through).contains(&skip.after) {
             return found.add(Rule::NotAPrefix, &skip.lines, || {

@@ -2,13 +2,13 @@
 
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 
-use crate::found::Finding;
 use crate::limits::MAX_LINE_BYTES;
 use crate::line::{Event, Extras, Line, parse_whole_line};
 use crate::mistake::Mistake;
 use crate::op::{Completion, EventType, Op};
 use crate::store::{NONE, Owner, Store};
 use crate::verdict::{Excerpt, Violation};
+use crate::violations::Finding;
 
 /// The most fault lines that an excerpt shows in full. More would make the operations hard to find.
 const MAX_FAULTS: usize = 3;

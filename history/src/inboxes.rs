@@ -3,13 +3,13 @@
 
 use std::collections::HashMap;
 
-use crate::found::Found;
 use crate::places::{Places, Slot};
 use crate::rule::Rule;
 use crate::store::{Inbox, NONE, Store};
+use crate::violations::Violations;
 
 /// Records the room and seq at which each inbox shows each message.
-pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Found) {
+pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Violations) {
     for inbox in &store.inboxes {
         for value in store.shown_in_inbox(inbox) {
             let lines = (inbox.invoke, inbox.complete);
@@ -22,7 +22,7 @@ pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Foun
 pub(crate) type Sections = HashMap<u32, (u64, u64)>;
 
 /// Checks every inbox against the known seqs and log indexes of the messages.
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
+pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
     let mut sections = Sections::new();
     for inbox in &store.inboxes {
         check_cursor_and_length(store, inbox, found);
@@ -34,7 +34,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
 }
 
 /// Checks the inbox's cursor and length.
-fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Found) {
+fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Violations) {
     let user = store.users[inbox.user as usize].name;
     let Inbox {
         after,
@@ -64,7 +64,7 @@ fn check_cursor_and_length(store: &Store, inbox: &Inbox, found: &mut Found) {
 }
 
 /// Checks the order of the log indexes, as far as they are known.
-fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Found) {
+fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Violations) {
     let user = store.users[inbox.user as usize].name;
     let mut last: Option<(u64, u32)> = None;
     for value in store.shown_in_inbox(inbox) {
@@ -114,7 +114,7 @@ fn check_log_order(store: &Store, places: &Places, inbox: &Inbox, found: &mut Fo
 
 /// Collects the range of seqs that the inbox shows of each room. Returns false, and reports the violation, if a range
 /// has a gap or the user is not a member of the room.
-fn sections_of(store: &Store, inbox: &Inbox, found: &mut Found, to: &mut Sections) -> bool {
+fn sections_of(store: &Store, inbox: &Inbox, found: &mut Violations, to: &mut Sections) -> bool {
     to.clear();
     let user = &store.users[inbox.user as usize];
     for value in store.shown_in_inbox(inbox) {
@@ -157,7 +157,7 @@ fn check_completeness(
     store: &Store,
     places: &Places,
     inbox: &Inbox,
-    found: &mut Found,
+    found: &mut Violations,
     sections: &Sections,
 ) {
     let user = &store.users[inbox.user as usize];

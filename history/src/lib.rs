@@ -197,7 +197,6 @@ pub mod export;
 mod fast;
 mod fault;
 mod feed;
-mod found;
 mod inboxes;
 mod limits;
 mod line;
@@ -218,6 +217,7 @@ mod sweep;
 mod unplaced;
 mod verdict;
 mod verdict_text;
+mod violations;
 mod writer;
 
 pub use check::{check, check_bytes, check_file};

@@ -8,8 +8,8 @@ use crate::error::{Conflict, LineError};
 use crate::numbers::{IdHash, Numbers, check_numbers, last_index};
 use crate::op::{Consistency, Kind};
 use crate::store::{
-    Clock, Digest, Ending, Inbox, InboxValue, Irregular, NONE, Outcomes, Owner, PackedOwner, Read,
-    Send, Skip, Store, User, irregular,
+    Clock, Digest, Inbox, InboxValue, Irregular, NONE, Outcomes, Owner, PackedOwner, Read, Send,
+    SendOutcome, Skip, Store, User, irregular,
 };
 
 /// A process, and the time of its last event.
@@ -250,7 +250,7 @@ impl Loader {
             log_index: 0,
             invoke: line,
             complete: NONE,
-            ending: Ending::Unknown,
+            ending: SendOutcome::Unknown,
             replica: NONE,
         });
         let send = last_index(self.store.sends.len())?;
@@ -339,13 +339,13 @@ impl Loader {
                     return Err(Conflict::ZeroIndex);
                 }
                 outcomes.ok += 1;
-                send.ending = Ending::Acknowledged;
+                send.ending = SendOutcome::Acknowledged;
                 (send.seq, send.log_index) = (seq, log_index);
                 self.store.sends[number as usize].replica = self.replica(replica);
             }
             Outcome::Fail | Outcome::Dropped { .. } => {
                 outcomes.failed += 1;
-                send.ending = Ending::Failed;
+                send.ending = SendOutcome::Failed;
             }
             Outcome::Unknown => outcomes.unknown += 1,
             Outcome::Page { .. } => unreachable!("the kinds were compared"),

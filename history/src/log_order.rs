@@ -3,12 +3,12 @@
 
 use std::collections::HashMap;
 
-use crate::found::Found;
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::Store;
+use crate::violations::Violations;
 
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
+pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
     for (room, &name) in places.rooms.iter().zip(&store.rooms) {
         let mut last: Option<(u64, u64, u32)> = None;
         for (seq, slot) in (1..).zip(&room.slots) {
@@ -61,7 +61,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
 /// Checks that digests at the same index are equal. Returns the number of comparisons between
 /// different replicas. A replica that agrees with itself proves little and does not count, but a
 /// difference is reported.
-pub(crate) fn digests(store: &Store, found: &mut Found) -> u64 {
+pub(crate) fn digests(store: &Store, found: &mut Violations) -> u64 {
     let mut first: HashMap<u64, usize> = HashMap::new();
     let mut compared = 0;
     for (number, digest) in store.digests.iter().enumerate() {

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, HashSet};
 
-use crate::found::Finding;
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{Ending, Owner, Read, Send, Store};
+use crate::store::{Owner, Read, Send, SendOutcome, Store};
+use crate::violations::Finding;
 
 /// A message acknowledged within this many nanoseconds before a fault may not have reached the followers.
 const JUST_BEFORE_NS: u64 = 250_000_000;
@@ -274,7 +274,7 @@ impl Evidence<'_> {
             return Some(Mistake::FollowerReads);
         };
         let all = store.sends.iter();
-        let mut all = all.filter(|send| send.ending == Ending::Acknowledged);
+        let mut all = all.filter(|send| send.ending == SendOutcome::Acknowledged);
         let before = all
             .clone()
             .filter(|send| store.clock.before(send.complete, fault));
@@ -328,7 +328,7 @@ impl Evidence<'_> {
 
     fn acknowledged(&self) -> impl Iterator<Item = &Send> {
         self.sends()
-            .filter(|send| send.ending == Ending::Acknowledged)
+            .filter(|send| send.ending == SendOutcome::Acknowledged)
     }
 
     fn reads(&self) -> impl Iterator<Item = &Read> {

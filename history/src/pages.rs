@@ -3,18 +3,18 @@
 
 use std::collections::HashMap;
 
-use crate::found::Found;
 use crate::op::Consistency;
 use crate::places::Places;
 use crate::rule::Rule;
 use crate::store::{NONE, Owner, Read, Store};
+use crate::violations::Violations;
 
 /// The most missing messages for which the check works out whether they are lost. Further ones are reported as stale
 /// reads, which bounds the time of the check.
 const MAX_TRACED: usize = 1000;
 
 /// Records the seq at which each page shows each message, and reports the pages that are not contiguous.
-pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Found) {
+pub(crate) fn record_places(store: &Store, places: &mut Places, found: &mut Violations) {
     for irregular in &store.irregular {
         let read = &store.reads[irregular.read as usize];
         found.wrong_reads.insert(irregular.read);
@@ -39,7 +39,7 @@ struct Missing {
 }
 
 /// Checks every page against the known seqs and log indexes of the messages.
-pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
+pub(crate) fn judge(store: &Store, places: &Places, found: &mut Violations) {
     let mut missing: Vec<Missing> = Vec::new();
     for (number, read) in (0..).zip(&store.reads) {
         if read.applied_index < read.min_index {
@@ -107,7 +107,7 @@ pub(crate) fn judge(store: &Store, places: &Places, found: &mut Found) {
 
 /// Reports missing messages. If the last fresh read that had to show a message misses it, the
 /// message is lost and reported once. Otherwise each read that misses it is stale.
-fn report_missing(store: &Store, places: &Places, found: &mut Found, missing: &[Missing]) {
+fn report_missing(store: &Store, places: &Places, found: &mut Violations, missing: &[Missing]) {
     if missing.is_empty() {
         return;
     }

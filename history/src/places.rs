@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::found::Found;
 use crate::rule::Rule;
-use crate::store::{Ending, NONE, Store};
+use crate::store::{NONE, SendOutcome, Store};
+use crate::violations::Violations;
 
 /// What is known about one seq of a room.
 #[derive(Clone, Copy, Debug)]
@@ -117,7 +117,7 @@ pub(crate) struct Places {
 
 impl Places {
     /// Places each acknowledged message at the seq that its acknowledgement names.
-    pub(crate) fn of_acknowledged(store: &Store, found: &mut Found) -> Self {
+    pub(crate) fn of_acknowledged(store: &Store, found: &mut Violations) -> Self {
         let rooms = store.sends_to.iter().map(|&sends| Room {
             slots: vec![EMPTY; sends as usize],
             ..Room::default()
@@ -131,7 +131,7 @@ impl Places {
             conflicts: HashMap::new(),
         };
         for send in &store.sends {
-            if send.ending != Ending::Acknowledged {
+            if send.ending != SendOutcome::Acknowledged {
                 continue;
             }
             if places.put(
@@ -153,7 +153,7 @@ impl Places {
     pub(crate) fn show(
         &mut self,
         store: &Store,
-        found: &mut Found,
+        found: &mut Violations,
         (room, seq): (u32, u64),
         message: u32,
         lines: (u32, u32),
@@ -170,7 +170,7 @@ impl Places {
     fn put(
         &mut self,
         store: &Store,
-        found: &mut Found,
+        found: &mut Violations,
         room: u32,
         seq: u64,
         message: u32,
@@ -225,7 +225,7 @@ impl Places {
 
     /// Reports the seqs that have two messages, and computes each room's `least_index` and `first_ack`. Call it once
     /// all evidence is recorded.
-    pub(crate) fn settle(&mut self, store: &Store, found: &mut Found) {
+    pub(crate) fn settle(&mut self, store: &Store, found: &mut Violations) {
         let mut conflicts: Vec<Conflict> = self.conflicts.drain().map(|(_, c)| c).collect();
         conflicts.sort_by_key(|conflict| (conflict.room, conflict.seq, conflict.lines));
         for conflict in conflicts {
@@ -238,7 +238,7 @@ impl Places {
             let name = store.rooms[room as usize];
             let acknowledged = |message: u32| {
                 let send = store.sent_by[message as usize];
-                send != NONE && store.sends[send as usize].ending == Ending::Acknowledged
+                send != NONE && store.sends[send as usize].ending == SendOutcome::Acknowledged
             };
             let gone = |n: usize| {
                 acknowledged(messages[n])
@@ -267,7 +267,7 @@ impl Places {
 /// Checks that a page of a room may show a message at all, whatever the seq. Otherwise reports the violation.
 fn may_show(
     store: &Store,
-    found: &mut Found,
+    found: &mut Violations,
     room: u32,
     message: u32,
     (invoke, complete): (u32, u32),
@@ -288,7 +288,7 @@ fn may_show(
         });
         return false;
     }
-    if send.ending == Ending::Failed {
+    if send.ending == SendOutcome::Failed {
         found.add_once(
             Rule::FailedAppeared,
             message,

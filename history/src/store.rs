@@ -70,7 +70,7 @@ impl Clock {
 
 /// The outcome of a send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub(crate) enum SendOutcome {
     Acknowledged,
     Failed,
     Unknown,
@@ -87,7 +87,7 @@ pub(crate) struct Send {
     pub(crate) invoke: u32,
     /// The line of the outcome; [`NONE`] if the send was still open at the end of the history.
     pub(crate) complete: u32,
-    pub(crate) ending: Ending,
+    pub(crate) ending: SendOutcome,
     /// The replica that acknowledged the send; [`NONE`] without an acknowledgement.
     pub(crate) replica: u32,
 }

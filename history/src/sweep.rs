@@ -3,13 +3,13 @@
 
 use std::collections::HashMap;
 
-use crate::found::Found;
 use crate::op::Consistency;
 use crate::pages::{capitalized, read_name};
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{Ending, NONE, Owner, Read, Send, Store};
+use crate::store::{NONE, Owner, Read, Send, SendOutcome, Store};
 use crate::verdict::{Percentiles, Staleness};
+use crate::violations::Violations;
 
 /// Evidence that the log has at least this length.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ struct Replica {
 struct Sweep<'a> {
     store: &'a Store,
     places: &'a Places,
-    found: &'a mut Found,
+    found: &'a mut Violations,
     sent: Claim,
     read: Claim,
     digest: Claim,
@@ -75,7 +75,7 @@ struct Sweep<'a> {
     outage: Outage,
 }
 
-pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Found) -> SweepResult {
+pub(crate) fn sweep(store: &Store, places: &Places, found: &mut Violations) -> SweepResult {
     let replica = Replica {
         starts: 0,
         shown: NOTHING,
@@ -158,7 +158,7 @@ impl Sweep<'_> {
         let send = &self.store.sends[number as usize];
         let now = self.store.clock.time(line);
         if line != send.invoke {
-            let acknowledged = send.ending == Ending::Acknowledged;
+            let acknowledged = send.ending == SendOutcome::Acknowledged;
             self.outage.ended(now, acknowledged);
             if acknowledged {
                 self.sent.raise(send.log_index, line);
@@ -169,9 +169,9 @@ impl Sweep<'_> {
         }
         self.outage.began(now);
         match send.ending {
-            Ending::Acknowledged => self.check_acknowledged_send(send),
-            Ending::Failed => {}
-            Ending::Unknown => {
+            SendOutcome::Acknowledged => self.check_acknowledged_send(send),
+            SendOutcome::Failed => {}
+            SendOutcome::Unknown => {
                 let claims = [self.sent, self.read, self.digest];
                 let greatest = claims.into_iter().max_by_key(|claim| claim.log_index);
                 self.before.insert(number, greatest.unwrap_or(NOTHING));

@@ -16,14 +16,19 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap, HashSet};
 
 use self::graph::{Cause, IndexBound, Node, Unplaced};
-use crate::found::Found;
 use crate::places::Places;
 use crate::rule::Rule;
-use crate::store::{Ending, NONE, Owner, Store};
+use crate::store::{NONE, Owner, SendOutcome, Store};
 use crate::sweep::SweepResult;
+use crate::violations::Violations;
 
 /// Checks the messages without a known log index. Returns how many of them must exist although no page shows them.
-pub(crate) fn judge(store: &Store, places: &Places, swept: &SweepResult, found: &mut Found) -> u64 {
+pub(crate) fn judge(
+    store: &Store,
+    places: &Places,
+    swept: &SweepResult,
+    found: &mut Violations,
+) -> u64 {
     let mut unplaced = Unplaced {
         store,
         places,
@@ -55,11 +60,12 @@ pub(crate) fn judge(store: &Store, places: &Places, swept: &SweepResult, found: 
 impl Unplaced<'_> {
     /// Collects the messages without a known log index, and their sends. A message that no page shows is matched with
     /// the earliest unused send of unknown outcome to its room, in the order of invocations.
-    fn collect_nodes(&mut self, swept: &SweepResult, found: &mut Found) {
+    fn collect_nodes(&mut self, swept: &SweepResult, found: &mut Violations) {
         let store = self.store;
         let mut unknown: HashMap<u32, Vec<u32>> = HashMap::new();
         for (number, send) in (0..).zip(&store.sends) {
-            if send.ending == Ending::Unknown && self.places.seq_of[send.message as usize] == 0 {
+            if send.ending == SendOutcome::Unknown && self.places.seq_of[send.message as usize] == 0
+            {
                 unknown.entry(send.room).or_default().push(number);
             }
         }
@@ -133,7 +139,11 @@ impl Unplaced<'_> {
 
     /// Sorts the nodes topologically by the edges from rooms and inboxes. Returns none and reports the violation if the
     /// edges form a cycle.
-    fn sort_nodes(&self, edges: &[(usize, usize, u32)], found: &mut Found) -> Option<Vec<usize>> {
+    fn sort_nodes(
+        &self,
+        edges: &[(usize, usize, u32)],
+        found: &mut Violations,
+    ) -> Option<Vec<usize>> {
         let count = self.nodes.len();
         let mut waits_for = vec![0_u32; count];
         for &(_, to, _) in edges {
@@ -184,7 +194,7 @@ impl Unplaced<'_> {
     }
 
     /// Reports nodes that have no possible index: the first one of each room.
-    fn report_impossible(&self, found: &mut Found) {
+    fn report_impossible(&self, found: &mut Violations) {
         let mut reported = HashSet::new();
         for node in &self.nodes {
             if node.least.index <= node.greatest.index || !reported.insert(node.room) {
@@ -243,7 +253,7 @@ impl Unplaced<'_> {
     }
 
     /// Gives each node a free index of the log, the earliest deadline first.
-    fn assign_log_indexes(&self, found: &mut Found) {
+    fn assign_log_indexes(&self, found: &mut Violations) {
         let mut taken: Vec<u64> = self.store.sends.iter().map(|send| send.log_index).collect();
         taken.sort_unstable();
         let mut jobs: Vec<usize> = (0..self.nodes.len()).collect();

@@ -35,7 +35,7 @@ use telegraft_generator::engine::Stop;
 use telegraft_generator::engine::client::Client;
 use telegraft_generator::engine::recorder::Window;
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{Cluster, Planned, Run, RunOptions};
+use telegraft_loadgen::jobs::run::{Cluster, PlannedRun, Run, RunOptions};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
@@ -142,7 +142,7 @@ impl Setting {
         let mut suite = load_alone(WORKLOAD, &Overrides::default()).unwrap();
         (suite.seed, suite.warmup, suite.duration) = (1, WARMUP, duration);
         Run {
-            planned: Planned::single("null-0-closed-loop-t1", &suite, System::Null, 0),
+            planned: PlannedRun::single("null-0-closed-loop-t1", &suite, System::Null, 0),
             scenario: self.scenario.clone(),
             cluster: Cluster::running(vec![self.endpoint.clone()], None),
             options: RunOptions::new(&suite.name, "0badcafe"),

@@ -8,7 +8,7 @@ use telegraft_formats::workload::units::duration_text;
 
 /// The replicas that a fault hits, by their roles when it begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(crate) enum Whom {
+pub(crate) enum ReplicaSelector {
     /// The leader.
     #[strum(to_string = "the leader")]
     Leader,
@@ -28,7 +28,7 @@ pub(crate) enum Whom {
 
 /// The links that a fault hits, each in both directions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
-pub(crate) enum Which {
+pub(crate) enum LinkSelector {
     /// All links.
     #[strum(to_string = "all links")]
     All,
@@ -84,11 +84,11 @@ pub(crate) enum Style {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Action {
     /// Kills replicas with SIGKILL.
-    Kill(Whom),
+    Kill(ReplicaSelector),
     /// Pauses replicas with SIGSTOP.
-    Pause(Whom),
+    Pause(ReplicaSelector),
     /// Ends replicas with SIGTERM, and restarts them.
-    Restart(Whom),
+    Restart(ReplicaSelector),
     /// Cuts links.
     Partition {
         /// The links that are cut.
@@ -99,7 +99,7 @@ pub(crate) enum Action {
     /// Delays every frame.
     Delay {
         /// The links that are hit.
-        on: Which,
+        on: LinkSelector,
         /// The shortest delay.
         delay: Duration,
         /// The longest random addition to it.
@@ -108,35 +108,35 @@ pub(crate) enum Action {
     /// Limits the bandwidth.
     Throttle {
         /// The links that are hit.
-        on: Which,
+        on: LinkSelector,
         /// The bandwidth in bytes a second.
         bytes_per_s: u64,
     },
     /// Loses frames.
     Loss {
         /// The links that are hit.
-        on: Which,
+        on: LinkSelector,
         /// The probability for each frame.
         share: f64,
     },
     /// Duplicates frames.
     Duplicate {
         /// The links that are hit.
-        on: Which,
+        on: LinkSelector,
         /// The probability for each frame.
         share: f64,
     },
     /// Makes frames overtake others.
     Reorder {
         /// The links that are hit.
-        on: Which,
+        on: LinkSelector,
         /// The probability for each frame.
         share: f64,
     },
     /// Fills the disks of replicas.
-    DiskFull(Whom),
+    DiskFull(ReplicaSelector),
     /// Removes a replica from the cluster, and lets it join again.
-    Members(Whom),
+    Members(ReplicaSelector),
 }
 
 impl Action {

@@ -19,7 +19,7 @@ pub(crate) use injector::{FaultError, Injector, event_row};
 
 /// The beginning or the end of a fault, by its index in the list of all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Turn {
+pub(crate) enum FaultEdge {
     Ends(usize),
     Begins(usize),
 }

@@ -13,8 +13,8 @@ use telegraft_generator::engine::recorder::Window;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
-use super::{FaultError, Injector, Turn};
-use crate::launch::{Launcher, Used};
+use super::{FaultEdge, FaultError, Injector};
+use crate::launch::{Launcher, ResourceUsage};
 
 /// How long a fault near the end of the window may take to find the leader, with the default election timeout.
 const FIND_LEADER: Duration = Duration::from_secs(1);
@@ -33,7 +33,7 @@ const NEED_AN_ELECTION: [FaultAction; 3] = [
 #[derive(Debug)]
 pub(crate) struct Injected {
     /// What the cluster has used in the window.
-    pub(crate) used: Used,
+    pub(crate) used: ResourceUsage,
     /// When faults hit replicas, each with the time of the next fault or the window's end.
     pub(crate) hits: Vec<(Instant, Instant)>,
     /// The longest time from a fault of the leader until another replica said that it leads; `None` unless one always did.
@@ -87,15 +87,16 @@ pub(crate) async fn inject(
     let (mut moments, mut notes) = (Vec::new(), Vec::new());
     // With a new replica, the events are about response times, and not about the time without a write.
     let changes_members = faults.iter().any(|fault| fault.action.changes_members());
-    let begins = (0..faults.len()).map(|nth| (window.from + faults[nth].at, Turn::Begins(nth)));
-    let mut turns: BTreeSet<(Instant, Turn)> = begins.collect();
+    let begins =
+        (0..faults.len()).map(|nth| (window.from + faults[nth].at, FaultEdge::Begins(nth)));
+    let mut turns: BTreeSet<(Instant, FaultEdge)> = begins.collect();
     while let Some((moment, turn)) = turns.pop_first() {
         // A fault that would end after the window ends with it.
         running = running && reached(moment.min(window.to), stop).await;
         let nth = match turn {
             _ if !running => break,
-            Turn::Begins(nth) => nth,
-            Turn::Ends(nth) => {
+            FaultEdge::Begins(nth) => nth,
+            FaultEdge::Ends(nth) => {
                 injection.end(nth).await?;
                 continue;
             }
@@ -105,7 +106,9 @@ pub(crate) async fn inject(
         let last_chance = window
             .to
             .max(Instant::now() + FIND_LEADER * slowness + injection.injector.margin);
-        let ends = turns.iter().find(|(_, turn)| matches!(turn, Turn::Ends(_)));
+        let ends = turns
+            .iter()
+            .find(|(_, turn)| matches!(turn, FaultEdge::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
         let finding = timeout_at(next_end.unwrap_or(last_chance), injection.target(fault.to));
         let target = match (stop.unless_stopped(finding).await, next_end) {
@@ -126,7 +129,11 @@ pub(crate) async fn inject(
         }
         let began = Instant::now();
         moments.extend((!changes_members).then_some(began));
-        turns.extend(fault.lasts.map(|lasts| (began + lasts, Turn::Ends(nth))));
+        turns.extend(
+            fault
+                .lasts
+                .map(|lasts| (began + lasts, FaultEdge::Ends(nth))),
+        );
         let id = injection.begin(nth, fault, target).await?;
         if fault.to == FaultTarget::Leader && NEED_AN_ELECTION.contains(&fault.action) {
             injection.watch_election(began);
@@ -140,7 +147,7 @@ pub(crate) async fn inject(
     let ended_at = Instant::now().clamp(window.from, window.to);
     let used = match on_hosts {
         Some(measuring) => stop.unless_stopped(measuring).await.unwrap_or_default(),
-        None => Used {
+        None => ResourceUsage {
             cpu_s: injection.injector.cluster.cpu_s() - cpu_before,
             hosts: Vec::new(),
         },

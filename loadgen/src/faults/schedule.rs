@@ -15,7 +15,7 @@ use telegraft_formats::workload::units::duration_text;
 use telegraft_generator::plan::draw::Draws;
 use variants::{Variant, variants};
 
-use crate::faults::kind::{Action, Shape, Style, Whom};
+use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
 
 /// The time before the first fault, in which all clients begin.
 pub(crate) const LEAD: Duration = Duration::from_secs(1);
@@ -136,7 +136,7 @@ impl Schedule {
                 shortest: least,
             });
         }
-        let mut maker = Maker {
+        let mut maker = ScheduleBuilder {
             draws: Draws::new(request.seed, STREAM, 0),
             replicas: request.replicas,
             end: request.duration.saturating_sub(delay + TAIL),
@@ -207,8 +207,8 @@ fn weight(kind: FaultKind) -> u64 {
     }
 }
 
-/// Draws one fault after the other.
-struct Maker {
+/// Builds a random schedule, one fault at a time.
+struct ScheduleBuilder {
     draws: Draws,
     replicas: usize,
     /// The time by which all faults have ended.
@@ -225,7 +225,7 @@ struct Maker {
     left_of_storm: u64,
 }
 
-impl Maker {
+impl ScheduleBuilder {
     /// Draws the number of faults in a storm.
     fn storm(&mut self) -> u64 {
         STORM.0 + self.draws.below(STORM.1 + 1)
@@ -405,8 +405,10 @@ pub(crate) fn fits<'a>(
 ) -> bool {
     let stops = |action: &Action| match action {
         Action::Kill(whom) | Action::Pause(whom) | Action::Restart(whom) => match whom {
-            Whom::Leader | Whom::Follower => 1,
-            Whom::Minority | Whom::Majority | Whom::All => replicas,
+            ReplicaSelector::Leader | ReplicaSelector::Follower => 1,
+            ReplicaSelector::Minority | ReplicaSelector::Majority | ReplicaSelector::All => {
+                replicas
+            }
         },
         Action::Members(_) => 1,
         _ => 0,

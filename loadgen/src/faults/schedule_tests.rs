@@ -6,7 +6,7 @@ use std::time::Duration;
 use telegraft_formats::results::Word as _;
 use telegraft_formats::results::stress::FaultKind;
 
-use crate::faults::kind::{Action, Shape, Style, Whom};
+use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
 use crate::faults::schedule::{
     MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, shortest,
 };
@@ -142,8 +142,14 @@ fn each_kind_begins_with_its_hardest_variant() {
             let mut actions = schedule.faults.iter().map(|fault| fault.action);
             actions.find(|action| action.kind() == kind)
         };
-        assert_eq!(first(FaultKind::Kill), Some(Action::Kill(Whom::Leader)));
-        assert_eq!(first(FaultKind::Pause), Some(Action::Pause(Whom::Leader)));
+        assert_eq!(
+            first(FaultKind::Kill),
+            Some(Action::Kill(ReplicaSelector::Leader))
+        );
+        assert_eq!(
+            first(FaultKind::Pause),
+            Some(Action::Pause(ReplicaSelector::Leader))
+        );
         let deaf = Action::Partition {
             shape: Shape::LeaderDeaf,
             style: Style::Silent,

@@ -6,7 +6,7 @@ use telegraft_cluster::local::{LinkCut, LinkFault};
 use telegraft_cluster::raft::NodeId;
 use telegraft_generator::plan::draw::Draws;
 
-use crate::faults::kind::{Action, Shape, Style, Which, Whom};
+use crate::faults::kind::{Action, LinkSelector, ReplicaSelector, Shape, Style};
 
 /// The random stream of these choices.
 const STREAM: u64 = 0x7a26;
@@ -84,24 +84,24 @@ impl Choice {
     }
 
     /// Returns the running replicas that have the role `whom`; none if there are none.
-    pub(crate) fn replicas(&self, whom: Whom) -> Vec<NodeId> {
+    pub(crate) fn replicas(&self, whom: ReplicaSelector) -> Vec<NodeId> {
         let few = (self.all.len() - 1) / 2;
         let mut drawn = self.up.clone();
         self.draws().shuffle(&mut drawn);
         let many = match whom {
-            Whom::Leader => return self.leader_or(&self.up).into_iter().collect(),
-            Whom::Follower => {
+            ReplicaSelector::Leader => return self.leader_or(&self.up).into_iter().collect(),
+            ReplicaSelector::Follower => {
                 drawn.retain(|id| Some(*id) != self.leader);
                 1
             }
-            Whom::Minority => few,
-            Whom::Majority => {
+            ReplicaSelector::Minority => few,
+            ReplicaSelector::Majority => {
                 // Put the leader last, so that it is spared: alone, it has open writes that it cannot
                 // commit, but that a successor may commit.
                 drawn.sort_by_key(|id| Some(*id) == self.leader);
                 self.all.len() / 2 + 1
             }
-            Whom::All => self.all.len(),
+            ReplicaSelector::All => self.all.len(),
         };
         drawn.truncate(many);
         drawn.sort_unstable();
@@ -141,14 +141,14 @@ impl Choice {
     }
 
     /// Returns the links that `which` names.
-    fn which(&self, which: Which) -> BTreeSet<Link> {
+    fn which(&self, which: LinkSelector) -> BTreeSet<Link> {
         let Some(leader) = self.leader_or(&self.all) else {
             return BTreeSet::new();
         };
         match which {
-            Which::All => both_ways(&self.all, |_, _| true),
-            Which::OfLeader => both_ways(&self.all, |a, b| a == leader || b == leader),
-            Which::One => {
+            LinkSelector::All => both_ways(&self.all, |_, _| true),
+            LinkSelector::OfLeader => both_ways(&self.all, |a, b| a == leader || b == leader),
+            LinkSelector::One => {
                 let other = self.other(leader);
                 BTreeSet::from([(leader, other), (other, leader)])
             }
@@ -210,7 +210,7 @@ impl Choice {
             }
             Shape::LeaderUnheard => others.into_iter().map(|to| (leader, to)).collect(),
             Shape::LeaderDeaf => others.into_iter().map(|from| (from, leader)).collect(),
-            Shape::OneLink => self.which(Which::One),
+            Shape::OneLink => self.which(LinkSelector::One),
         }
     }
 }
@@ -300,21 +300,30 @@ mod tests {
     fn roles_are_resolved_to_running_replicas() {
         for draw in 0..50 {
             let mut of = choice(5, Some(4), draw);
-            assert_eq!(of.replicas(Whom::Leader), [4]);
-            assert_ne!(of.replicas(Whom::Follower), [4]);
-            assert_eq!(of.replicas(Whom::Minority).len(), 2);
-            let majority = of.replicas(Whom::Majority);
+            assert_eq!(of.replicas(ReplicaSelector::Leader), [4]);
+            assert_ne!(of.replicas(ReplicaSelector::Follower), [4]);
+            assert_eq!(of.replicas(ReplicaSelector::Minority).len(), 2);
+            let majority = of.replicas(ReplicaSelector::Majority);
             assert!(
                 majority.len() == 3 && !majority.contains(&4),
                 "{majority:?}"
             );
-            assert_eq!(of.replicas(Whom::All), [1, 2, 3, 4, 5]);
+            assert_eq!(of.replicas(ReplicaSelector::All), [1, 2, 3, 4, 5]);
             // If the leader is down, a running replica is hit instead.
             of.up = vec![2, 5];
-            assert!([[2], [5]].contains(&of.replicas(Whom::Leader).try_into().expect("one")));
-            assert_eq!(of.replicas(Whom::All), [2, 5]);
+            assert!(
+                [[2], [5]].contains(
+                    &of.replicas(ReplicaSelector::Leader)
+                        .try_into()
+                        .expect("one")
+                )
+            );
+            assert_eq!(of.replicas(ReplicaSelector::All), [2, 5]);
             of.up.clear();
-            assert!(of.replicas(Whom::Leader).is_empty() && of.replicas(Whom::All).is_empty());
+            assert!(
+                of.replicas(ReplicaSelector::Leader).is_empty()
+                    && of.replicas(ReplicaSelector::All).is_empty()
+            );
         }
     }
 

@@ -22,13 +22,13 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 use super::channel::Channel;
-use super::part::Part;
+use super::host_replicas::HostReplicas;
 use super::protocol::{HostDescription, Preparation, Request, Reservation, Reserved, json};
 use super::survey::{reach, resolve};
 use super::workspace::Workspace;
 use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
 use crate::launch::machine::Reading;
-use crate::launch::{Launcher as _, Used};
+use crate::launch::{Launcher as _, ResourceUsage};
 
 /// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a margin.
 const BYTES_PER_REPLICA: u64 = 128 << 20;
@@ -56,7 +56,7 @@ struct Agent {
     programs: Mutex<BTreeMap<System, PathBuf>>,
     /// This host's part of the current cluster. The outer option is none once the agent has cleaned up, and the inner one
     /// between two runs.
-    part: Mutex<Option<Option<Part>>>,
+    part: Mutex<Option<Option<HostReplicas>>>,
     /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait for `part` while a replica stops.
     dialers: Mutex<Option<FindDialer>>,
 }
@@ -185,7 +185,7 @@ impl Agent {
             .ok_or_else(|| text("the agent is not prepared"))
     }
 
-    fn with_part<T>(&self, work: impl FnOnce(&mut Part) -> T) -> Result<T, String> {
+    fn with_part<T>(&self, work: impl FnOnce(&mut HostReplicas) -> T) -> Result<T, String> {
         let mut slot = lock(&self.part);
         slot.as_mut()
             .and_then(Option::as_mut)
@@ -287,7 +287,7 @@ impl Agent {
         let mut slot = lock(&self.part);
         let slot = slot.as_mut().ok_or("the agent has stopped")?;
         let place = (Arc::clone(&role.hosts), role.own);
-        let part = Part::reserve(
+        let part = HostReplicas::reserve(
             (options, extras),
             place,
             reservation.placement,
@@ -304,7 +304,7 @@ impl Agent {
 
     /// Measures the processor time of the replicas and the machine between two times of the agent's clock. If the request
     /// arrives after `from`, the result is scaled up to the whole interval.
-    fn measure(&self, from: Duration, to: Duration) -> Result<Used, String> {
+    fn measure(&self, from: Duration, to: Duration) -> Result<ResourceUsage, String> {
         let read_at = |time: Duration| {
             thread::sleep(time.saturating_sub(self.started.elapsed()));
             self.with_part(|part| (part.local.cpu_s(), Reading::now(), Instant::now()))
@@ -316,7 +316,7 @@ impl Agent {
             .zip(before)
             .and_then(|(after, before)| after.since(&before));
         let name = &role.hosts.roster.names[role.own];
-        Ok(Used {
+        Ok(ResourceUsage {
             cpu_s: (cpu_after - cpu_before) * (to - from).as_secs_f64()
                 / (ended - began).as_secs_f64().max(1e-3),
             hosts: Vec::from_iter(machine.map(|used| (name.clone(), used))),

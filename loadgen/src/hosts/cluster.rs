@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep};
 
 use super::protocol::{PartState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
-use crate::launch::{Launcher, Launching, Spec, Used, delay_links, together};
+use crate::launch::{Launcher, Launching, ResourceUsage, Spec, delay_links, together};
 
 /// How often to ask whether a new cluster serves.
 const READY_POLL: Duration = Duration::from_millis(20);
@@ -225,7 +225,11 @@ impl Launcher for OnHosts {
             .collect()
     }
 
-    fn measure_hosts(&self, from: Instant, to: Instant) -> Option<BoxFuture<'static, Used>> {
+    fn measure_hosts(
+        &self,
+        from: Instant,
+        to: Instant,
+    ) -> Option<BoxFuture<'static, ResourceUsage>> {
         let (hosts, serving) = (Arc::clone(&self.hosts), self.serving.clone());
         let (clocks, placement) = (self.clocks.clone(), self.placement.clone());
         Some(Box::pin(blocking(move || {
@@ -233,8 +237,8 @@ impl Launcher for OnHosts {
                 let (moment, then) = clocks[&host];
                 Request::Measure(then + (from - moment), then + (to - moment))
             };
-            let mut sum = Used::default();
-            let answers = hosts.ask_each::<Used>(&serving, request);
+            let mut sum = ResourceUsage::default();
+            let answers = hosts.ask_each::<ResourceUsage>(&serving, request);
             for (host, used) in serving.iter().zip(answers) {
                 let used = used.unwrap_or_default();
                 sum.cpu_s += used.cpu_s;

@@ -12,16 +12,16 @@
 //! | `cluster.rs` | the launcher of a cluster on the hosts |
 //! | `transfer.rs` | files to and from the generator's host |
 //! | `programs/`, `meter.rs` | a user's own program on the hosts; the progress of a copy |
-//! | `agent.rs`, `part.rs`, `workspace.rs` | the agent, its replicas, and its directory |
+//! | `agent.rs`, `host_replicas.rs`, `workspace.rs` | the agent, its replicas, and its directory |
 
 pub(crate) mod agent;
 mod channel;
 pub(crate) mod cluster;
 mod connect;
 mod echo;
+mod host_replicas;
 mod meter;
 pub(crate) mod overview;
-mod part;
 pub(crate) mod programs;
 pub(crate) mod protocol;
 pub(crate) mod survey;

@@ -42,7 +42,7 @@ pub(crate) enum Request {
         source: SocketAddr,
         proxy: SocketAddr,
     },
-    /// Measures the processor time between two times of the agent's clock. The answer is [`Used`](crate::launch::Used).
+    /// Measures the processor time between two times of the agent's clock. The answer is [`ResourceUsage`](crate::launch::ResourceUsage).
     Measure(Duration, Duration),
     /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
     TearDown { cleanly: bool, keep_data: bool },
@@ -137,7 +137,7 @@ pub(crate) enum Step {
     /// Reports the state of this host's replicas and proxies. The answer is [`PartState`].
     ReportState,
     /// Asks this host's replicas of a user's program for their status. The answer has a
-    /// [`Sighting`](super::programs::start::Sighting) of each.
+    /// [`StartupStatus`](super::programs::start::StartupStatus) of each.
     Inspect,
 }
 

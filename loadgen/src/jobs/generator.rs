@@ -20,7 +20,7 @@ use tokio::runtime::Handle;
 
 use super::run::RunError;
 use super::run::generators::{FurtherGenerator, brief_further};
-use super::{JobError, Machines, Workplace, bench, find_max, stress};
+use super::{JobContext, JobError, Machines, bench, find_max, stress};
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::survey::note_distances;
 use crate::hosts::{HostError, HostIndex, Hosts, agent, blocking};
@@ -34,7 +34,7 @@ pub(super) enum Delegation {
     Stress(Box<stress::StressRun>),
 }
 
-/// The work, with what its [`Workplace`] needs.
+/// The work, with what its [`JobContext`] needs.
 #[derive(Debug, Serialize, Deserialize)]
 struct Task {
     work: Delegation,
@@ -71,10 +71,10 @@ pub async fn serve_as_agent(
     let further = FurtherGenerator::new();
     let obey: agent::Obey =
         Box::new(move |hosts, directory, order| further.obey(hosts, directory, order));
-    agent::serve(directory, (binary, build), (carry_out, obey), interrupt).await
+    agent::serve(directory, (binary, build), (execute, obey), interrupt).await
 }
 
-impl Workplace {
+impl JobContext {
     fn generator(&self) -> Option<(&Arc<Hosts>, HostIndex)> {
         let hosts = self.machines.hosts.as_ref()?;
         Some((hosts, hosts.roster.generator?))
@@ -158,12 +158,7 @@ fn move_recordings(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
 }
 
 /// Does a task on the generator's host, whose agent has this `directory`.
-fn carry_out(
-    hosts: Arc<Hosts>,
-    stop: Stop,
-    directory: &Path,
-    task: Value,
-) -> Result<Value, String> {
+fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Result<Value, String> {
     let task = Task::deserialize(task).map_err(|error| error.to_string())?;
     task.testbed.iter().for_each(note_distances);
     let path = directory.join("results");
@@ -174,7 +169,7 @@ fn carry_out(
     let work = || -> Result<Value, Box<dyn std::error::Error>> {
         fs::create_dir_all(path.join("latency"))?;
         let (machines, results) = (Machines::with(Some(hosts)), ResultDir::open(&path)?);
-        let mut place = Workplace::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
+        let mut place = JobContext::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
         place.is_in_memory = task.is_in_memory;
         let suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
@@ -184,10 +179,16 @@ fn carry_out(
         };
         let outcome = Handle::current().block_on(async {
             Ok::<_, Box<dyn std::error::Error>>(match task.work {
-                Delegation::Pilots(work) => json(work.make_on_generator(&suite()?, &place).await?),
-                Delegation::Bench(work) => json(work.make_on_generator(&suite()?, &place).await?),
-                Delegation::FindMax(work) => json(work.make_on_generator(suite()?, &place).await?),
-                Delegation::Stress(work) => json(work.carry_out(&place).await?),
+                Delegation::Pilots(work) => {
+                    json(work.execute_on_generator(&suite()?, &place).await?)
+                }
+                Delegation::Bench(work) => {
+                    json(work.execute_on_generator(&suite()?, &place).await?)
+                }
+                Delegation::FindMax(work) => {
+                    json(work.execute_on_generator(suite()?, &place).await?)
+                }
+                Delegation::Stress(work) => json(work.execute(&place).await?),
             })
         });
         place.hand_over()?;

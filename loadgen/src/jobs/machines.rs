@@ -41,7 +41,7 @@ pub(crate) struct Machines {
 
 /// What all runs of a job share, on the machine that generates their load.
 #[derive(Clone, Debug)]
-pub(crate) struct Workplace {
+pub(crate) struct JobContext {
     pub(crate) machines: Arc<Machines>,
     pub(crate) results: ResultDir,
     /// The directory for the data of replicas on this machine.
@@ -53,7 +53,7 @@ pub(crate) struct Workplace {
     pub(crate) quiet: bool,
 }
 
-impl Workplace {
+impl JobContext {
     pub(crate) fn new(
         machines: Arc<Machines>,
         results: ResultDir,
@@ -61,7 +61,7 @@ impl Workplace {
         stop: Stop,
         quiet: bool,
     ) -> Self {
-        Workplace {
+        JobContext {
             machines,
             data_dir: results.path().join(DATA),
             results,
@@ -80,7 +80,7 @@ impl Workplace {
         stop: Stop,
         quiet: bool,
     ) -> Result<Self, JobError> {
-        let place = Workplace::new(machines, result_dir(out, name)?, new_nonce()?, stop, quiet);
+        let place = JobContext::new(machines, result_dir(out, name)?, new_nonce()?, stop, quiet);
         fs::create_dir(&place.data_dir).map_err(ResultsError::io("make", &place.data_dir))?;
         Ok(place)
     }

@@ -21,7 +21,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 pub use error::{JobError, ResumeError, SearchError};
-pub(crate) use machines::{Machines, Workplace};
+pub(crate) use machines::{JobContext, Machines};
 pub(crate) use progress::Progress;
 use rand::TryRng as _;
 use rand::rngs::SysRng;
@@ -76,9 +76,9 @@ pub(crate) async fn environment(
     crate::hosts::blocking(move || Probed::measure(&directory, &build, job_length)).await
 }
 
-/// How long a run takes.
+/// The warm-up and the measured duration of a run.
 #[derive(Clone, Copy, Debug, serde::Serialize, serde::Deserialize)]
-pub struct Lengths {
+pub struct RunDurations {
     /// The time before the measurement begins.
     pub warmup: Duration,
     /// The measured time, without the warm-up.
@@ -94,7 +94,7 @@ pub fn lengths(
     scenario: &Scenario,
     overrides: &Overrides,
     suite: &Suite,
-) -> Result<Lengths, JobError> {
+) -> Result<RunDurations, JobError> {
     let (mut warmup, mut duration) = (suite.warmup, suite.duration);
     if let Some(length) = scenario.length() {
         warmup = overrides.warmup.unwrap_or_default();
@@ -104,13 +104,13 @@ pub fn lengths(
     if duration > MAX_DURATION {
         return Err(JobError::LongRecording(duration));
     }
-    let lengths = Lengths { warmup, duration };
+    let lengths = RunDurations { warmup, duration };
     warn_if_cut_off(scenario.workload(), scenario.length(), lengths);
     Ok(lengths)
 }
 
 /// Warns if a run ends before the stages of its workload, or before its recording of the length `recorded`.
-fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Lengths) {
+fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: RunDurations) {
     let (what, needed) = match recorded {
         Some(length) => ("recording", Some(length.saturating_sub(lengths.warmup))),
         None => (

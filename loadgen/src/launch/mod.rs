@@ -20,9 +20,9 @@ use tokio::time::Instant;
 /// A step that takes time.
 pub(crate) type Launching<'a> = BoxFuture<'a, Result<(), LocalError>>;
 
-/// What a cluster has used in some time.
+/// A cluster's resource usage over a period.
 #[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
-pub(crate) struct Used {
+pub(crate) struct ResourceUsage {
     /// The processor time of its processes, in seconds.
     pub(crate) cpu_s: f64,
     /// How busy each of its hosts was.
@@ -46,7 +46,11 @@ pub(crate) trait Launcher: Send + Sync {
 
     /// Lets the hosts measure what the cluster uses between two moments, if it runs on hosts. A question at each moment would
     /// come too late.
-    fn measure_hosts(&self, _from: Instant, _to: Instant) -> Option<BoxFuture<'static, Used>> {
+    fn measure_hosts(
+        &self,
+        _from: Instant,
+        _to: Instant,
+    ) -> Option<BoxFuture<'static, ResourceUsage>> {
         None
     }
 

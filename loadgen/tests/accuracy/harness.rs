@@ -15,7 +15,7 @@ use telegraft_generator::audit;
 use telegraft_generator::driver::Endpoint;
 use telegraft_generator::engine::Stop;
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{Cluster, Measured, Planned, Run, RunOptions};
+use telegraft_loadgen::jobs::run::{Cluster, Measured, PlannedRun, Run, RunOptions};
 use tokio::runtime::Builder;
 use tokio::time::Instant;
 
@@ -87,7 +87,7 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
     (suite.seed, suite.warmup, suite.duration) =
         (plan.seed, Duration::ZERO, Duration::from_secs(plan.seconds));
     let run = Run {
-        planned: Planned::single(ID, &suite, System::Null, 0),
+        planned: PlannedRun::single(ID, &suite, System::Null, 0),
         scenario: scenario.clone(),
         cluster: Cluster::running(vec![Endpoint::from(server.url.clone())], None),
         options: RunOptions {

@@ -10,7 +10,7 @@ use telegraft_generator::audit;
 use telegraft_generator::driver::{Endpoint, Trouble};
 use telegraft_generator::engine::Stop;
 use telegraft_generator::plan::Scenario;
-use telegraft_loadgen::jobs::run::{Cluster, Planned, Run, RunOptions};
+use telegraft_loadgen::jobs::run::{Cluster, PlannedRun, Run, RunOptions};
 use tokio::time::Instant;
 
 use crate::support::{
@@ -190,7 +190,7 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
     suite.workloads = vec![scenario.workload().clone()];
     (suite.seed, suite.warmup, suite.duration) = (7, Duration::ZERO, Duration::from_millis(200));
     let mut run = Run {
-        planned: Planned::single("telegraft-3-small-t1", &suite, System::Telegraft, 3),
+        planned: PlannedRun::single("telegraft-3-small-t1", &suite, System::Telegraft, 3),
         scenario: scenario.clone(),
         cluster: Cluster::running(Vec::new(), None),
         options: RunOptions {

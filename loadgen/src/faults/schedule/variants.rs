@@ -2,41 +2,47 @@
 
 use telegraft_formats::results::stress::FaultKind;
 
-use crate::faults::kind::{Shape, Which, Whom};
+use crate::faults::kind::{LinkSelector, ReplicaSelector, Shape};
 
 /// The target of a fault, which distinguishes the faults of one kind.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Variant {
-    Of(Whom),
+    Of(ReplicaSelector),
     Cut(Shape),
-    On(Which),
+    On(LinkSelector),
 }
 
 /// Returns the variants of a kind that make sense with so many replicas, the hardest for the cluster
 /// first.
 pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
     let few = (replicas - 1) / 2;
-    let whom = |all: &[Whom]| {
-        let makes_sense = |whom: &Whom| match whom {
-            Whom::Leader => true,
-            Whom::Follower => replicas > 1,
-            Whom::Minority => few > 1,
-            Whom::Majority => replicas > 2,
-            Whom::All => replicas > 1,
+    let whom = |all: &[ReplicaSelector]| {
+        let makes_sense = |whom: &ReplicaSelector| match whom {
+            ReplicaSelector::Leader => true,
+            ReplicaSelector::Follower => replicas > 1,
+            ReplicaSelector::Minority => few > 1,
+            ReplicaSelector::Majority => replicas > 2,
+            ReplicaSelector::All => replicas > 1,
         };
         let all = all.iter().copied().filter(makes_sense);
         all.map(Variant::Of).collect()
     };
     match kind {
         FaultKind::Kill | FaultKind::Pause => whom(&[
-            Whom::Leader,
-            Whom::Follower,
-            Whom::Minority,
-            Whom::Majority,
-            Whom::All,
+            ReplicaSelector::Leader,
+            ReplicaSelector::Follower,
+            ReplicaSelector::Minority,
+            ReplicaSelector::Majority,
+            ReplicaSelector::All,
         ]),
-        FaultKind::Restart | FaultKind::Members => whom(&[Whom::Leader, Whom::Follower]),
-        FaultKind::DiskFull => whom(&[Whom::Leader, Whom::Follower, Whom::All]),
+        FaultKind::Restart | FaultKind::Members => {
+            whom(&[ReplicaSelector::Leader, ReplicaSelector::Follower])
+        }
+        FaultKind::DiskFull => whom(&[
+            ReplicaSelector::Leader,
+            ReplicaSelector::Follower,
+            ReplicaSelector::All,
+        ]),
         FaultKind::Partition => {
             let mut shapes = vec![
                 // The hardest: the followers receive all open writes, and the leader does not learn that.
@@ -55,7 +61,7 @@ pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
             }
             shapes.into_iter().map(Variant::Cut).collect()
         }
-        _ => [Which::OfLeader, Which::All, Which::One]
+        _ => [LinkSelector::OfLeader, LinkSelector::All, LinkSelector::One]
             .map(Variant::On)
             .to_vec(),
     }

@@ -23,7 +23,7 @@ const MISSING: &str = "Interpreters and libraries must be installed on the hosts
 
 /// A starting replica, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]
-pub(in crate::hosts) struct Sighting {
+pub(in crate::hosts) struct StartupStatus {
     id: NodeId,
     listen: SocketAddr,
     /// The exit status, if the replica has ended.
@@ -38,7 +38,7 @@ pub(in crate::hosts) struct Sighting {
 pub(in crate::hosts) async fn inspect(
     cluster: &LocalCluster,
     address: Option<IpAddr>,
-) -> Vec<Sighting> {
+) -> Vec<StartupStatus> {
     let mut sightings = Vec::new();
     for replica in cluster.replicas() {
         // Behind NAT, a host may not reach its own public address.
@@ -48,7 +48,7 @@ pub(in crate::hosts) async fn inspect(
             .statuses()
             .await;
         let exit = cluster.exits().into_iter().find(|it| it.0 == replica.id);
-        sightings.push(Sighting {
+        sightings.push(StartupStatus {
             id: replica.id,
             listen,
             exit: exit.map(|(_, status)| status.to_string()),
@@ -67,11 +67,11 @@ pub(in crate::hosts) async fn wait_until_ready(
     let (deadline, limit) = (Instant::now() + START_LIMIT, START_LIMIT.as_secs());
     loop {
         let answers =
-            hosts.ask_all::<Vec<Sighting>>(serving, |_| Request::Control(Step::Inspect))?;
+            hosts.ask_all::<Vec<StartupStatus>>(serving, |_| Request::Control(Step::Inspect))?;
         let of_hosts = serving.iter().zip(&answers);
         let all =
             Vec::from_iter(of_hosts.flat_map(|(host, own)| own.iter().map(move |it| (*host, it))));
-        let failure = |(host, it): (HostIndex, &Sighting), what: &str, advice: &str| {
+        let failure = |(host, it): (HostIndex, &StartupStatus), what: &str, advice: &str| {
             let why = format!("replica {} {what}\n{}{advice}", it.id, quoted(&it.output));
             Err(LocalError::NotServing(hosts.failed(host, why).to_string()))
         };

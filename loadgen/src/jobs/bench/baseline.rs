@@ -21,7 +21,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::Job;
 use crate::jobs::JobError;
-use crate::jobs::run::Planned;
+use crate::jobs::run::PlannedRun;
 
 const BASELINE: Value = Value::Word("baseline");
 
@@ -36,7 +36,7 @@ pub fn sweep_builds(overrides: &mut Overrides) {
     overrides.set(Setting::Build, &[BASELINE, Value::Word("current")]);
 }
 
-impl Planned {
+impl PlannedRun {
     /// Whether the replicas are those of the baseline.
     pub(super) fn has_baseline(&self) -> bool {
         self.settings.added.value(Setting::Build) == Some(BASELINE)
@@ -47,8 +47,11 @@ impl Planned {
 ///
 /// # Errors
 /// When only the job or only its runs have a baseline.
-pub(super) fn program<'a>(job: &'a Job, runs: &[Planned]) -> Result<Option<&'a Path>, SuiteError> {
-    let why = match (&job.baseline, runs.iter().any(Planned::has_baseline)) {
+pub(super) fn program<'a>(
+    job: &'a Job,
+    runs: &[PlannedRun],
+) -> Result<Option<&'a Path>, SuiteError> {
+    let why = match (&job.baseline, runs.iter().any(PlannedRun::has_baseline)) {
         (None, false) | (Some(_), true) => return Ok(job.baseline.as_deref()),
         (None, true) => "the suite has baseline runs: give their binary with --baseline-bin FILE",
         (Some(_), false) if job.resume.is_some() => {
@@ -63,7 +66,7 @@ pub(super) fn program<'a>(job: &'a Job, runs: &[Planned]) -> Result<Option<&'a P
 ///
 /// # Errors
 /// Those of [`program`], and when the program cannot be used.
-pub(super) async fn find(job: &Job, runs: &[Planned]) -> Result<Option<Installed>, JobError> {
+pub(super) async fn find(job: &Job, runs: &[PlannedRun]) -> Result<Option<Installed>, JobError> {
     let Some(path) = program(job, runs)? else {
         return Ok(None);
     };

@@ -8,12 +8,12 @@ use telegraft_formats::suite::{self, OpenedSuite, Suite, SuiteError};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::engine::Stop;
 
-use super::agenda::Agenda;
 use super::plan::Plan;
+use super::prepared::PreparedSuite;
 use super::{Job, baseline, checks, lengths, pilots, programs};
-use crate::jobs::{JobError, Workplace, system_files};
+use crate::jobs::{JobContext, JobError, system_files};
 
-pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<Agenda, JobError> {
+pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, JobError> {
     let mut plan = Plan::new(job, open_suite(job)?)?;
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::all(job, &plan.runs)?;
@@ -23,7 +23,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<Agenda, JobError
     installed.extend(baseline);
 
     let (out, name) = (job.out.as_deref(), &plan.suite.name);
-    let mut workplace = Workplace::create(machines, out, name, stop.clone(), job.quiet)?;
+    let mut workplace = JobContext::create(machines, out, name, stop.clone(), job.quiet)?;
     let probed = workplace.probe(&job.build, plan.measured_time()).await?;
     pilots::fit(&mut plan, &workplace, &installed).await?;
 
@@ -33,7 +33,7 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<Agenda, JobError
         .results
         .write_suite(&plan.suite_text(&workplace.nonce))?;
     workplace.record(&probed)?;
-    Ok(Agenda {
+    Ok(PreparedSuite {
         plan,
         workplace,
         installed,

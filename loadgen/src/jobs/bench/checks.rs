@@ -7,14 +7,14 @@ use telegraft_formats::workload::Tls;
 
 use super::Job;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
-use crate::jobs::run::Planned;
+use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobError, recordings};
 
-pub(super) fn all(job: &Job, runs: &[Planned]) -> Result<(), JobError> {
+pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     let workloads = runs.iter().map(|run| &run.settings.workload);
     recordings::check_record(job.record.as_deref(), workloads)?;
     on_hosts(job, runs)?;
-    for Planned { id, settings, .. } in runs {
+    for PlannedRun { id, settings, .. } in runs {
         // The replicas have the same limit of open files, and the leader has the connections of all clients.
         let has_socket = settings.system.promises().has(Promise::Socket);
         let enough = descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
@@ -27,7 +27,7 @@ pub(super) fn all(job: &Job, runs: &[Planned]) -> Result<(), JobError> {
 }
 
 /// Refuses what the job's hosts cannot run. It needs no login, so `--explain` gives the same answer.
-pub(super) fn on_hosts(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
+pub(super) fn on_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     if job.hosts.is_some() && job.baseline.is_some() {
         let why = "--baseline-bin cannot be used with --hosts: only this build is copied to them";
         return Err(SuiteError::Override(why.to_owned()));
@@ -37,7 +37,7 @@ pub(super) fn on_hosts(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
 }
 
 /// Refuses runs on hosts without TLS, unless the user accepts that.
-fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
+fn check_tls(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     let without = runs
         .iter()
         .find(|run| job.needs_tls() && run.settings.tls == Tls::Off);
@@ -55,7 +55,7 @@ fn check_tls(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
 }
 
 /// Refuses simulated sites and disks if the replicas run on real hosts.
-fn check_places(job: &Job, runs: &[Planned]) -> Result<(), SuiteError> {
+fn check_places(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     let setting = runs
         .iter()
         .find_map(|run| Places::first_setting(&run.settings.added));

@@ -6,14 +6,14 @@ use telegraft_formats::results::{
 };
 
 use super::SuiteTotals;
-use crate::jobs::{JobError, Progress, Workplace};
+use crate::jobs::{JobContext, JobError, Progress};
 
 impl SuiteTotals {
     /// Counts, prints and records a run that ended without results.
     pub(super) fn add_failure(
         &mut self,
         failure: FailureRow,
-        workplace: &Workplace,
+        workplace: &JobContext,
         progress: &Progress,
     ) -> Result<(), JobError> {
         self.failed += 1;

@@ -12,7 +12,7 @@ use telegraft_formats::suite::{Overrides, Suite};
 use super::plan::Plan;
 use super::{SuiteTotals, failures};
 use crate::jobs::goals::{self, Configuration};
-use crate::jobs::run::Planned;
+use crate::jobs::run::PlannedRun;
 
 /// The suite that `bench` runs without an argument.
 const DEFAULT_SUITE: &str = "default";
@@ -58,7 +58,7 @@ pub(super) fn whole_suite(
 }
 
 /// Whether the run has its goals and its length from this suite, and not from the user.
-fn is_part_of(suite: &Suite, run: &Planned) -> bool {
+fn is_part_of(suite: &Suite, run: &PlannedRun) -> bool {
     let mut workloads = suite.workloads.iter();
     run.settings.duration == suite.duration
         && workloads

@@ -2,8 +2,8 @@
 //!
 //! 1. `begin.rs` for a new suite, or `resume.rs` for an interrupted one, returns an `Agenda`. Both resolve the suite into runs
 //!    (`plan.rs`), refuse what cannot work (`checks.rs`), and get the machines and programs (`programs.rs`).
-//! 2. `agenda.rs` has the loop that makes the runs. With `--precision`, `rounds.rs` calls it once for each round.
-//! 3. `fresh.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps in between. `reuse.rs` lets
+//! 2. `prepared.rs` has the loop that makes the runs. With `--precision`, `rounds.rs` calls it once for each round.
+//! 3. `runner.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps in between. `reuse.rs` lets
 //!    several runs share the cluster of a program that warms up slowly.
 //! 4. `judge.rs` judges the whole suite by its result files. `failures.rs` records the runs that left none.
 //!
@@ -13,30 +13,30 @@
 //! Suites, settings and result files are in `loadgen/formats/` (`telegraft_formats`). The clients are in `loadgen/generator/`
 //! (`telegraft_generator`).
 
-mod agenda;
 mod baseline;
 mod begin;
 mod checks;
 mod expected_time;
 mod failures;
-pub(crate) mod fresh;
 mod judge;
 mod leader;
 mod leftovers;
 mod lengths;
 mod pilots;
 mod plan;
+mod prepared;
 mod programs;
 mod resume;
 mod reuse;
 mod rounds;
+pub(crate) mod runner;
 mod stress;
 
 use std::path::PathBuf;
 
-pub(super) use agenda::RunList;
 pub use baseline::sweep_builds;
 pub(super) use pilots::PilotList;
+pub(super) use prepared::RunList;
 pub use rounds::MeasureWidth;
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::env::BoxFuture;
@@ -152,7 +152,7 @@ fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, Job
             None => begin::new_suite(&job, &stop).await?,
             Some(directory) => resume::interrupted_suite(&job, directory, &stop).await?,
         };
-        let mut totals = agenda.make_runs(&job).await?;
+        let mut totals = agenda.execute(&job).await?;
         judge::whole_suite(&agenda.plan, &agenda.workplace.results, &mut totals)?;
         // The situations need neither the machines nor the lock of the result directory.
         drop(agenda.workplace);

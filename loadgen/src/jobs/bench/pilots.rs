@@ -7,13 +7,13 @@ use telegraft_cluster::say;
 use telegraft_formats::suite::{Conditions, RunSettings, Suite, SuiteError};
 use telegraft_generator::driver::Installed;
 
-use super::fresh::Bench;
 use super::plan::{Plan, runs_of};
+use super::runner::Runner;
 use super::{expected_time, reuse};
 use crate::jobs::generator::Delegation;
-use crate::jobs::pilot::{FEWEST_TRIALS, Given, Settling, at_least};
-use crate::jobs::run::{Planned, RunError, as_closed_loop};
-use crate::jobs::{JobError, Workplace};
+use crate::jobs::pilot::{ExplicitOptions, FEWEST_TRIALS, Settling, at_least};
+use crate::jobs::run::{PlannedRun, RunError, as_closed_loop};
+use crate::jobs::{JobContext, JobError};
 
 /// The time that the runs of an exam with reused clusters may be expected to take. With its checks and pilot runs, and a slower machine
 /// than expected, it then ends within half an hour.
@@ -24,13 +24,13 @@ const SHORTEST_PREHEAT: Duration = Duration::from_secs(20);
 const MOST_TRIALS: u32 = 10;
 
 /// Returns those of the plan's `runs` that get a pilot.
-pub(super) fn wanted<'a>(plan: &Plan, runs: &'a [Planned]) -> Vec<&'a Planned> {
+pub(super) fn wanted<'a>(plan: &Plan, runs: &'a [PlannedRun]) -> Vec<&'a PlannedRun> {
     let mut chosen = choose(runs, plan.given);
     if plan.is_own_exam && plan.options.draft {
         chosen.retain(|it| it.settings.system.file().is_none());
     } else if plan.is_own_exam && plan.given.warmup {
         // A paper must say if its warm-up was too short, and short runs of a cold program can look steady.
-        let all = choose(runs, Given::default());
+        let all = choose(runs, ExplicitOptions::default());
         let programs = plan.suite.systems.iter().filter(|it| it.file().is_some());
         let first = |system| all.iter().find(|it| it.settings.system == system).copied();
         chosen = programs.copied().filter_map(first).collect();
@@ -39,7 +39,7 @@ pub(super) fn wanted<'a>(plan: &Plan, runs: &'a [Planned]) -> Vec<&'a Planned> {
 }
 
 /// Returns the runs that get a pilot for their times. Of clusters that differ only in size, the largest is taken as the slowest.
-fn choose(runs: &[Planned], given: Given) -> Vec<&Planned> {
+fn choose(runs: &[PlannedRun], given: ExplicitOptions) -> Vec<&PlannedRun> {
     // A longer warm-up would leave more of a recording unmeasured.
     if runs.iter().any(|run| run.replay.is_some()) {
         return Vec::new();
@@ -71,14 +71,14 @@ pub(in crate::jobs) struct PilotList {
 type Found = Vec<(String, Settling)>;
 
 impl PilotList {
-    async fn make_here(
+    async fn execute_locally(
         self,
         suite: &Suite,
-        runs: &[Planned],
-        workplace: &Workplace,
+        runs: &[PlannedRun],
+        workplace: &JobContext,
     ) -> Result<Found, JobError> {
         let chosen = Vec::from_iter(runs.iter().filter(|run| self.ids.contains(&run.id)));
-        let (mut bench, mut found) = (Bench::new(workplace, &suite.name), Vec::new());
+        let (mut bench, mut found) = (Runner::new(workplace, &suite.name), Vec::new());
         bench.installed = self.installed;
         // The programs that had their full speed at once. Their further pilots only look for slow answers.
         let mut warm = Vec::new();
@@ -108,19 +108,20 @@ impl PilotList {
     }
 
     /// Plans the runs once more from the suite's text, and makes the pilots of the listed ones.
-    pub(in crate::jobs) async fn make_on_generator(
+    pub(in crate::jobs) async fn execute_on_generator(
         self,
         suite: &Suite,
-        workplace: &Workplace,
+        workplace: &JobContext,
     ) -> Result<Found, JobError> {
-        self.make_here(suite, &runs_of(suite)?.0, workplace).await
+        self.execute_locally(suite, &runs_of(suite)?.0, workplace)
+            .await
     }
 }
 
 /// Makes the pilot runs on the machine that generates the load. If they ask for longer times, plans the runs anew.
 pub(super) async fn fit(
     plan: &mut Plan,
-    workplace: &Workplace,
+    workplace: &JobContext,
     installed: &[Installed],
 ) -> Result<(), JobError> {
     let runs = Vec::from_iter(plan.runs_left().cloned());
@@ -135,7 +136,7 @@ pub(super) async fn fit(
         let work = Delegation::Pilots(list);
         workplace.delegate(work, Some(&plan.suite)).await?
     } else {
-        list.make_here(&plan.suite, &runs, workplace).await?
+        list.execute_locally(&plan.suite, &runs, workplace).await?
     };
     if let Some(lost) = workplace.machines.lost() {
         return Err(lost.into());
@@ -216,7 +217,7 @@ fn is_flat_out(settings: &RunSettings) -> bool {
 fn lengthen(
     suite: &mut Suite,
     found: &[(String, Settling)],
-    given: Given,
+    given: ExplicitOptions,
 ) -> Result<bool, SuiteError> {
     let configurations = suite.resolve()?;
     for (name, settling) in found {
@@ -248,7 +249,7 @@ mod tests {
     use super::*;
 
     /// Returns the trials, warm-up and duration in ms of each workload, if one configuration answers after 1.28 s.
-    fn with_slow_writers(given: Given) -> Vec<String> {
+    fn with_slow_writers(given: ExplicitOptions) -> Vec<String> {
         let mut suite = load("default", &Overrides::default()).unwrap();
         let slow = Settling {
             rise: Duration::ZERO,
@@ -275,7 +276,7 @@ mod tests {
     #[test]
     fn compared_configurations_share_fewer_and_longer_trials() {
         assert_eq!(
-            with_slow_writers(Given::default()),
+            with_slow_writers(ExplicitOptions::default()),
             [
                 "chat: 3 of 300ms + 2.5s",
                 "read-heavy: 3 of 2s + 7s",
@@ -286,7 +287,7 @@ mod tests {
 
     #[test]
     fn what_the_user_gave_stays() {
-        let given = Given {
+        let given = ExplicitOptions {
             warmup: false,
             duration: true,
             trials: true,
@@ -297,7 +298,7 @@ mod tests {
     #[test]
     fn no_pilot_fills_a_long_log_or_waits_for_a_load_that_never_settles() {
         let (mut runs, _) = runs_of(&load("growth", &Overrides::default()).unwrap()).unwrap();
-        let chosen = choose(&runs, Given::default());
+        let chosen = choose(&runs, ExplicitOptions::default());
         let names = Vec::from_iter(chosen.iter().map(|it| it.settings.workload.name.as_str()));
         assert_eq!(names, ["log-empty"]);
 
@@ -306,7 +307,7 @@ mod tests {
         if let Arrival::Open { stages, .. } = &mut runs[1].settings.workload.arrival {
             (stages[0].rate, stages[0].to) = (0.0, Some(100.0));
         }
-        assert!(choose(&runs, Given::default()).is_empty());
+        assert!(choose(&runs, ExplicitOptions::default()).is_empty());
     }
 
     #[test]
@@ -314,11 +315,11 @@ mod tests {
         let (runs, _) = runs_of(&load("default", &Overrides::default()).unwrap()).unwrap();
         let sizes =
             |given| Vec::from_iter(choose(&runs, given).iter().map(|it| it.settings.replicas));
-        assert_eq!(sizes(Given::default()), [5; 4]);
+        assert_eq!(sizes(ExplicitOptions::default()), [5; 4]);
         assert!(
-            sizes(Given {
+            sizes(ExplicitOptions {
                 warmup: true,
-                ..Given::default()
+                ..ExplicitOptions::default()
             })
             .is_empty()
         );

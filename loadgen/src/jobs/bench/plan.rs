@@ -14,9 +14,9 @@ use super::rounds::Rounds;
 use super::{Job, expected_time, reuse, stress};
 use crate::hosts::programs::Upload;
 use crate::jobs::JobError;
-use crate::jobs::pilot::Given;
+use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::recordings::Replayed;
-use crate::jobs::run::{Planned, generators};
+use crate::jobs::run::{PlannedRun, generators};
 use crate::jobs::stress::StressRun;
 
 /// The preheat of a draft.
@@ -27,13 +27,13 @@ pub(super) struct Plan {
     pub(super) suite: Suite,
     pub(super) options: JobOptions,
     /// The times and trials that pilot runs must not change.
-    pub(super) given: Given,
+    pub(super) given: ExplicitOptions,
     /// Whether this is a new exam of a user's program. Only its plan may decide to reuse clusters.
     pub(super) is_own_exam: bool,
     /// With a precision, `suite` and `runs` have the most trials that it may need.
     pub(super) rounds: Option<Rounds>,
     /// The runs in their order.
-    pub(super) runs: Vec<Planned>,
+    pub(super) runs: Vec<PlannedRun>,
     /// The stress runs that follow them.
     pub(super) stress: Vec<StressRun>,
     /// How the replayed files were understood, for the user.
@@ -50,7 +50,7 @@ impl Plan {
     pub(super) fn new(job: &Job, opened: OpenedSuite) -> Result<Plan, JobError> {
         let (mut suite, mut options) = (opened.suite, opened.options);
         let uploads = Upload::all(&suite.systems, job.hosts.as_ref())?;
-        let given = Given {
+        let given = ExplicitOptions {
             warmup: opened.has_warmup,
             duration: opened.has_duration,
             trials: !job.has_built_in_suite()
@@ -89,7 +89,7 @@ impl Plan {
     }
 
     /// Returns the runs that this job has to make.
-    pub(super) fn runs_left(&self) -> impl Iterator<Item = &Planned> {
+    pub(super) fn runs_left(&self) -> impl Iterator<Item = &PlannedRun> {
         self.runs.iter().filter(|run| {
             !self.finished.contains(&run.id) && !self.uninstalled.contains(&run.settings.system)
         })
@@ -143,7 +143,7 @@ impl Plan {
 
 /// Returns the runs of a suite, and describes how its recordings were understood. Each trial runs all configurations before the
 /// next trial begins, so that slow changes of the machine affect all systems alike.
-pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<Planned>, String), JobError> {
+pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobError> {
     let configurations = suite.resolve()?;
     if configurations.is_empty() {
         let why = "nothing is left to run: choose a workload that the systems can run, such as write-heavy";
@@ -156,7 +156,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<Planned>, String), JobError>
     let needs_proxies: Vec<_> = needs_proxies.collect();
     let mut runs = Vec::new();
     for (trial, settings) in take_turns(&configurations, |it| (&it.workload, it.trials)) {
-        runs.push(Planned {
+        runs.push(PlannedRun {
             id: settings.run_id(trial),
             settings: settings.clone(),
             trial,
@@ -174,8 +174,8 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<Planned>, String), JobError>
 }
 
 /// Refuses runs in which a system would avoid a part of the delay that the others get.
-fn check_forwarding(runs: &[Planned]) -> Result<(), SuiteError> {
-    let avoids = |run: &&Planned| {
+fn check_forwarding(runs: &[PlannedRun]) -> Result<(), SuiteError> {
+    let avoids = |run: &&PlannedRun| {
         run.delay_by() == Some(DelayBy::Proxies)
             && run.settings.workload.targets != Targets::Leader
             && driver::of(run.settings.system).forwards_as_client()

@@ -14,19 +14,19 @@ use telegraft_formats::systems::System;
 use telegraft_formats::workload::{AS_NEEDED, Arrival, printable};
 use telegraft_generator::engine::Stop;
 
-use super::agenda::Agenda;
 use super::leftovers::Leftovers;
 use super::plan::Plan;
+use super::prepared::PreparedSuite;
 use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reuse};
-use crate::jobs::run::Planned;
-use crate::jobs::{JobError, Machines, ResumeError, Workplace, system_files};
+use crate::jobs::run::PlannedRun;
+use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
 /// Plans the suite that `directory` has stored, and makes room for the runs that it lacks. The stored times need no pilot run.
 pub(super) async fn interrupted_suite(
     job: &Job,
     directory: &Path,
     stop: &Stop,
-) -> Result<Agenda, JobError> {
+) -> Result<PreparedSuite, JobError> {
     let refused = |reason| JobError::Resume {
         directory: directory.to_owned(),
         reason,
@@ -45,7 +45,7 @@ pub(super) async fn interrupted_suite(
     let (results, finished) = make_room(directory, &plan, job).map_err(refused)?;
     plan.finished = finished;
     let machines = Arc::new(Machines::with(None));
-    let mut workplace = Workplace::new(machines, results, nonce, stop.clone(), job.quiet);
+    let mut workplace = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
     let mut installed = Vec::new();
     // Only the runs that are left need their hosts and programs.
     if !plan.ids_left().is_empty() {
@@ -59,7 +59,7 @@ pub(super) async fn interrupted_suite(
         record_environment(&workplace.results, &probed, &plan)?;
         record_hosts(&workplace, &plan)?;
     }
-    Ok(Agenda {
+    Ok(PreparedSuite {
         plan,
         workplace,
         installed,
@@ -175,7 +175,7 @@ fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> 
 
 /// Gives each missing run the number of connections that its finished trials had. Earlier versions fixed that number even if
 /// the suite's file names none, namely for a closed workload of 64 clients to which the suite gives a rate.
-fn keep_connections(results: &ResultDir, runs: &mut [Planned]) -> Result<(), ResultsError> {
+fn keep_connections(results: &ResultDir, runs: &mut [PlannedRun]) -> Result<(), ResultsError> {
     let mut fixed = BTreeMap::new();
     results.for_each(|_, line: RunLine| {
         fixed.insert(line.configuration_name().to_owned(), line.connections);
@@ -221,7 +221,7 @@ fn record_environment(
 
 /// Records the hosts that run the replicas of the missing runs. Warns the user if they differ from those of the finished
 /// runs.
-fn record_hosts(workplace: &Workplace, plan: &Plan) -> Result<(), ResultsError> {
+fn record_hosts(workplace: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
     let (results, machines) = (&workplace.results, &workplace.machines);
     // Without finished runs, no result depends on the earlier hosts.
     let first = results

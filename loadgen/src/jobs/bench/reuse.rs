@@ -18,8 +18,8 @@ use telegraft_generator::audit::Verdict;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{sleep, timeout};
 
-use super::fresh::{Bench, is_fine, link_delay};
-use crate::jobs::run::{Audited, Done, Planned, Run, RunError, Turn, as_closed_loop};
+use super::runner::{Runner, is_fine, link_delay};
+use crate::jobs::run::{Audited, PlannedRun, Run, RunError, RunResult, Turn, as_closed_loop};
 use crate::jobs::{JobError, Progress, new_nonce};
 use crate::launch::Launcher;
 
@@ -46,15 +46,15 @@ pub(super) fn describe(preheat: Duration) -> String {
 }
 
 /// Whether a run may have a cluster that other runs use too.
-pub(super) fn can_share(run: &Planned) -> bool {
+pub(super) fn can_share(run: &PlannedRun) -> bool {
     let settings = &run.settings;
     let has_faults = !settings.workload.faults.is_empty() || settings.added.elections() > 0;
     settings.system.file().is_some() && !has_faults && run.replay.is_none()
 }
 
 /// Whether two runs need the same cluster. Proxies can change their delay, and no other setting reaches a user's program.
-fn share(one: &Planned, other: &Planned) -> bool {
-    let cluster = |it: &Planned| {
+fn share(one: &PlannedRun, other: &PlannedRun) -> bool {
+    let cluster = |it: &PlannedRun| {
         (
             it.trial,
             it.settings.system,
@@ -68,14 +68,14 @@ fn share(one: &Planned, other: &Planned) -> bool {
 /// With a preheat, puts the runs of each cluster next to each other. They take turns as in `take_turns`. The first trial keeps
 /// the order of `all` runs, because a report answers for the first workload.
 pub(super) fn order<'a>(
-    runs: Vec<&'a Planned>,
-    all: &[Planned],
+    runs: Vec<&'a PlannedRun>,
+    all: &[PlannedRun],
     preheat: Option<Duration>,
-) -> Vec<&'a Planned> {
+) -> Vec<&'a PlannedRun> {
     if preheat.is_none() {
         return runs;
     }
-    let mut clusters: Vec<Vec<&Planned>> = Vec::new();
+    let mut clusters: Vec<Vec<&PlannedRun>> = Vec::new();
     for run in runs {
         match clusters.iter_mut().find(|it| share(it[0], run)) {
             Some(cluster) => cluster.push(run),
@@ -98,7 +98,7 @@ pub(super) fn order<'a>(
 
 /// Returns the preheat, if the `nth` of these ordered runs is the first on a shared cluster.
 pub(super) fn preheat_before(
-    runs: &[&Planned],
+    runs: &[&PlannedRun],
     nth: usize,
     preheat: Option<Duration>,
 ) -> Option<Duration> {
@@ -109,14 +109,14 @@ pub(super) fn preheat_before(
 /// Returns the runs whose id may be the name of a killed cluster's directory. A shared cluster has the id of its first run, which
 /// may be finished. ⚠ If one of its runs has `failed` its audit, the directory may be kept data, and must stay.
 pub(super) fn of_killed_clusters<'a>(
-    all: &'a [Planned],
+    all: &'a [PlannedRun],
     missing: &BTreeSet<String>,
     failed: &BTreeSet<String>,
-) -> Vec<&'a Planned> {
-    let shares_with = |run: &Planned, ids: &BTreeSet<String>| {
+) -> Vec<&'a PlannedRun> {
+    let shares_with = |run: &PlannedRun, ids: &BTreeSet<String>| {
         all.iter().any(|it| share(run, it) && ids.contains(&it.id))
     };
-    let is_killed = |run: &&Planned| shares_with(run, missing) && !shares_with(run, failed);
+    let is_killed = |run: &&PlannedRun| shares_with(run, missing) && !shares_with(run, failed);
     all.iter().filter(is_killed).collect()
 }
 
@@ -138,7 +138,7 @@ struct Shared {
 
 impl Reuse {
     /// Takes all runs of the suite, so that a resume preheats with the same workload. Returns `None` if none shares its cluster.
-    pub(super) fn of(all: &[Planned], preheat: Option<Duration>) -> Option<Reuse> {
+    pub(super) fn of(all: &[PlannedRun], preheat: Option<Duration>) -> Option<Reuse> {
         let first = all.iter().find(|it| can_share(it))?;
         Some(Reuse {
             preheat: preheat?,
@@ -150,13 +150,13 @@ impl Reuse {
         })
     }
 
-    /// Makes the first of the ordered runs that are `left`, as [`Bench::run`] does.
+    /// Makes the first of the ordered runs that are `left`, as [`Runner::run`] does.
     pub(super) async fn run(
         &mut self,
-        bench: &Bench,
-        left: &[&Planned],
+        bench: &Runner,
+        left: &[&PlannedRun],
         progress: &mut Progress,
-    ) -> Result<Option<Done>, JobError> {
+    ) -> Result<Option<RunResult>, JobError> {
         let planned = left[0];
         let has_next = left.get(1).is_some_and(|next| share(planned, next));
         let mut cluster = match self.idle.take() {
@@ -215,15 +215,15 @@ impl Reuse {
     /// Starts the cluster that begins with this run. Returns `None` if that was interrupted.
     async fn start(
         &self,
-        bench: &Bench,
-        first: &Planned,
+        bench: &Runner,
+        first: &PlannedRun,
         progress: &Progress,
     ) -> Result<Option<Shared>, JobError> {
         let next = Turn {
             preheat: self.preheat,
             ..Turn::default()
         };
-        let first = Planned {
+        let first = PlannedRun {
             turn: Some(next),
             ..first.clone()
         };
@@ -266,7 +266,7 @@ fn with_preheat(
 
 impl Shared {
     /// Gives a load the next turn, with rooms and a nonce of its own.
-    fn next_run(&mut self, bench: &Bench, mut planned: Planned) -> Result<Run, JobError> {
+    fn next_run(&mut self, bench: &Runner, mut planned: PlannedRun) -> Result<Run, JobError> {
         planned.turn = Some(self.next);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         self.next.nth += 1;
@@ -329,14 +329,14 @@ mod tests {
             );
         }
         assert_eq!(shared[0][0].id, "mine-1-write-heavy-t1");
-        let ids = |run: &Planned| BTreeSet::from([run.id.clone()]);
+        let ids = |run: &PlannedRun| BTreeSet::from([run.id.clone()]);
         let (failed, missing) = (ids(shared[0][1]), ids(shared[0][2]));
         let killed = of_killed_clusters(&all, &missing, &BTreeSet::new());
         assert_eq!(killed.len(), shared[0].len());
         assert_eq!(killed[0].id, shared[0][0].id);
         assert!(of_killed_clusters(&all, &missing, &failed).is_empty());
         let names =
-            |runs: &[&Planned]| Vec::from_iter(runs.iter().map(|it| it.settings.name.clone()));
+            |runs: &[&PlannedRun]| Vec::from_iter(runs.iter().map(|it| it.settings.name.clone()));
         let mut backwards = names(shared[0]);
         backwards.reverse();
         assert!(

@@ -10,7 +10,7 @@ use telegraft_formats::suite::{MOST_ROUNDS, Suite, SuiteError};
 use telegraft_formats::workload::bounds::MAX_RUNS;
 
 use super::SuiteTotals;
-use super::agenda::{Agenda, Outlook, RunList};
+use super::prepared::{PrecisionProgress, PreparedSuite, RunList};
 use crate::hosts::blocking;
 use crate::jobs::JobError;
 
@@ -88,7 +88,7 @@ impl Rounds {
     /// Makes as many rounds of the runs that are left as the goal needs.
     pub(super) async fn make_until_precise(
         self,
-        agenda: &Agenda,
+        agenda: &PreparedSuite,
         mut list: RunList,
         measure: MeasureWidth,
     ) -> Result<SuiteTotals, JobError> {
@@ -129,7 +129,7 @@ impl Rounds {
             // The width of an interval falls with the square root of the number of rounds.
             let needed = f64::from(round) * (width / self.goal).powi(2);
             let rounds = (round..self.most).take_while(|it| f64::from(*it) < needed);
-            list.outlook = Some(Outlook {
+            list.outlook = Some(PrecisionProgress {
                 rounds: rounds.count(),
                 reached: if width.is_finite() {
                     format!("±{:.1} % so far", width * 100.0)

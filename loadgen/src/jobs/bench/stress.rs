@@ -12,7 +12,7 @@ use super::{Job, SuiteTotals};
 use crate::hosts::blocking;
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::situations::{self, Outcome, Request};
-use crate::jobs::{JobError, Progress, Workplace, stress};
+use crate::jobs::{JobContext, JobError, Progress, stress};
 
 /// The clients and the rooms, which are the defaults of `telegraft stress`.
 const CLIENTS: usize = 30;
@@ -126,19 +126,19 @@ pub(super) async fn play_situations(
     Ok(())
 }
 
-/// Makes the run, and adds it to the outcome.
-pub(super) async fn carry_out(
+/// Executes the run, and adds it to the outcome.
+pub(super) async fn execute(
     work: stress::StressRun,
-    workplace: &Workplace,
+    workplace: &JobContext,
     progress: &Progress,
     outcome: &mut SuiteTotals,
 ) -> Result<(), JobError> {
     let (id, system) = (work.run_id.clone(), work.system.clone());
-    let own = Workplace {
+    let own = JobContext {
         data_dir: workplace.data_dir.join(&id),
         ..workplace.clone()
     };
-    let done = on_own_runtime(&id, async move || work.carry_out(&own).await).await?;
+    let done = on_own_runtime(&id, async move || work.execute(&own).await).await?;
     workplace.hand_over()?;
     outcome.interrupted |= workplace.stop.is_stopped();
     match done {

@@ -22,18 +22,18 @@ use telegraft_generator::engine::Stop;
 
 pub use super::outcome::SearchResult;
 use super::outcome::title;
-use super::probing::{End, On, ProbeLog, Prober};
+use super::probing::{End, ProbeLog, ProbeTarget, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::warn_of_timeouts;
 use crate::hosts::programs::Upload;
-use crate::jobs::bench::fresh::Bench;
+use crate::jobs::bench::runner::Runner;
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE, SERVER_RESERVE};
 use crate::jobs::load::{check_seen, single_run_suite};
-use crate::jobs::pilot::Given;
-use crate::jobs::run::{Planned, generators};
+use crate::jobs::pilot::ExplicitOptions;
+use crate::jobs::run::{PlannedRun, generators};
 use crate::jobs::{
-    JobError, Machines, Progress, SearchError, Workplace, generator, result_dir, system_files,
+    JobContext, JobError, Machines, Progress, SearchError, generator, result_dir, system_files,
 };
 
 /// The default length of a probe, without its warm-up.
@@ -321,7 +321,7 @@ impl Subject {
         };
         suite.replicas = vec![replicas.max(1)];
         let (binary, quiet) = (&job.binary, job.quiet);
-        let probe = Planned::single(&suite.name, &suite, job.system, replicas);
+        let probe = PlannedRun::single(&suite.name, &suite, job.system, replicas);
         let links = PeerLinks::proxied_if(probe.needs_proxies(), Links::Direct);
         let checking = system_files::check(job.system, replicas, links, binary, stop, quiet);
         if let Some(warning) = checking.await? {
@@ -330,7 +330,7 @@ impl Subject {
         let work = SearchRuns {
             options,
             replicas,
-            given: Given::by(&job.overrides),
+            given: ExplicitOptions::by(&job.overrides),
             log: ProbeLog::default(),
         };
         Ok(Subject {
@@ -357,11 +357,11 @@ impl Subject {
         machines: Arc<Machines>,
         out: Option<&Path>,
         stop: &Stop,
-    ) -> Result<Workplace, JobError> {
+    ) -> Result<JobContext, JobError> {
         let (suite, replicas) = (&self.suite, self.work.replicas);
         let added = suite.sweep.added();
         warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
-        let mut place = Workplace::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
+        let mut place = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
         system_files::copy(&suite.systems, &place.results)?;
         place.results.write_suite(&place.suite_text(suite))?;
         place.results.write(UNFINISHED, b"")?;
@@ -375,18 +375,21 @@ impl Subject {
     async fn search_until(
         &mut self,
         repeats: usize,
-        place: &Workplace,
+        place: &JobContext,
     ) -> Result<SearchResult, JobError> {
         let (mut work, suite) = (self.work.clone(), self.suite.clone());
         work.options.repeats = repeats;
         fs::create_dir_all(&place.data_dir).map_err(ResultsError::io("make", &place.data_dir))?;
         let searched = match self.cluster.clone() {
-            Some(cluster) => work.search(suite, On::Target(cluster), place).await,
+            Some(cluster) => {
+                work.search(suite, ProbeTarget::Target(cluster), place)
+                    .await
+            }
             None if place.has_generator() => {
                 let work = generator::Delegation::FindMax(work);
                 place.delegate(work, Some(&suite)).await
             }
-            None => work.carry_out(suite, place).await,
+            None => work.execute(suite, place).await,
         };
         // If the data of a probe was kept, the directory is not empty and stays.
         let _ = fs::remove_dir(&place.data_dir);
@@ -415,7 +418,7 @@ type Searched = Result<(SearchResult, ProbeLog), JobError>;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct SearchRuns {
     options: Options,
-    given: Given,
+    given: ExplicitOptions,
     /// The number of replicas; 0 for the null system.
     replicas: usize,
     log: ProbeLog,
@@ -423,28 +426,29 @@ pub(in crate::jobs) struct SearchRuns {
 
 impl SearchRuns {
     /// Searches on the generator's host. The outcome lacks its system, because a user's program cannot be deserialized.
-    pub(in crate::jobs) async fn make_on_generator(
+    pub(in crate::jobs) async fn execute_on_generator(
         self,
         suite: Suite,
-        place: &Workplace,
+        place: &JobContext,
     ) -> Searched {
-        let (mut outcome, log) = self.carry_out(suite, place).await?;
+        let (mut outcome, log) = self.execute(suite, place).await?;
         outcome.system = System::default();
         Ok((outcome, log))
     }
 
     /// Searches with a fresh cluster for each probe.
-    async fn carry_out(self, suite: Suite, place: &Workplace) -> Searched {
-        let mut bench = Bench::new(place, &suite.name);
+    async fn execute(self, suite: Suite, place: &JobContext) -> Searched {
+        let mut bench = Runner::new(place, &suite.name);
         bench.options.drain = DRAIN;
         bench.options.preheat = self.log.preheat;
-        self.search(suite, On::Fresh(Box::new(bench)), place).await
+        self.search(suite, ProbeTarget::Fresh(Box::new(bench)), place)
+            .await
     }
 
-    async fn search(self, suite: Suite, on: On, place: &Workplace) -> Searched {
+    async fn search(self, suite: Suite, on: ProbeTarget, place: &JobContext) -> Searched {
         let (system, replicas, mut workload) =
             (suite.systems[0], self.replicas, suite.workloads[0].clone());
-        if let On::Target(cluster) = &on {
+        if let ProbeTarget::Target(cluster) = &on {
             workload.targets = cluster.reachable(workload.targets);
         }
         let mut prober = Prober {

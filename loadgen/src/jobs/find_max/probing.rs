@@ -14,20 +14,22 @@ use telegraft_generator::{audit, engine};
 
 use super::job::DRAIN;
 use super::{FoundMax, Limit, ProbeRow};
-use crate::jobs::bench::fresh::Bench;
+use crate::jobs::bench::runner::Runner;
 use crate::jobs::load::{pilot_on_target, run_on_target};
-use crate::jobs::machines::Workplace;
-use crate::jobs::pilot::{Given, at_least};
-use crate::jobs::run::{Cluster, Done, Flaw, Planned, Run, RunOptions, all, as_closed_loop};
+use crate::jobs::machines::JobContext;
+use crate::jobs::pilot::{ExplicitOptions, at_least};
+use crate::jobs::run::{
+    Cluster, Flaw, PlannedRun, Run, RunOptions, RunResult, all, as_closed_loop,
+};
 use crate::jobs::{JobError, Progress};
 
 /// A rate is not sustained if a smaller share of its successes came in the measured time.
 const LEAST_IN_TIME: f64 = 0.95;
 
 /// The cluster that probes run on.
-pub(super) enum On {
+pub(super) enum ProbeTarget {
     /// A fresh one for each probe.
-    Fresh(Box<Bench>),
+    Fresh(Box<Runner>),
     /// One that is already up.
     Target(TargetCluster),
 }
@@ -54,8 +56,8 @@ pub(super) struct Prober {
     pub(super) system: System,
     /// The number of replicas; 0 for the null system.
     pub(super) replicas: usize,
-    pub(super) on: On,
-    pub(super) place: Workplace,
+    pub(super) on: ProbeTarget,
+    pub(super) place: JobContext,
     pub(super) progress: Progress,
     pub(super) log: ProbeLog,
 }
@@ -112,7 +114,7 @@ impl Prober {
     }
 
     /// Gives the probes the times that the system needs. The first search finds them with a pilot run.
-    pub(super) async fn fit_times(&mut self, given: Given) -> Result<(), JobError> {
+    pub(super) async fn fit_times(&mut self, given: ExplicitOptions) -> Result<(), JobError> {
         if let Some(times) = self.log.times {
             (self.suite.warmup, self.suite.duration) = times;
             return Ok(());
@@ -120,7 +122,7 @@ impl Prober {
         self.progress.done("pilot run, to calibrate the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
         let found = match &mut self.on {
-            On::Fresh(bench) if self.system.file().is_some() => {
+            ProbeTarget::Fresh(bench) if self.system.file().is_some() => {
                 planned.settings.workload = as_closed_loop(&self.workload);
                 let found = bench.pilot(&planned, true).await?;
                 bench.options.preheat = found
@@ -132,8 +134,8 @@ impl Prober {
                 }
                 found
             }
-            On::Fresh(bench) => bench.pilot(&planned, false).await?,
-            On::Target(cluster) => {
+            ProbeTarget::Fresh(bench) => bench.pilot(&planned, false).await?,
+            ProbeTarget::Target(cluster) => {
                 let cluster = cluster.clone();
                 let mut run = self.run_on(&cluster, planned)?;
                 // The probes use the same cluster, so the pilot's operations get the usual time to end.
@@ -152,8 +154,8 @@ impl Prober {
     }
 
     /// Plans the probe with this `number`, from 1.
-    fn plan(&self, workload: Workload, number: u32) -> Planned {
-        let mut planned = Planned::single("", &self.suite, self.system, self.replicas);
+    fn plan(&self, workload: Workload, number: u32) -> PlannedRun {
+        let mut planned = PlannedRun::single("", &self.suite, self.system, self.replicas);
         planned.id = format!("{}-p{number:02}", planned.settings.name);
         planned.settings.workload = workload;
         planned.trial = number;
@@ -184,8 +186,8 @@ impl Prober {
             planned.lengths(),
         );
         let done = match &self.on {
-            On::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
-            On::Target(cluster) => {
+            ProbeTarget::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
+            ProbeTarget::Target(cluster) => {
                 let run = self.run_on(cluster, planned)?;
                 let done = run_on_target(&run, &mut self.progress).await;
                 done.map_err(JobError::in_run(&run.planned.id))?
@@ -220,7 +222,7 @@ impl Prober {
     }
 
     /// Returns the planned probe as a run on the cluster that is already up.
-    fn run_on(&self, cluster: &TargetCluster, planned: Planned) -> Result<Run, JobError> {
+    fn run_on(&self, cluster: &TargetCluster, planned: PlannedRun) -> Result<Run, JobError> {
         let nonce = nth_nonce(&self.place.nonce, planned.trial);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         Ok(Run {
@@ -245,7 +247,7 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 }
 
 /// Judges from a run whether its rate meets the SLO.
-fn judge(rate: f64, nth: usize, done: &Done) -> ProbeRow {
+fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     let judgement = &done.judgement;
     let total = &done.audited.measured.collected.total;
     let (counts, seconds) = (all(total), done.audited.measured.seconds());
@@ -327,10 +329,10 @@ mod tests {
     use crate::jobs::run::{Audited, ClusterFacts, GeneratorTotals, Measured};
 
     /// Concludes half a minute of `chat` within its goals, with the median of each second.
-    fn concluded(p50_us: fn(u64) -> u64) -> Done {
+    fn concluded(p50_us: fn(u64) -> u64) -> RunResult {
         let mut suite = load_alone("chat", &Overrides::default()).unwrap();
         (suite.warmup, suite.duration) = (Duration::ZERO, Duration::from_secs(30));
-        let planned = Planned::single("chat-p01", &suite, System::Telegraft, 1);
+        let planned = PlannedRun::single("chat-p01", &suite, System::Telegraft, 1);
         let directory = tempfile::tempdir().unwrap();
         let run = Run {
             scenario: planned.scenario().unwrap(),

@@ -23,9 +23,9 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::jobs::descriptors::{self, GENERATOR_RESERVE};
 use crate::jobs::goals::{self, Configuration, GoalOutcome};
-use crate::jobs::pilot::Given;
+use crate::jobs::pilot::ExplicitOptions;
 use crate::jobs::recordings::check_record;
-use crate::jobs::run::{Cluster, Judgement, Planned, Run, RunError, RunOptions};
+use crate::jobs::run::{Cluster, Judgement, PlannedRun, Run, RunError, RunOptions};
 use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_dir};
 
 /// The longest time until `--start-at`. A later start is taken for a mistake.
@@ -201,7 +201,7 @@ async fn load(
     // A flush may take seconds, and `--start-at` does not wait.
     let job_length = start_at.is_none().then_some(lengths.duration);
     let probed = environment(results.path(), &job.build, job_length).await?;
-    let planned = |suite: &Suite| Planned::single(&id, suite, cluster.system, cluster.replicas);
+    let planned = |suite: &Suite| PlannedRun::single(&id, suite, cluster.system, cluster.replicas);
     let mut run = Run {
         planned: planned(&suite),
         scenario,
@@ -217,7 +217,7 @@ async fn load(
         results: results.clone(),
         stop: stop.clone(),
     };
-    let given = Given::by(&job.overrides);
+    let given = ExplicitOptions::by(&job.overrides);
     let mut pilot_messages = 0;
     // Shards must agree on their times without a message.
     if given.needs_pilot(job.system, &workload) && job.share == Share::WHOLE && start_at.is_none() {

@@ -3,7 +3,7 @@
 use telegraft_generator::audit;
 
 use crate::jobs::pilot::{self, Piloted};
-use crate::jobs::run::{Done, Run, RunError, summary};
+use crate::jobs::run::{Run, RunError, RunResult, summary};
 use crate::jobs::{JobError, Progress, new_nonce};
 
 /// Takes all steps of the run. Returns `None` if it was interrupted before the load.
@@ -13,7 +13,7 @@ use crate::jobs::{JobError, Progress, new_nonce};
 pub(crate) async fn run_on_target(
     run: &Run,
     progress: &mut Progress,
-) -> Result<Option<Done>, RunError> {
+) -> Result<Option<RunResult>, RunError> {
     let Some(audited) = Box::pin(run.measure(None, progress)).await? else {
         return Ok(None);
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 use telegraft_generator::engine::steady::drift;
 
-use crate::jobs::Lengths;
+use crate::jobs::RunDurations;
 
 /// The shortest pilot run of a user's program, in seconds.
 const FEWEST_SECONDS: usize = 10;
@@ -131,7 +131,7 @@ impl Ramp {
 
     /// Whether the system has kept its speed for long enough to believe it. One that cannot be cold is believed early if the `planned`
     /// times suit it. A system that does not answer has nothing more to show.
-    pub(crate) fn is_over(&self, planned: Lengths) -> bool {
+    pub(crate) fn is_over(&self, planned: RunDurations) -> bool {
         let seconds = self.rates.len();
         let later = drift(
             &self.rates[seconds / 2..],
@@ -168,7 +168,7 @@ fn rise(speeds: &[f64], wave: usize, share: f64) -> usize {
 mod tests {
     use super::*;
 
-    const SHORT: Lengths = Lengths {
+    const SHORT: RunDurations = RunDurations {
         warmup: Duration::from_millis(100),
         duration: Duration::from_millis(350),
     };

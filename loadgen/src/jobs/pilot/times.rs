@@ -16,17 +16,17 @@ pub(crate) const FEWEST_TRIALS: u32 = 3;
 /// The most messages that a pilot run sends to fill its rooms. The real run sends them again, and a running cluster keeps both.
 const MOST_PREFILL: usize = 100_000;
 
-/// What the user has given, in an option or a file. A built-in suite only suggests its values.
+/// What the user set explicitly, in an option or a file. A built-in suite only has defaults.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Given {
+pub(crate) struct ExplicitOptions {
     pub(crate) warmup: bool,
     pub(crate) duration: bool,
     pub(crate) trials: bool,
 }
 
-impl Given {
+impl ExplicitOptions {
     pub(crate) fn by(options: &Overrides) -> Self {
-        Given {
+        ExplicitOptions {
             warmup: options.warmup.is_some(),
             duration: options.duration.is_some(),
             trials: options.trials.is_some(),

@@ -15,7 +15,7 @@ use telegraft_cluster::say;
 use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;
 
-use super::Lengths;
+use super::RunDurations;
 use crate::hosts::lock;
 
 /// How often the bars are drawn while nothing is reported.
@@ -78,7 +78,7 @@ pub(crate) struct Progress {
 
 impl Progress {
     /// Creates the progress of a job that has to make runs of these `lengths`, after `before` finished ones.
-    pub(crate) fn new(quiet: bool, before: usize, lengths: Option<&[Lengths]>) -> Self {
+    pub(crate) fn new(quiet: bool, before: usize, lengths: Option<&[RunDurations]>) -> Self {
         let status = Status::new(before, lengths, Instant::now());
         let all = MultiProgress::new();
         let shown = if quiet {
@@ -119,7 +119,7 @@ impl Progress {
     }
 
     /// Reports that the next run begins.
-    pub(crate) fn begin(&mut self, title: &str, lengths: Lengths) {
+    pub(crate) fn begin(&mut self, title: &str, lengths: RunDurations) {
         let Screen { shown, status } = &mut *lock(&self.screen);
         let now = Instant::now();
         status.begin(title, lengths, now);

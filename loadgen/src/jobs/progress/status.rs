@@ -9,7 +9,7 @@ use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_formats::workload::counted;
 use telegraft_generator::engine::collect::Tick;
 
-use crate::jobs::Lengths;
+use crate::jobs::RunDurations;
 use crate::jobs::run::latency_text;
 
 /// The estimate, until one run has been measured, of what a run takes besides its load: starting the
@@ -56,7 +56,7 @@ struct Current {
 }
 
 impl Status {
-    pub(super) fn new(before: usize, lengths: Option<&[Lengths]>, now: Instant) -> Self {
+    pub(super) fn new(before: usize, lengths: Option<&[RunDurations]>, now: Instant) -> Self {
         let loads = lengths.unwrap_or_default().iter().copied();
         Status {
             began: now,
@@ -70,7 +70,7 @@ impl Status {
         }
     }
 
-    pub(super) fn begin(&mut self, title: &str, lengths: Lengths, now: Instant) {
+    pub(super) fn begin(&mut self, title: &str, lengths: RunDurations, now: Instant) {
         self.learn_overhead(now);
         let load = planned_load(lengths);
         self.begun += 1;
@@ -192,7 +192,7 @@ impl Status {
 }
 
 /// Returns the time under load. A run that measures a number of operations has the longest duration only as its limit.
-fn planned_load(lengths: Lengths) -> Option<Duration> {
+fn planned_load(lengths: RunDurations) -> Option<Duration> {
     (lengths.duration < MAX_DURATION).then_some(lengths.warmup + lengths.duration)
 }
 
@@ -211,7 +211,7 @@ mod tests {
     /// Returns the status of two runs of this duration whose first load has just begun, and its clock in seconds.
     fn loading(duration: Duration, count: Option<u64>) -> (Status, impl Fn(u64) -> Instant) {
         let (warmup, now) = (Duration::ZERO, Instant::now());
-        let lengths = Lengths { warmup, duration };
+        let lengths = RunDurations { warmup, duration };
         let mut status = Status::new(0, Some(&[lengths; 2]), now);
         status.begin("first", lengths, now);
         status.load_begins(now, now..now + duration, count);

@@ -8,17 +8,17 @@
 //! | `derive.rs` | `Derived`: the rows, and whether the run counts (`verdict.rs`, `outage.rs`, `hash.rs`). This step is pure |
 //! | `write.rs` | the result files |
 //!
-//! `planned.rs` has a run before it begins, and `cluster.rs` what a run knows of its cluster. `counted.rs` is for runs that measure
+//! `planned.rs` has a run before it begins, and `cluster.rs` what a run knows of its cluster. `fixed_count.rs` is for runs that measure
 //! a number of operations, `unrecorded.rs` for loads that leave no results, and `summary.rs` for the terminal. `send.rs` has one
 //! generator's part of a load, and `generators/` shares a load among several.
 
 mod audit;
 mod cluster;
 mod connections;
-mod counted;
 mod derive;
 mod elections;
 mod error;
+mod fixed_count;
 pub(crate) mod generators;
 mod hash;
 mod load;
@@ -44,7 +44,7 @@ pub(crate) use hash::config_hash;
 use measured::ClientRecord;
 pub(crate) use measured::acknowledged;
 pub use measured::{Audited, ClusterFacts, GeneratorTotals, Loaded, Measured};
-pub use planned::{Planned, Turn};
+pub use planned::{PlannedRun, Turn};
 pub use summary::latency_text;
 pub(crate) use summary::summary;
 use telegraft_formats::results::{ResultDir, ResultsError, RunLine};
@@ -58,7 +58,7 @@ pub(crate) use unrecorded::as_closed_loop;
 pub use verdict::{Flaw, Judgement};
 pub(crate) use verdict::{all, misses, too_many_errors};
 
-use crate::jobs::{Lengths, Progress};
+use crate::jobs::{Progress, RunDurations};
 use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
 
@@ -70,7 +70,7 @@ const LEAD: Duration = Duration::from_millis(50);
 #[derive(Clone, Debug)]
 pub struct Run {
     /// Its id, its settings and its seed.
-    pub planned: Planned,
+    pub planned: PlannedRun,
     /// The workload that the clients run, with the users and rooms that were drawn for it. The steps use this one, because a pilot
     /// run or a preheat replaces the planned one.
     pub scenario: Scenario,
@@ -135,7 +135,7 @@ impl RunOptions {
 
 /// A run whose results are written.
 #[derive(Debug)]
-pub struct Done {
+pub struct RunResult {
     /// What was measured and found.
     pub audited: Audited,
     /// Whether the run is valid.
@@ -174,12 +174,12 @@ impl Run {
     ///
     /// # Errors
     /// The results cannot be written.
-    pub fn conclude(&self, audited: Audited) -> Result<Done, ResultsError> {
+    pub fn conclude(&self, audited: Audited) -> Result<RunResult, ResultsError> {
         let mut derived = derive::derive(self, &audited, self.stop.is_stopped());
         write::write(self, &audited, &derived)?;
         let line = derived.lines.pop().expect("the last is for all operations");
         let notes = summary::notes(self.workload(), &audited, &derived.judgement, &line);
-        Ok(Done {
+        Ok(RunResult {
             audited,
             judgement: derived.judgement,
             unsteady: derived.unsteady,
@@ -210,7 +210,7 @@ impl Run {
     }
 
     /// Returns the same run with other times.
-    fn with_lengths(&self, Lengths { warmup, duration }: Lengths) -> Run {
+    fn with_lengths(&self, RunDurations { warmup, duration }: RunDurations) -> Run {
         let mut run = self.clone();
         (run.planned.settings.warmup, run.planned.settings.duration) = (warmup, duration);
         run

@@ -9,11 +9,11 @@ use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::FaultAction;
 use telegraft_generator::plan::{Replay, Scenario, ScenarioError};
 
-use crate::jobs::Lengths;
+use crate::jobs::RunDurations;
 
 /// One trial of a configuration.
 #[derive(Clone, Debug)]
-pub struct Planned {
+pub struct PlannedRun {
     /// Unique in the result directory, as `telegraft-3-write-heavy-t1`.
     pub id: String,
     /// What all trials of its configuration share.
@@ -44,11 +44,11 @@ pub struct Turn {
     pub(crate) flushes_per_write: Option<f64>,
 }
 
-impl Planned {
+impl PlannedRun {
     /// Plans the first run of a job that has one workload and one cluster. `replicas` is 0 if there are none, or if their number is
     /// unknown.
-    pub fn single(id: &str, suite: &Suite, system: System, replicas: usize) -> Planned {
-        Planned {
+    pub fn single(id: &str, suite: &Suite, system: System, replicas: usize) -> PlannedRun {
+        PlannedRun {
             id: id.to_owned(),
             settings: RunSettings::single(suite, system, replicas),
             trial: 1,
@@ -65,8 +65,8 @@ impl Planned {
         Scenario::of(workload, self.seed, self.replay.clone())
     }
 
-    pub(crate) fn lengths(&self) -> Lengths {
-        Lengths {
+    pub(crate) fn lengths(&self) -> RunDurations {
+        RunDurations {
             warmup: self.settings.warmup,
             duration: self.settings.duration,
         }

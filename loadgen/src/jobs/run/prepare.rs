@@ -13,14 +13,14 @@ use tokio::time::Instant;
 
 use super::{Connected, Run, RunError, acknowledged, as_closed_loop};
 use crate::check::flushes::Disk;
-use crate::jobs::{Lengths, Progress};
+use crate::jobs::{Progress, RunDurations};
 
 /// A run that is ready for its load.
 pub(super) struct Prepared {
     pub(super) clients: Connected,
     pub(super) listeners: Option<Listeners>,
     /// The times of the load. They differ from the run's if it measures a number of operations.
-    pub(super) lengths: Lengths,
+    pub(super) lengths: RunDurations,
     /// When the load must begin, if that is fixed.
     pub(super) start_at: Option<Instant>,
     /// The number of messages with which the rooms were filled.

@@ -7,14 +7,14 @@ use telegraft_generator::audit;
 
 use super::outage::Outage;
 use super::verdict::all;
-use super::{Audited, Done, Flaw, Judgement, Measured, Run, elections};
+use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
 
 /// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
 /// are noticed just as late.
 const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
-pub(crate) fn summary(run: &Run, done: &Done) -> String {
+pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
     let (audited, judgement) = (&done.audited, &done.judgement);
     let (measured, facts) = (&audited.measured, &audited.facts);
     let mark = if judgement.flaw.is_some() { "⚠ " } else { "" };

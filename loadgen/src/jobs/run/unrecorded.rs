@@ -10,7 +10,7 @@ use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::plan::{Scenario, ScenarioError};
 
 use super::{Loaded, Run, RunError};
-use crate::jobs::{Lengths, SCRATCH};
+use crate::jobs::{RunDurations, SCRATCH};
 
 /// Returns a closed loop with the operations and the first connections of `workload`. It keeps a system busy, and leaves no backlog.
 pub(crate) fn as_closed_loop(workload: &Workload) -> Workload {
@@ -60,7 +60,7 @@ impl Run {
         let mut run = Run {
             results: ResultDir::create_at(scratch.path())?,
             stop: Stop::default(),
-            ..self.with_lengths(Lengths { warmup, duration })
+            ..self.with_lengths(RunDurations { warmup, duration })
         };
         // The measured load must not repeat these operations, or its joins would change nothing.
         run.planned.seed = !self.planned.seed;

@@ -76,7 +76,7 @@ const ONCE: Limits = whole_limit(Duration::from_secs(6));
 
 /// How a write is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum How {
+enum SendMode {
     /// With an idempotency key and retries. Without a session it has no key, and only a refusal is followed by
     /// another try, with a new message.
     Retried,
@@ -93,14 +93,14 @@ enum How {
     Below(u64),
 }
 
-impl How {
+impl SendMode {
     fn limits(self) -> Limits {
         match self {
-            How::Retried | How::Below(_) => WRITE,
-            How::Storm => STORM,
-            How::Impatient => IMPATIENT,
-            How::Unkeyed => ONCE,
-            How::Probe => PROBE,
+            SendMode::Retried | SendMode::Below(_) => WRITE,
+            SendMode::Storm => STORM,
+            SendMode::Impatient => IMPATIENT,
+            SendMode::Unkeyed => ONCE,
+            SendMode::Probe => PROBE,
         }
     }
 }
@@ -207,7 +207,7 @@ impl StressClient {
     async fn fill(&mut self) {
         let world = Arc::clone(&self.world);
         let (room, author) = &world.ballast;
-        self.write(None, room, *author, BALLAST_BYTES, How::Retried)
+        self.write(None, room, *author, BALLAST_BYTES, SendMode::Retried)
             .await;
     }
 
@@ -223,17 +223,17 @@ impl StressClient {
         let bytes = MIN_BODY_BYTES + self.draws.place(FILLING);
         let window = self.session.and_then(|session| session.window);
         let how = match (self.skipped.take(), self.draws.below(100), window) {
-            (Some(sequence), ..) => How::Below(sequence),
-            (None, 0..20, _) => How::Unkeyed,
-            (None, 20..32, _) if self.session.is_some() => How::Storm,
-            (None, 32..40, _) => How::Impatient,
+            (Some(sequence), ..) => SendMode::Below(sequence),
+            (None, 0..20, _) => SendMode::Unkeyed,
+            (None, 20..32, _) if self.session.is_some() => SendMode::Storm,
+            (None, 32..40, _) => SendMode::Impatient,
             (None, 40..43, Some(window @ ..=MAX_SKIPPED)) => {
                 // The next write moves the session's window past the skipped number.
                 self.skipped = Some(self.sequence);
                 self.sequence += window + 1;
-                How::Retried
+                SendMode::Retried
             }
-            _ => How::Retried,
+            _ => SendMode::Retried,
         };
         let sent = self
             .write(Some(nth), &world.rooms[nth], author, bytes, how)
@@ -251,15 +251,15 @@ impl StressClient {
         room: &Room,
         author: u64,
         bytes: usize,
-        how: How,
+        how: SendMode,
     ) -> bool {
         let world = Arc::clone(&self.world);
         let journal = &world.journal;
         let sequence = match how {
             _ if self.session.is_none() => None,
-            How::Unkeyed | How::Probe => None,
-            How::Below(sequence) => Some(sequence),
-            How::Retried | How::Storm | How::Impatient => {
+            SendMode::Unkeyed | SendMode::Probe => None,
+            SendMode::Below(sequence) => Some(sequence),
+            SendMode::Retried | SendMode::Storm | SendMode::Impatient => {
                 self.sequence += 1;
                 Some(self.sequence - 1)
             }
@@ -283,7 +283,7 @@ impl StressClient {
             let routes = &self.caller.routes;
             let next = routes.after_failure(place, refusal.names_leader);
             let (trouble, maybe) = (refusal.failed.trouble, refusal.failed.maybe);
-            if matches!(how, How::Unkeyed | How::Probe) || (maybe && sequence.is_none()) {
+            if matches!(how, SendMode::Unkeyed | SendMode::Probe) || (maybe && sequence.is_none()) {
                 break Some(Err(refusal.failed));
             }
             if let Err(failed) = retry.pause(refusal.failed).await {
@@ -314,7 +314,7 @@ impl StressClient {
         else {
             return false;
         };
-        if let How::Below(sequence) = how {
+        if let SendMode::Below(sequence) = how {
             let session = self.session_id();
             world.live.add_wrong(|| {
                 format!(
@@ -362,13 +362,13 @@ impl StressClient {
     }
 
     /// Notes a refusal that no replica may give: the room, the user and the session exist.
-    fn judge_refusal(&self, op: &Op, failed: &Failed, how: How) {
+    fn judge_refusal(&self, op: &Op, failed: &Failed, how: SendMode) {
         let Trouble::Status(status) = failed.trouble else {
             return;
         };
         let live = &self.world.live;
         match (status, how) {
-            (409, How::Below(_)) => {
+            (409, SendMode::Below(_)) => {
                 live.below_window.fetch_add(1, Ordering::Relaxed);
             }
             (408 | 500.., _) => {}

@@ -20,7 +20,7 @@ use super::progress::StressProgress;
 use super::summary::Kept;
 use super::verdict::{self, Facts};
 use super::{Job, StressError, StressResult, files, rows, summary};
-use crate::jobs::{JobError, Workplace, generator};
+use crate::jobs::{JobContext, JobError, generator};
 use crate::launch::pauses::Pauses;
 
 /// A run whose result directory is prepared. The generator's host makes the same plan of it.
@@ -56,20 +56,20 @@ impl StressRun {
         (self.job.replicas, self.job.duration)
     }
 
-    pub(in crate::jobs) async fn carry_out(
+    pub(in crate::jobs) async fn execute(
         mut self,
-        place: &Workplace,
+        place: &JobContext,
     ) -> Result<StressResult, StressError> {
         if let Some(hosts) = &place.machines.hosts {
             let system = hosts.system(&self.system);
             self.job.system = system.map_err(JobError::in_run(&self.run_id))?;
         }
-        carry_out(Plan::new(self.job, self.on_hosts)?, place).await
+        execute(Plan::new(self.job, self.on_hosts)?, place).await
     }
 }
 
 /// Describes the machines, and makes the run on that of the generator.
-pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult, StressError> {
+pub(super) async fn run(plan: Plan, mut place: JobContext) -> Result<StressResult, StressError> {
     let probed = place.probe(&plan.job.build, plan.job.duration).await?;
     place.record(&probed)?;
     if place.machines.are_hosts() {
@@ -86,7 +86,7 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult
             other => other.map_err(StressError::from),
         }
     } else {
-        carry_out(plan, &place).await
+        execute(plan, &place).await
     };
     match (outcome, place.machines.lost()) {
         // A host that is lost after the verdict has cost nothing.
@@ -101,7 +101,7 @@ pub(super) async fn run(plan: Plan, mut place: Workplace) -> Result<StressResult
     }
 }
 
-async fn carry_out(plan: Plan, place: &Workplace) -> Result<StressResult, StressError> {
+async fn execute(plan: Plan, place: &JobContext) -> Result<StressResult, StressError> {
     let (results, stop) = (&place.results, &place.stop);
     files::create_directories(results)?;
     let (run_id, history) = (files::run_id(&plan), files::history(&plan, results));

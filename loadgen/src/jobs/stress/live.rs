@@ -52,7 +52,7 @@ pub(super) struct LiveState {
     leaders: Mutex<Leaders>,
     /// Answers that no replica may give, whatever happens.
     wrong: Mutex<Findings>,
-    lives: Mutex<Lives>,
+    lives: Mutex<Incarnations>,
 }
 
 /// A room or a user's inbox that clients read, by its id.
@@ -65,7 +65,7 @@ pub(super) enum Readable {
 /// The sources that each process of a replica knows. A replica that is restarted has a new process, or
 /// *life*.
 #[derive(Debug, Default)]
-struct Lives {
+struct Incarnations {
     /// The number of restarts of each replica, which is the number of its current life.
     starts: HashMap<u64, u64>,
     /// The last life in which a replica has answered for a source.

@@ -33,7 +33,7 @@ use super::settle::{HEAL, Readers};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, files, reread, verdict};
 use crate::faults::Injector;
-use crate::jobs::Workplace;
+use crate::jobs::JobContext;
 use crate::launch::Launcher;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
@@ -77,7 +77,7 @@ pub(super) struct StressOutput {
 /// A run that has begun, with the handles that all its steps use.
 pub(super) struct Running<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) place: &'a Workplace,
+    pub(super) place: &'a JobContext,
     pub(super) journal: Arc<Journal>,
     pub(super) progress: &'a StressProgress,
 }
@@ -177,7 +177,7 @@ impl Running<'_> {
         };
         let slowness = nemesis.slowness;
         let faults = async {
-            let mut failures = Vec::from_iter(nemesis.carry_out(plan).await.err());
+            let mut failures = Vec::from_iter(nemesis.execute(plan).await.err());
             failures.append(&mut nemesis.state.stalls);
             world.load_ends.stop();
             failures.extend(nemesis.heal().await.err());

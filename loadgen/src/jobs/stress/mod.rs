@@ -66,7 +66,7 @@ use crate::check::interface::PeerLinks;
 pub use crate::faults::schedule::TooShort;
 use crate::hosts::overview::warn_of_timeouts;
 use crate::hosts::programs::Upload;
-use crate::jobs::{JobError, Machines, Workplace, system_files};
+use crate::jobs::{JobContext, JobError, Machines, system_files};
 
 /// A stress run, as the user wants it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -166,7 +166,7 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let machines = stop.on(interrupt(), checking).await?;
     let cluster = (job.system, job.replicas, &job.added);
     warn_of_timeouts(machines.testbed(), &[cluster]);
-    let place = Workplace::create(
+    let place = JobContext::create(
         machines,
         job.out.as_deref(),
         "stress",
@@ -192,7 +192,7 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
 /// Boxes the work, so that this crate compiles it and not each caller of [`run`].
 fn boxed(
     plan: Plan,
-    place: Workplace,
+    place: JobContext,
 ) -> Pin<Box<dyn Future<Output = Result<StressResult, StressError>>>> {
     Box::pin(lifecycle::run(plan, place))
 }

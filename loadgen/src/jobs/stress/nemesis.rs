@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use members::{Away, all_join};
+use members::{RemovedReplica, all_join};
 use telegraft_cluster::local::{LinkCounts, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
@@ -22,10 +22,10 @@ use super::live::LiveState;
 use super::plan::Plan;
 use super::settle::Readers;
 use super::successes::UnderFaults;
-use crate::faults::kind::{Action, Whom};
+use crate::faults::kind::{Action, ReplicaSelector};
 use crate::faults::schedule::{ScheduledFault, fits};
 use crate::faults::targets::{Choice, Target};
-use crate::faults::{Injector, Turn};
+use crate::faults::{FaultEdge, Injector};
 
 /// How often the nemesis checks whether a replica has ended by itself.
 const POLL: Duration = Duration::from_millis(200);
@@ -84,7 +84,7 @@ pub(super) struct NemesisState {
     /// The situations of the fixed sequence that were tried.
     pub(super) tested: Reached,
     /// The replica that a fault has removed from the members.
-    away: Option<Away>,
+    away: Option<RemovedReplica>,
     /// The number of faults of each kind, and how many had an effect.
     pub(super) tallies: Tallies,
     /// The last messages of replicas that ended by themselves.
@@ -123,7 +123,7 @@ impl Nemesis<'_> {
     ///
     /// # Errors
     /// When a fault cannot be carried out.
-    pub(super) async fn carry_out(&mut self, plan: &Plan) -> Result<(), RunFailure> {
+    pub(super) async fn execute(&mut self, plan: &Plan) -> Result<(), RunFailure> {
         let tallies = plan.kinds.iter().map(|kind| (*kind, Tally::default()));
         self.state.tallies = tallies.collect();
         let mut start = self.from;
@@ -153,7 +153,7 @@ impl Nemesis<'_> {
         }
         let mut begun = 0;
         while let Some((moment, turn)) = self.next(faults, start, begun) {
-            let (Turn::Begins(nth) | Turn::Ends(nth)) = turn;
+            let (FaultEdge::Begins(nth) | FaultEdge::Ends(nth)) = turn;
             let is_required = nth < required;
             let moment = if is_required {
                 moment
@@ -164,11 +164,11 @@ impl Nemesis<'_> {
                 break;
             }
             match turn {
-                Turn::Begins(_) => {
+                FaultEdge::Begins(_) => {
                     begun += 1;
                     self.begin(nth, &faults[nth], is_required).await?;
                 }
-                Turn::Ends(_) => {
+                FaultEdge::Ends(_) => {
                     self.wait_for_effect(FaultId::Random(nth), is_required)
                         .await?;
                     self.end(FaultId::Random(nth)).await?;
@@ -211,16 +211,16 @@ impl Nemesis<'_> {
         faults: &[ScheduledFault],
         start: Instant,
         begun: usize,
-    ) -> Option<(Instant, Turn)> {
+    ) -> Option<(Instant, FaultEdge)> {
         let current = &self.state.current;
         let ends = current.iter().filter_map(|(id, current)| match id {
             FaultId::Fixed => None,
-            FaultId::Random(nth) => Some((current.until, Turn::Ends(*nth))),
+            FaultId::Random(nth) => Some((current.until, FaultEdge::Ends(*nth))),
         });
         let ends = ends.min();
         let begins = faults
             .get(begun)
-            .map(|fault| (start + fault.at, Turn::Begins(begun), fault.action));
+            .map(|fault| (start + fault.at, FaultEdge::Begins(begun), fault.action));
         let Some((moment, turn, action)) = begins else {
             return ends;
         };
@@ -298,7 +298,9 @@ impl Nemesis<'_> {
     async fn leader_for(&self, action: Action) -> Option<NodeId> {
         let everyone = matches!(
             action,
-            Action::Kill(Whom::All) | Action::Pause(Whom::All) | Action::DiskFull(Whom::All)
+            Action::Kill(ReplicaSelector::All)
+                | Action::Pause(ReplicaSelector::All)
+                | Action::DiskFull(ReplicaSelector::All)
         );
         let is_needed = !everyone && !self.injector.running().is_empty();
         let until = Instant::now() + FIND_LEADER * self.slowness + self.injector.margin;

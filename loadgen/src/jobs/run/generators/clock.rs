@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Further;
+use super::RemoteGenerator;
 use super::orders::Order;
 use crate::hosts::HostError;
 
@@ -22,7 +22,7 @@ pub(in crate::jobs::run) struct Clock {
 }
 
 impl Clock {
-    pub(super) async fn read(generator: &Further) -> Result<Clock, HostError> {
+    pub(super) async fn read(generator: &RemoteGenerator) -> Result<Clock, HostError> {
         let mut readings = Vec::new();
         for _ in 0..PINGS {
             let asked = Instant::now();

@@ -22,7 +22,7 @@ use crate::hosts::protocol::json;
 use crate::hosts::survey::note_distances;
 use crate::hosts::{Hosts, lock};
 use crate::jobs::run::send::processors_in;
-use crate::jobs::run::{ClientRecord, Cluster, Connected, Planned, Run, RunError, RunOptions};
+use crate::jobs::run::{ClientRecord, Cluster, Connected, PlannedRun, Run, RunError, RunOptions};
 use crate::launch::pauses::Pauses;
 
 /// The most seconds in one answer. Several wait only if the way to the first generator and back takes more than a second.
@@ -131,7 +131,7 @@ impl FurtherGenerator {
 fn run_of(part: &RunPart, hosts: &Hosts, directory: &Path) -> Result<Run, RunError> {
     let mut settings = part.settings.clone();
     settings.system = hosts.system(&part.system)?;
-    let planned = Planned {
+    let planned = PlannedRun {
         id: String::new(),
         replay: read_recording(&settings.workload, directory)?,
         settings,

@@ -42,12 +42,12 @@ const MOST_BEHIND: Duration = Duration::from_secs(20);
 pub struct Generators {
     /// The name of the first one's host; none unless there are several.
     pub(super) first: Option<String>,
-    further: Vec<Further>,
+    further: Vec<RemoteGenerator>,
 }
 
-/// The way to a further generator.
+/// The connection to an additional load generator.
 #[derive(Clone, Debug)]
-pub(super) struct Further {
+pub(super) struct RemoteGenerator {
     hosts: Arc<Hosts>,
     host: HostIndex,
 }
@@ -58,7 +58,7 @@ impl Generators {
             return Generators::default();
         };
         let roster = &hosts.roster;
-        let way = |&host| Further {
+        let way = |&host| RemoteGenerator {
             hosts: Arc::clone(hosts),
             host,
         };
@@ -69,12 +69,12 @@ impl Generators {
     }
 }
 
-impl Further {
+impl RemoteGenerator {
     async fn ask<T: DeserializeOwned + Send + 'static>(
         &self,
         order: Order,
     ) -> Result<T, HostError> {
-        let Further { hosts, host } = self.clone();
+        let RemoteGenerator { hosts, host } = self.clone();
         blocking(move || hosts.ask(host, Request::Order(json(order)))).await
     }
 }
@@ -106,7 +106,7 @@ async fn on_all<T>(
 
 impl Run {
     /// Returns the further generators that take part in this run. Each generator needs a client and a user.
-    pub(super) fn further_generators(&self) -> &[Further] {
+    pub(super) fn further_generators(&self) -> &[RemoteGenerator] {
         let all = &self.options.generators.further;
         let most = self
             .workload()
@@ -193,7 +193,7 @@ impl Run {
     /// Fetches a generator's seconds and then its outcome. Passes a stop on to it.
     async fn follow(
         &self,
-        generator: &Further,
+        generator: &RemoteGenerator,
         start: Instant,
         seconds: &mpsc::Sender<Second>,
     ) -> Result<Outcome, HostError> {

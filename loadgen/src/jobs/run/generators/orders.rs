@@ -9,7 +9,7 @@ use telegraft_formats::workload::{Share, Workload};
 use telegraft_generator::engine::Ids;
 use telegraft_generator::engine::backlog::BacklogPart;
 
-use crate::jobs::Lengths;
+use crate::jobs::RunDurations;
 use crate::jobs::run::{ClientRecord, GeneratorTotals};
 
 /// An order to a further generator. Its answer is empty unless the variant's comment names one.
@@ -55,7 +55,7 @@ pub(super) struct RunPart {
 pub(super) struct Start {
     /// When the warm-up begins, by the receiver's clock.
     pub(super) at: Duration,
-    pub(super) lengths: Lengths,
+    pub(super) lengths: RunDurations,
     /// The most operations of an open loop after its warm-up, on all generators.
     pub(super) most_due: Option<u64>,
 }

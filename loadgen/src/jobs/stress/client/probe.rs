@@ -12,7 +12,7 @@ use telegraft_formats::workload::Transport;
 use telegraft_generator::driver::Limits;
 use telegraft_history::Consistency;
 
-use super::{How, StressClient, TYPICAL_BYTES};
+use super::{SendMode, StressClient, TYPICAL_BYTES};
 use crate::jobs::stress::whole_limit;
 
 /// The limits of a probe's operation. They are shorter than most elections.
@@ -49,7 +49,7 @@ impl StressClient {
                 Probe::Writer => {
                     let (nth, author) = self.room_and_author();
                     let room = &world.rooms[nth];
-                    self.write(None, room, author, TYPICAL_BYTES, How::Probe)
+                    self.write(None, room, author, TYPICAL_BYTES, SendMode::Probe)
                         .await;
                 }
             }

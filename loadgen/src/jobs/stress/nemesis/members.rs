@@ -11,9 +11,9 @@ use super::POLL;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::settle::HEAL;
 
-/// A replica that is not a member for a while.
+/// A replica that is temporarily removed from the cluster.
 #[derive(Debug)]
-pub(super) struct Away {
+pub(super) struct RemovedReplica {
     /// Stopped once the cluster has removed it.
     membership: Stop,
     /// Lets it join again.
@@ -22,7 +22,7 @@ pub(super) struct Away {
     task: JoinSet<()>,
 }
 
-impl Away {
+impl RemovedReplica {
     /// Begins to remove a replica. Other faults can delay this.
     pub(super) fn begin(inspector: &Inspector, replica: &Replica) -> Self {
         let (membership, back) = (Stop::default(), Stop::default());
@@ -42,7 +42,7 @@ impl Away {
                 member.join(None).await;
             }
         });
-        Away {
+        RemovedReplica {
             membership,
             back,
             task,
@@ -74,7 +74,7 @@ impl Away {
 pub(super) async fn all_join(
     inspector: &Inspector,
     replicas: &[Replica],
-    away: &mut Option<Away>,
+    away: &mut Option<RemovedReplica>,
     slowness: u32,
 ) -> Result<(), RunFailure> {
     let joining = async {

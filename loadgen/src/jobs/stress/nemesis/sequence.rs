@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH, Target};
 use crate::check::interface::stall::Wait;
-use crate::faults::kind::{Action, Shape, Style, Whom};
+use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
 use crate::faults::schedule::LEAD;
 use crate::faults::targets::Choice;
 use crate::hosts::lock;
@@ -207,7 +207,7 @@ impl Actions for UnderLoad<'_, '_> {
     }
 
     async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)> {
-        let leader = self.choice.replicas(Whom::Leader);
+        let leader = self.choice.replicas(ReplicaSelector::Leader);
         let mut followers = self.without(&leader);
         // A replica that has not led yet goes first, because nothing has shown its state.
         followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
@@ -237,7 +237,7 @@ impl Actions for UnderLoad<'_, '_> {
     }
 
     async fn cut_off(&mut self, ids: &[NodeId]) -> Played {
-        let leader = self.choice.replicas(Whom::Leader);
+        let leader = self.choice.replicas(ReplicaSelector::Leader);
         let shape = match ids {
             _ if ids == leader => Shape::LeaderAlone,
             _ if ids.starts_with(&leader) => Shape::LeaderInMinority,
@@ -267,12 +267,16 @@ impl Actions for UnderLoad<'_, '_> {
     }
 
     async fn pause_leader(&mut self, _: NodeId) -> Played {
-        self.surprise(Action::Pause(Whom::Leader)).await
+        self.surprise(Action::Pause(ReplicaSelector::Leader)).await
     }
 
     async fn kill_after_sends(&mut self, _: NodeId, ids: &[NodeId]) -> Played {
         let is_all = ids == self.choice.all;
-        let whom = if is_all { Whom::All } else { Whom::Leader };
+        let whom = if is_all {
+            ReplicaSelector::All
+        } else {
+            ReplicaSelector::Leader
+        };
         self.surprise(Action::Kill(whom)).await?;
         sleep(LAST_ANSWERS + self.nemesis.injector.margin).await;
         Ok(())

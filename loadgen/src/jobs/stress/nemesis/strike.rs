@@ -11,7 +11,7 @@ use telegraft_formats::results::stress::FaultKind;
 use telegraft_formats::systems::Promise;
 use tokio::time::{Instant, sleep};
 
-use super::members::Away;
+use super::members::RemovedReplica;
 use super::{Current, EXTENSION, FaultId, LAST_ANSWERS, Nemesis, OVERTIME, POLL};
 use crate::faults::FaultError;
 use crate::faults::kind::Action;
@@ -154,7 +154,8 @@ impl Nemesis<'_> {
             Action::Members(_) => {
                 let mut replicas = self.injector.cluster.replicas().into_iter();
                 let replica = replicas.find(|replica| hit.contains(&replica.id));
-                self.state.away = replica.map(|replica| Away::begin(&self.inspector, &replica));
+                self.state.away =
+                    replica.map(|replica| RemovedReplica::begin(&self.inspector, &replica));
             }
             _ => {}
         }
@@ -271,7 +272,11 @@ impl Nemesis<'_> {
             FaultKind::Loss => now.lost > before.lost,
             FaultKind::Duplicate => now.duplicated > before.duplicated,
             FaultKind::Reorder => now.reordered > before.reordered,
-            FaultKind::Members => self.state.away.as_ref().is_some_and(Away::is_removed),
+            FaultKind::Members => self
+                .state
+                .away
+                .as_ref()
+                .is_some_and(RemovedReplica::is_removed),
             FaultKind::DiskFull => self.noticed_full_disk(current).await,
         })
     }

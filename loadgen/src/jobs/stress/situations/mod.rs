@@ -29,7 +29,7 @@ use scripts::Script;
 use telegraft_cluster::local::Links;
 use telegraft_formats::results::{ResultDir, ResultsError};
 use telegraft_generator::engine::Stop;
-use tries::Runner;
+use tries::SituationRunner;
 
 use super::{Job, StressError};
 use crate::check::interface::PeerLinks;
@@ -129,7 +129,7 @@ pub fn run<'a>(
         for path in [&histories, &data] {
             fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         }
-        let mut runner = Runner::new(request, new_nonce()?, histories, data.clone());
+        let mut runner = SituationRunner::new(request, new_nonce()?, histories, data.clone());
         let playing = async {
             runner.measure_pace().await?;
             for script in request.missing(&finished) {

@@ -29,7 +29,7 @@ const MAX_TRIES: u32 = 10;
 const MAX_HOPELESS: u32 = 2;
 
 /// What all tries of a run share.
-pub(super) struct Runner<'a> {
+pub(super) struct SituationRunner<'a> {
     request: &'a Request,
     nonce: String,
     histories: PathBuf,
@@ -39,14 +39,14 @@ pub(super) struct Runner<'a> {
     is_wrong: bool,
 }
 
-impl<'a> Runner<'a> {
+impl<'a> SituationRunner<'a> {
     pub(super) fn new(
         request: &'a Request,
         nonce: String,
         histories: PathBuf,
         data: PathBuf,
     ) -> Self {
-        Runner {
+        SituationRunner {
             request,
             nonce,
             histories,

@@ -18,7 +18,7 @@ pub(crate) struct Finding {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Found {
+pub(crate) struct Violations {
     pub(crate) counts: BTreeMap<Rule, u64>,
     kept: Vec<Finding>,
     added_once: HashSet<(Rule, u32)>,
@@ -26,7 +26,7 @@ pub(crate) struct Found {
     pub(crate) wrong_reads: HashSet<u32>,
 }
 
-impl Found {
+impl Violations {
     /// Adds a violation. `lines` are those of the operations involved; [`NONE`] among them is
     /// ignored.
     pub(crate) fn add(&mut self, rule: Rule, lines: &[u32], why: impl FnOnce() -> String) {

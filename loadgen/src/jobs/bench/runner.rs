@@ -17,9 +17,9 @@ use telegraft_generator::plan::Scenario;
 use super::{baseline, leader};
 use crate::jobs::pilot::{self, Settling};
 use crate::jobs::run::{
-    Audited, Cluster, Done, Generators, Origin, Planned, Run, RunError, RunOptions, summary,
+    Audited, Cluster, Generators, Origin, PlannedRun, Run, RunError, RunOptions, RunResult, summary,
 };
-use crate::jobs::{JobError, Progress, Workplace};
+use crate::jobs::{JobContext, JobError, Progress};
 use crate::launch::{Launcher, Spec};
 
 /// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of such runs.
@@ -29,10 +29,10 @@ const SHORTEST_LISTED: Duration = Duration::from_secs(2);
 /// size nor on the suite.
 const USUAL_REPLICAS: usize = 3;
 
-/// Makes runs on fresh clusters.
+/// Executes runs, each on a fresh cluster.
 #[derive(Debug)]
-pub(crate) struct Bench {
-    workplace: Workplace,
+pub(crate) struct Runner {
+    workplace: JobContext,
     pub(crate) options: RunOptions,
     /// The programs of the other systems in the suite, and the baseline.
     pub(crate) installed: Vec<Installed>,
@@ -45,10 +45,10 @@ struct Ended {
     stopped: Result<(), LocalError>,
 }
 
-impl Bench {
+impl Runner {
     /// Returns a bench for plain runs.
-    pub(crate) fn new(workplace: &Workplace, suite_name: &str) -> Self {
-        Bench {
+    pub(crate) fn new(workplace: &JobContext, suite_name: &str) -> Self {
+        Runner {
             workplace: workplace.clone(),
             options: RunOptions {
                 generators: Generators::of(workplace.machines.hosts.as_ref()),
@@ -64,9 +64,9 @@ impl Bench {
     /// [`JobError::Run`] if this run failed, and another error if all others would fail, too.
     pub(crate) async fn run(
         &self,
-        planned: &Planned,
+        planned: &PlannedRun,
         progress: &mut Progress,
-    ) -> Result<Option<Done>, JobError> {
+    ) -> Result<Option<RunResult>, JobError> {
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         let data_dir = self.data_dir(planned);
         let Some(mut launcher) = self.start(planned, &data_dir, progress).await? else {
@@ -103,14 +103,14 @@ impl Bench {
     }
 
     /// Returns the directory for the replicas' data of a cluster that begins with this run.
-    pub(super) fn data_dir(&self, planned: &Planned) -> PathBuf {
+    pub(super) fn data_dir(&self, planned: &PlannedRun) -> PathBuf {
         self.workplace.data_dir.join(&planned.id)
     }
 
     /// Starts the cluster of a run. Returns `None` if that was interrupted.
     pub(super) async fn start(
         &self,
-        planned: &Planned,
+        planned: &PlannedRun,
         data_dir: &Path,
         progress: &Progress,
     ) -> Result<Option<Box<dyn Launcher>>, JobError> {
@@ -134,7 +134,7 @@ impl Bench {
         mut launcher: Box<dyn Launcher>,
         data_dir: &Path,
         progress: &Progress,
-    ) -> Result<Option<Done>, JobError> {
+    ) -> Result<Option<RunResult>, JobError> {
         progress.stage("stopping the cluster");
         let planned = &run.planned;
         let keeps_data = matches!(&audited, Ok(Some(audited)) if !is_fine(&audited.audit));
@@ -161,7 +161,7 @@ impl Bench {
         audited: Audited,
         launcher: &dyn Launcher,
         progress: &Progress,
-    ) -> Result<Done, JobError> {
+    ) -> Result<RunResult, JobError> {
         let last_leader = self.last_leader(&run.planned, launcher).await;
         let done = self.conclude(run, audited, last_leader, progress)?;
         self.workplace.hand_over()?;
@@ -175,7 +175,7 @@ impl Bench {
         audited: Audited,
         last_leader: Option<u64>,
         progress: &Progress,
-    ) -> Result<Done, JobError> {
+    ) -> Result<RunResult, JobError> {
         let (planned, mut done) = (&run.planned, run.conclude(audited)?);
         let (id, mut notes) = (&planned.id, done.audited.notes.clone());
         let (wanted, rows) = (
@@ -199,7 +199,7 @@ impl Bench {
     /// Makes the pilot of a run. See [`pilot::outcome`].
     pub(crate) async fn pilot(
         &self,
-        planned: &Planned,
+        planned: &PlannedRun,
         may_be_cold: bool,
     ) -> Result<Option<Settling>, JobError> {
         let (stop, data_dir) = (
@@ -226,7 +226,7 @@ impl Bench {
 
     async fn start_cluster(
         &self,
-        planned: &Planned,
+        planned: &PlannedRun,
         data_dir: &Path,
     ) -> Result<Box<dyn Launcher>, LocalError> {
         let settings = &planned.settings;
@@ -266,7 +266,7 @@ impl Bench {
         Ok(launcher)
     }
 
-    fn start_error(&self, planned: &Planned, error: LocalError) -> JobError {
+    fn start_error(&self, planned: &PlannedRun, error: LocalError) -> JobError {
         match (self.installed(planned), error) {
             // An older baseline may not know an option. Fail the whole job, because the other runs are useless without the
             // baseline.
@@ -281,7 +281,7 @@ impl Bench {
     pub(super) fn run_on(
         &self,
         launcher: &dyn Launcher,
-        planned: &Planned,
+        planned: &PlannedRun,
         scenario: Scenario,
     ) -> Run {
         Run {
@@ -302,7 +302,7 @@ impl Bench {
     }
 
     /// Returns the leader at the end of a run, if only that can show whether the leadership has moved.
-    async fn last_leader(&self, planned: &Planned, launcher: &dyn Launcher) -> Option<u64> {
+    async fn last_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
         let system = planned.settings.system;
         // With metrics, the scrapes show who has led.
         match self.lasting_leader(planned) {
@@ -314,7 +314,7 @@ impl Bench {
     }
 
     /// Removes the replicas' data unless it is kept, and adds the notes on the cluster's end.
-    fn clean_up(&self, run: &Run, ended: Ended, data_dir: PathBuf, done: &mut Done) {
+    fn clean_up(&self, run: &Run, ended: Ended, data_dir: PathBuf, done: &mut RunResult) {
         let id = &run.planned.id;
         if let (Err(error), None) = (ended.stopped, self.workplace.machines.lost()) {
             done.stopped = false;
@@ -335,7 +335,7 @@ impl Bench {
     }
 
     /// Returns the replica that must lead when a run begins, if that matters.
-    fn wanted_leader(&self, planned: &Planned) -> Option<u64> {
+    fn wanted_leader(&self, planned: &PlannedRun) -> Option<u64> {
         // With distant hosts, the result depends on where the leader is. So every system begins with its leader on the first host.
         let is_on_hosts = self.workplace.machines.are_hosts() && planned.settings.replicas > 1;
         let placed = planned.settings.places().map(|it| it.leader());
@@ -344,7 +344,7 @@ impl Bench {
     }
 
     /// Returns the replica that a user's program has elected on the hosts. Such a program cannot move its leadership.
-    async fn own_leader(&self, planned: &Planned, launcher: &dyn Launcher) -> Option<u64> {
+    async fn own_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
         let system = planned.settings.system;
         system
             .file()
@@ -353,13 +353,13 @@ impl Bench {
     }
 
     /// Returns that replica if it should also lead until the end, because the run has no faults.
-    fn lasting_leader(&self, planned: &Planned) -> Option<u64> {
+    fn lasting_leader(&self, planned: &PlannedRun) -> Option<u64> {
         let has_faults = !planned.settings.workload.faults.is_empty();
         self.wanted_leader(planned).filter(|_| !has_faults)
     }
 
     /// Returns the program of a run's replicas, unless it is this one.
-    fn installed(&self, planned: &Planned) -> Option<&Installed> {
+    fn installed(&self, planned: &PlannedRun) -> Option<&Installed> {
         let is_other = planned.settings.system != System::Telegraft || planned.has_baseline();
         let mut installed = self.installed.iter();
         installed.find(|installed| is_other && installed.system == planned.settings.system)
@@ -367,7 +367,7 @@ impl Bench {
 }
 
 /// Returns what proxies must do to each link in a run; none if they add no delay.
-pub(super) fn link_delay(planned: &Planned) -> Option<LinkFault> {
+pub(super) fn link_delay(planned: &PlannedRun) -> Option<LinkFault> {
     let network = planned.settings.conditions.cluster.network;
     (planned.delay_by() == Some(DelayBy::Proxies)).then(|| LinkFault {
         delay: network.round_trip / 2,

@@ -18,7 +18,7 @@ use super::{HostIndex, Hosts};
 use crate::launch::Launcher;
 use crate::launch::local::Local;
 
-pub(super) struct Part {
+pub(super) struct HostReplicas {
     pub(super) local: Local,
     data_dir: PathBuf,
     /// Where the data goes if it is kept.
@@ -29,14 +29,14 @@ pub(super) struct Part {
     addresses: Arc<OnceLock<Vec<IpAddr>>>,
 }
 
-impl Part {
+impl HostReplicas {
     /// Reserves the addresses of the replicas that `placement` puts on the host `own`.
     pub(super) fn reserve(
         (options, extras): (LocalOptions, Extras),
         (hosts, own): (Arc<Hosts>, HostIndex),
         placement: Vec<HostIndex>,
         kept: PathBuf,
-    ) -> Result<Part, LocalError> {
+    ) -> Result<HostReplicas, LocalError> {
         let ids = (1..).zip(&placement).filter(|(_, host)| **host == own);
         let ids: Vec<NodeId> = ids.map(|(id, _)| id).collect();
         let (data_dir, addresses) = (options.data_dir.clone(), Arc::new(OnceLock::new()));
@@ -47,7 +47,7 @@ impl Part {
             let addresses = known.get().map_or(&[][..], Vec::as_slice);
             find_dialer(&hosts, &placement, addresses, source, proxy)
         });
-        Ok(Part {
+        Ok(HostReplicas {
             own_address: extras.address,
             local: Local::new(LocalCluster::reserve_part(options, extras, &ids, find)?),
             data_dir,

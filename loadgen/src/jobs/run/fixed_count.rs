@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::{Connected, Measured, Run, RunError, all};
 use crate::hosts::blocking;
-use crate::jobs::Lengths;
+use crate::jobs::RunDurations;
 
 impl Run {
     /// Returns the number of operations that the run measures on all machines; none if it measures a time.
@@ -35,7 +35,7 @@ impl Run {
     }
 
     /// Returns the times of the measured load. Without a count, these are the run's own.
-    pub(super) async fn lengths_for_count(&self) -> Result<Lengths, RunError> {
+    pub(super) async fn lengths_for_count(&self) -> Result<RunDurations, RunError> {
         let mut lengths = self.planned.lengths();
         if self.quota().is_some() {
             lengths.warmup = Duration::ZERO;
@@ -91,7 +91,7 @@ impl Run {
 
     /// Returns the rate that an open loop offers in a measured time of this `length`.
     pub(super) fn offered_per_s(&self, length: Duration) -> Option<f64> {
-        let Lengths { warmup, duration } = self.planned.lengths();
+        let RunDurations { warmup, duration } = self.planned.lengths();
         if self.count().is_none() {
             return self.scenario.offered_per_s(warmup, duration);
         }

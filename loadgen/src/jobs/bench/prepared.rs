@@ -1,4 +1,4 @@
-//! Makes the runs of a suite, whether it is new or resumed.
+//! Executes the runs of a suite, whether it is new or resumed.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,22 +13,22 @@ use telegraft_formats::systems::System;
 use telegraft_generator::audit;
 use telegraft_generator::driver::Installed;
 
-use super::fresh::Bench;
 use super::plan::{Plan, runs_of};
 use super::reuse::{self, Reuse};
+use super::runner::Runner;
 use super::{Job, SuiteTotals, stress};
 use crate::jobs::generator::Delegation;
-use crate::jobs::run::{Done, Planned};
+use crate::jobs::run::{PlannedRun, RunResult};
 use crate::jobs::stress::StressRun;
-use crate::jobs::{JobError, Lengths, Progress, Workplace};
+use crate::jobs::{JobContext, JobError, Progress, RunDurations};
 
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
 
 /// A plan whose result directory, machines and programs are ready. If no run is left, no machine is prepared and none is used.
-pub(super) struct Agenda {
+pub(super) struct PreparedSuite {
     pub(super) plan: Plan,
-    pub(super) workplace: Workplace,
+    pub(super) workplace: JobContext,
     /// The programs of the other systems in the suite, and the baseline.
     pub(super) installed: Vec<Installed>,
 }
@@ -42,7 +42,7 @@ pub(in crate::jobs) struct RunList {
     /// The number of runs that are finished already.
     finished: usize,
     /// The progress towards the precision, if these runs are an added round.
-    pub(super) outlook: Option<Outlook>,
+    pub(super) outlook: Option<PrecisionProgress>,
     installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     record: Option<PathBuf>,
@@ -51,18 +51,18 @@ pub(in crate::jobs) struct RunList {
     preheat: Option<Duration>,
 }
 
-/// How far a suite is from its precision.
+/// The progress of a suite towards `--precision`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Outlook {
+pub(super) struct PrecisionProgress {
     /// The estimated number of rounds that are left, with this one.
     pub(super) rounds: usize,
     /// For example `±7.2 % so far`.
     pub(super) reached: String,
 }
 
-impl Agenda {
-    /// Makes the runs that are left.
-    pub(super) async fn make_runs(&self, job: &Job) -> Result<SuiteTotals, JobError> {
+impl PreparedSuite {
+    /// Executes the remaining runs.
+    pub(super) async fn execute(&self, job: &Job) -> Result<SuiteTotals, JobError> {
         let (plan, workplace) = (&self.plan, &self.workplace);
         let list = RunList {
             ids: plan.runs_left().map(|run| run.id.clone()).collect(),
@@ -113,18 +113,19 @@ impl Agenda {
         if workplace.has_generator() {
             list.send_to_generator(&plan.suite, workplace).await
         } else {
-            list.make_here(&plan.suite, &plan.runs, workplace).await
+            list.execute_locally(&plan.suite, &plan.runs, workplace)
+                .await
         }
     }
 }
 
 impl RunList {
-    /// The loop of `bench`: makes those of the suite's `runs` that are listed, and then the stress runs.
-    async fn make_here(
+    /// The loop of `bench`: executes those of the suite's `runs` that are listed, and then the stress runs.
+    async fn execute_locally(
         self,
         suite: &Suite,
-        runs: &[Planned],
-        workplace: &Workplace,
+        runs: &[PlannedRun],
+        workplace: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
         let mut reuse = Reuse::of(runs, self.preheat);
         let listed = Vec::from_iter(runs.iter().filter(|run| self.ids.contains(&run.id)));
@@ -172,15 +173,15 @@ impl RunList {
                 progress.begin(&run.run_id, stress_lengths(&run));
                 // A stress run shows its own progress.
                 progress.finish();
-                stress::carry_out(run, workplace, &progress, &mut totals).await?;
+                stress::execute(run, workplace, &progress, &mut totals).await?;
             }
         }
         progress.finish();
         Ok(totals)
     }
 
-    fn bench(&self, suite: &Suite, workplace: &Workplace) -> Bench {
-        let mut bench = Bench::new(workplace, &suite.name);
+    fn bench(&self, suite: &Suite, workplace: &JobContext) -> Runner {
+        let mut bench = Runner::new(workplace, &suite.name);
         bench.installed.clone_from(&self.installed);
         bench.options.record.clone_from(&self.record);
         bench.options.writes_samples = self.writes_samples;
@@ -195,7 +196,7 @@ impl RunList {
         bench
     }
 
-    fn progress(&self, runs: &[&Planned], quiet: bool) -> Progress {
+    fn progress(&self, runs: &[&PlannedRun], quiet: bool) -> Progress {
         let lengths = (0..runs.len()).map(|nth| expected_lengths(runs, nth, self.preheat));
         let lengths = Vec::from_iter(lengths.chain(self.stress.iter().map(stress_lengths)));
         let rounds = self.outlook.as_ref().map_or(1, |it| it.rounds.max(1));
@@ -213,11 +214,11 @@ impl RunList {
         round
     }
 
-    /// Lets the generator's host make the runs. Its agent calls [`Self::make_on_generator`].
+    /// Lets the generator's host make the runs. Its agent calls [`Self::execute_on_generator`].
     async fn send_to_generator(
         mut self,
         suite: &Suite,
-        workplace: &Workplace,
+        workplace: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
         let record = self
             .record
@@ -239,27 +240,27 @@ impl RunList {
     }
 
     /// Plans the runs once more from the suite's text, and makes them.
-    pub(in crate::jobs) async fn make_on_generator(
+    pub(in crate::jobs) async fn execute_on_generator(
         mut self,
         suite: &Suite,
-        workplace: &Workplace,
+        workplace: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
         let (runs, _) = runs_of(suite)?;
         self.record = self.record.map(|file| workplace.results.path().join(file));
-        self.make_here(suite, &runs, workplace).await
+        self.execute_locally(suite, &runs, workplace).await
     }
 }
 
 /// For the time left, elections and a preheat are like the warm-up: they take time outside the measured window.
-fn expected_lengths(runs: &[&Planned], nth: usize, preheat: Option<Duration>) -> Lengths {
+fn expected_lengths(runs: &[&PlannedRun], nth: usize, preheat: Option<Duration>) -> RunDurations {
     let mut lengths = runs[nth].lengths();
     lengths.warmup += runs[nth].settings.added.time_of_elections();
     lengths.warmup += reuse::preheat_before(runs, nth, preheat).unwrap_or_default();
     lengths
 }
 
-fn stress_lengths(run: &StressRun) -> Lengths {
-    Lengths {
+fn stress_lengths(run: &StressRun) -> RunDurations {
+    RunDurations {
         warmup: Duration::ZERO,
         duration: run.extent().1,
     }
@@ -267,7 +268,7 @@ fn stress_lengths(run: &StressRun) -> Lengths {
 
 impl SuiteTotals {
     /// Counts a run whose results were written.
-    fn add(&mut self, done: Done) {
+    fn add(&mut self, done: RunResult) {
         self.runs += 1;
         self.failed += usize::from(!done.stopped);
         match done.audited.audit {
