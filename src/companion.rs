@@ -11,7 +11,7 @@ Example:
   End etcd together with process 4711, which must start this command:
     telegraft companion --of 4711 -- etcd --data-dir /tmp/etcd";
 
-/// Run a program that exits when its parent process does.
+/// Run a program, and terminate it when the parent process exits.
 ///
 /// `telegraft bench` starts other systems this way, so that none is left behind.
 #[derive(Debug, clap::Args)]

@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 
-use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::error::{ContextKind, ContextValue};
 use clap::{Command, CommandFactory as _};
 use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
 
@@ -77,11 +77,12 @@ fn explain_list(error: &mut clap::Error) {
     }
     let option = usage.split(' ').next().unwrap_or(usage);
     let rule = format!("{option} takes one value, not a list");
-    if error.kind() == ErrorKind::ValueValidation && !has_only_numeric_commas(value) {
+    // Only the advice about decimal marks is misleading for a list.
+    if error.to_string().contains("decimal mark") && !has_only_numeric_commas(value) {
         let message = format!("invalid value '{value}' for '{usage}': {rule}\n");
         *error = clap::Error::raw(error.kind(), message).with_cmd(&Cli::command());
     } else {
-        // The error still helps: it lists the possible values, or `8,64` was meant as one number.
+        // The error still helps: it gives the syntax or the possible values, or `8,64` was meant as one number.
         let tips = ContextValue::StyledStrs(vec![rule.into()]);
         error.insert(ContextKind::Suggested, tips);
     }
@@ -194,6 +195,18 @@ mod tests {
         for value in ["1,5ms", "1,500us", "1,000,000ns", "1,000.5us"] {
             let text = refusal(&["bench", "--jitter", value]);
             assert!(text.contains("write 1.5 or 1500"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_comma_as_the_wrong_separator_keeps_the_syntax_hint() {
+        for [command, option, syntax] in [
+            ["cluster", "--election-timeout=1s,2s", "150ms-300ms"],
+            ["plot", "--size=8cm,6cm", "WIDTHxHEIGHT"],
+            ["bench", "--date-order=d,m,y", "dmy"],
+        ] {
+            let text = refusal(&[command, option]);
+            assert!(text.contains(syntax), "{text}");
         }
     }
 

@@ -375,9 +375,9 @@ fn incomplete_histograms_are_left_out() {
     fs::write(&runs, text.replace(",100,0,0,0,", ",101,0,0,0,")).unwrap();
     let report = report::write(&path).unwrap();
     assert!(
-        report
-            .terminal
-            .contains("it has 100 latencies of send, and 101 succeeded by runs.csv: left out"),
+        report.terminal.contains(
+            "it has 100 latencies of send, but 101 successes according to runs.csv: skipped"
+        ),
         "{}",
         report.terminal
     );
@@ -532,7 +532,7 @@ fn a_disk_that_stalls_by_itself_is_reported() {
         .unwrap();
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
         draft.report().markdown.contains(&format!(
-            "stood still {count} times in 1.50 s, for about 10.2 ms each"
+            "stalled {count} times in 1.50 s, for about 10.2 ms each"
         ))
     };
     assert!(said(15) && !said(1));

@@ -115,7 +115,7 @@ enum Command {
         #[arg(long, value_name = "ADDRESS")]
         peer: String,
     },
-    /// Promote a learner that has caught up to voter.
+    /// Promote a learner to voter. It must have caught up.
     Promote {
         /// The learner.
         #[arg(value_name = "ID", value_parser = id())]

@@ -70,10 +70,9 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
         known(line.response_p50_us) < known(line.service_p50_us) * 3 / 2,
         "{line:?}"
     );
-    assert!(
-        !unwrapped(&ended).contains("generator's connection"),
-        "{ended:?}"
-    );
+    for absent in ["generator's connection", "connection pool waits"] {
+        assert!(!unwrapped(&ended).contains(absent), "{ended:?}");
+    }
 
     let ended = start(&format!("{options} --clients 40"), &fixed)
         .ended()

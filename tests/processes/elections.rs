@@ -87,5 +87,5 @@ async fn the_faults_of_a_stress_run_outlast_a_long_timeout() {
     let short = explain("--duration 5s --election-timeout 6s").await;
     short
         .exits_with(2)
-        .says(&["it takes 40s at least, because the election timeout"]);
+        .says(&["it needs at least 40s, because the election timeout"]);
 }

@@ -90,7 +90,7 @@ async fn all_jobs_measure_an_uploaded_program_from_a_generator() {
     ended.exits_with(0).says(&[
         "Copying telegraft (",
         "Copying 3 files of mine",
-        "mine not checked",
+        "mine: not checked",
     ]);
     let results = Results::open(project.path().join("results"));
     assert_eq!(results.only().hosts.as_deref(), Some("a"));

@@ -236,7 +236,7 @@ async fn impossible_arguments_are_refused_before_anything_starts() {
     for (more, reason) in [
         (
             ["--duration", "3s"],
-            "is too short to inject each of kill, pause",
+            "is too short to inject every fault type (kill, pause",
         ),
         (["--duration", "3s"], "it needs at least "),
         (["--faults", "flood"], "possible values: kill, pause"),

@@ -183,7 +183,7 @@ fn caption(knees: &[Option<Knee>], invalid: bool, beyond: bool) -> Vec<String> {
          value at the lowest rate."
     )];
     if knees.iter().flatten().any(|knee| !knee.seen) {
-        caption.push("Unmarked curves have no knee at the tested rates.".to_owned());
+        caption.push("For unmarked curves, no knee was found at the tested rates.".to_owned());
     }
     if invalid {
         caption.push("Hollow points are invalid runs.".to_owned());

@@ -173,7 +173,7 @@ fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
     for (controls, lesson) in [
         (
             [single(100), small(1_000, 4_000.0), fifo(1_000, 2_000)],
-            "group commit raises throughput; a small mailbox raises p99 latency; the result for the priority mailbox is inconclusive.",
+            "group commit raises throughput; a small mailbox raises p99 latency; the priority mailbox has no significant effect on heartbeat delay.",
         ),
         (
             [single(2_000), small(1_000, 250.0), fifo(1_000, 500)],
@@ -181,7 +181,7 @@ fn each_bet_gets_the_verdict_of_its_control_in_abstract_and_conclusions() {
         ),
         (
             [single(1_000), small(1_000, 1_000.0), fifo(1_000, 8_000)],
-            "the result for group commit is inconclusive; the result for a small mailbox is inconclusive; the priority mailbox lowers heartbeat delay.",
+            "group commit has no significant effect on throughput; a small mailbox has no significant effect on p99 latency; the priority mailbox lowers heartbeat delay.",
         ),
         // Both improve what they should, but cost throughput.
         (

@@ -7,8 +7,12 @@ use telegraft_analysis::stats::{self, Estimate, NOISE};
 
 use super::{list, numbers, text};
 
+/// Precedes the CI of an inconclusive change in a paragraph that has already called the result inconclusive.
+const SHORT_FORM: &str = " %, 95 % CI ";
+
 /// The words before the interval of a difference that the trials do not show, and whether they leave it open.
-const UNSEEN: [(&str, bool); 4] = [
+const UNSEEN: [(&str, bool); 5] = [
+    (SHORT_FORM, true),
     (" change of +", true),
     (" change of −", true),
     ("a negligible difference (", false),
@@ -43,8 +47,9 @@ pub(super) fn check(report: &Value, markdown: &str) {
     let prose = markdown
         .lines()
         .filter(|line| !line.starts_with(['|', '!']));
-    for sentence in prose.flat_map(|line| line.split(". ")) {
-        check_unseen(sentence);
+    let sentences = prose.flat_map(|line| line.split(". ").map(move |sentence| (line, sentence)));
+    for (paragraph, sentence) in sentences {
+        check_unseen(paragraph, sentence);
         let is_named = |it: &Ratio<'_>| sentence.contains(&format!("({}", it.workload));
         let names_workload = ratios.iter().any(is_named);
         for (words, ratio_of, is_rate) in CLAIMS {
@@ -82,7 +87,7 @@ pub(super) fn check(report: &Value, markdown: &str) {
 }
 
 /// Checks that each denial of a difference gives an interval, that this shows none, and that it is narrow.
-fn check_unseen(sentence: &str) {
+fn check_unseen(paragraph: &str, sentence: &str) {
     assert!(!sentence.contains("no clear "), "{sentence}");
     let found = UNSEEN
         .iter()
@@ -104,7 +109,9 @@ fn check_unseen(sentence: &str) {
             1.0 + percent / 100.0
         });
         assert!(!shows_difference(low, high), "{sentence}");
-        if is_open {
+        if sentence[at..].starts_with(SHORT_FORM) {
+            assert!(paragraph.contains("is inconclusive"), "{paragraph}");
+        } else if is_open {
             assert!(sentence[..at].ends_with("inconclusive"), "{sentence}");
         } else {
             assert!(low > 0.899 && high < 1.101, "{sentence}");

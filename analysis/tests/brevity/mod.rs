@@ -45,7 +45,7 @@ fn a_report_like_the_default_one_is_short_and_its_files_have_the_details() {
     let delay = "Over a quarter of the p99 may be the load generator's own delay.";
     assert_eq!(results.matches(delay).count(), 1, "{results}");
     assert_eq!(
-        results.matches("may be the generator's own delay").count(),
+        results.matches("may be load generator delay").count(),
         1,
         "{results}"
     );

@@ -56,7 +56,7 @@ fn compares_the_output_of_other_tools() {
     assert_eq!(verdict(&comparison, "YCSB", "ok_per_s"), "faster");
     let text = words(&comparison);
     assert!(
-        text.contains("drift") && !text.contains("different tools"),
+        text.contains("drift can look like") && !text.contains("different tools"),
         "{text}"
     );
     assert_eq!(

@@ -262,7 +262,7 @@ fn warns_about_different_machines_and_identical_runs() {
         text.contains("git revision 0123456789ab (A), ba9876543210 (B)"),
         "{text}"
     );
-    assert!(text.contains("drift"), "{text}");
+    assert!(text.contains("drift can look like"), "{text}");
 
     let text = words(&compare::sides(&here, &here, NOISE).unwrap());
     assert!(text.contains("5 runs are on both sides"), "{text}");

@@ -85,6 +85,7 @@ fn shows_the_trend_in_order_of_time() {
         (&row["metric"], &row["first_step"]),
         (&"ok_per_s".into(), &"C".into())
     );
+    assert_eq!(row["steps"][0]["at"], "C");
     assert_eq!(row["values"].as_array().unwrap().len(), 4);
 }
 

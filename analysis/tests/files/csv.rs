@@ -383,7 +383,7 @@ fn intervals_of_unknown_operations_are_reported() {
     assert_eq!(
         missing(&report(copy.path())),
         [
-            "intervals.csv:3: runs.csv has no row of red for telegraft-1-write-heavy-t1: left out",
+            "intervals.csv:3: runs.csv has no row of red for telegraft-1-write-heavy-t1: skipped",
             "intervals.csv:4: second 0 of send of telegraft-1-write-heavy-t1 is duplicated: the first is used",
         ]
     );

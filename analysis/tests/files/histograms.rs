@@ -63,7 +63,7 @@ fn a_corrupt_histogram_does_not_affect_the_others() {
         let start = format!(":{}: {reason}", send + 1);
         assert!(problems[0].starts_with(&start), "{start}: {problems:?}");
         assert!(
-            problems[1].starts_with(": it has 0 latencies of send, and "),
+            problems[1].starts_with(": it has 0 latencies of send, but "),
             "{problems:?}"
         );
         assert_eq!(problems.len(), 2, "the reads are whole: {problems:?}");
@@ -107,7 +107,7 @@ fn histograms_of_another_precision_count() {
     writer.finish().unwrap();
     assert_eq!(
         problems(copy.path()),
-        [": runs.csv has no row of other: left out"]
+        [": runs.csv has no row of other: skipped"]
     );
     // The slowest operation of all trials, as the upper bound of its bucket.
     report(copy.path());
@@ -168,7 +168,7 @@ fn service_times_and_totals_are_checked_too() {
         problems
     };
     let of_service = format!(
-        "{file}: it has 4501 latencies of send-service, and 4500 succeeded by runs.csv: left out"
+        "{file}: it has 4501 latencies of send-service, but 4500 successes according to runs.csv: skipped"
     );
     assert_eq!(write(&all), std::slice::from_ref(&of_service));
     all.record(7).unwrap();

@@ -55,7 +55,7 @@ fn each_transport_has_its_own_ceiling() {
         ("abstract", "No stress run was made."),
         (
             "abstract",
-            "64 clients over HTTP (mostly sends), throughput is 2,750 ops/s, at a median",
+            "64 clients over HTTP (mostly writes), throughput is 2,750 ops/s, at a median",
         ),
         (
             "speed-answer",
@@ -64,7 +64,7 @@ fn each_transport_has_its_own_ceiling() {
         ("speed-table", "tab:transports"),
         (
             "conclusions",
-            "over HTTP (90\\,\\% sends), consensus (including the log) lowers throughput by 50\\,\\%.",
+            "over HTTP (90\\,\\% sends), consensus (including log writes) lowers throughput by 50\\,\\%.",
         ),
         ("method", "& 64 clients & HTTP, WebSocket & 90\\,\\% sends"),
     ] {
@@ -155,7 +155,7 @@ fn the_data_select_the_lessons() {
         (
             3,
             replicas(3, 465),
-            "A cluster of 3 replicas tolerates the failure of 1.",
+            "A cluster of 3 replicas tolerates the failure of 1 of them.",
         ),
         (
             3,
@@ -170,12 +170,12 @@ fn the_data_select_the_lessons() {
         (
             3,
             ceiling(9_300),
-            "consensus (including the log) lowers throughput by 90",
+            "consensus (including log writes) lowers throughput by 90",
         ),
         (
             3,
             ceiling(930),
-            "consensus (including the log) leaves throughput about the same",
+            "consensus (including log writes) leaves throughput about the same",
         ),
         (
             3,
@@ -263,7 +263,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     for (name, reason) in [
         (
             "abstract",
-            "consensus (including the log) lowers throughput",
+            "consensus (including log writes) lowers throughput",
         ),
         (
             "consistency-answer",

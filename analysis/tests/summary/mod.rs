@@ -110,7 +110,7 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
     assert!(row.contains(&format!("−{loss} % (")), "{text}");
     let explanation = [
         "CPU contention causes an estimated",
-        "may understate the drop: ",
+        "more than was measured under CPU limits",
     ];
     assert_order(&draft.report().markdown, &explanation);
 }

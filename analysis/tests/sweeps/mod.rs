@@ -173,7 +173,7 @@ fn trials(summary: &report::Summary) -> Vec<usize> {
 fn a_disturbed_trial_counts_and_gets_one_note() {
     let summary = with_first_trial(|row| row.machine_stolen = Some(0.33));
     assert_eq!(trials(&summary), [10, 10]);
-    let expected = "Noise: 1 of 20 runs had CPU steal; the results agree with the other runs.";
+    let expected = "Noise: 1 of 20 runs had CPU steal; results agree with undisturbed runs.";
     assert!(summary.warnings.is_empty(), "{summary:?}");
     assert!(summary.notes.iter().any(|it| it.starts_with(expected)));
     // The intervals of both clusters are wide, but the pairs agree.

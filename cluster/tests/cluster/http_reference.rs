@@ -176,7 +176,9 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
             }
         }
     }
-    cluster.run_examples(&page.chapter("Repeat a write")).await;
+    cluster
+        .run_examples(&page.chapter("Retries and idempotency"))
+        .await;
 
     // The chat's own refusals.
     let mut refusals: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
@@ -390,7 +392,7 @@ fn the_page_has_the_limits_of_the_server() {
         outcomes,
         idle_entries,
     } = SessionLimits::REPLICATED;
-    let repeating = page.chapter("Repeat a write");
+    let repeating = page.chapter("Retries and idempotency");
     for number in [
         usize::try_from(window).unwrap(),
         sessions,

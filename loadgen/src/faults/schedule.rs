@@ -98,7 +98,7 @@ fn whole_seconds(time: Duration) -> Duration {
 /// A run is too short for each kind of fault to happen.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "a run of {} is too short to inject each of {}: it needs at least {}",
+    "a run of {} is too short to inject every fault type ({}): it needs at least {}",
     duration_text(*duration),
     names(kinds),
     duration_text(whole_seconds(*shortest))

@@ -79,7 +79,7 @@ impl Calls {
             .map_or(0, |then| now_s.abs_diff(then));
         if gap_s >= (SILENCE_LIMIT - HEARTBEAT).as_secs() {
             self.ended.get_or_insert(format!(
-                "this command was suspended for {gap_s} s, as by Ctrl-Z or sleep, which exceeds the hosts' timeout"
+                "this command was suspended for {gap_s} s, as by Ctrl-Z or sleep, which is too long for the hosts' timeout"
             ));
         }
     }

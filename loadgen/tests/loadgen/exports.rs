@@ -472,7 +472,7 @@ fn columns_can_be_chosen_and_left_out() {
     }
     for (columns, reason) in [
         ("created", "is not MEANING=NAME"),
-        ("when=created", "there are offset, date, time, user,"),
+        ("when=created", "use one of offset, date, time, user,"),
         ("time=a,time=b", "time is given twice"),
     ] {
         let error = columns.parse::<Columns>().unwrap_err().to_string();

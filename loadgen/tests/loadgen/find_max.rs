@@ -326,12 +326,12 @@ fn the_table_is_sorted_by_rate_and_the_rows_by_time() {
     assert_eq!(
         table(&found.probes),
         "\
-rate/s  achieved/s     p50      p99     p99.9  meets
-   100       100.0  850 µs  12.3 ms     19 ms  yes
-   200       200.0  850 µs  12.3 ms     19 ms  yes
- 282.8       282.8  850 µs  31.2 ms  >timeout  no       send: response_p99 31.2 ms, bound 20 ms: 1.56 times
-   400       400.0  850 µs  31.2 ms  >timeout  invalid  generator-saturated
-   400       400.0  850 µs  31.2 ms  >timeout  invalid  generator-saturated
+offered/s  achieved/s     p50      p99     p99.9  meets
+      100       100.0  850 µs  12.3 ms     19 ms  yes
+      200       200.0  850 µs  12.3 ms     19 ms  yes
+    282.8       282.8  850 µs  31.2 ms  >timeout  no       send: response_p99 31.2 ms, bound 20 ms: 1.56 times
+      400       400.0  850 µs  31.2 ms  >timeout  invalid  generator-saturated
+      400       400.0  850 µs  31.2 ms  >timeout  invalid  generator-saturated
 "
     );
     assert_eq!(found.to_string(), "200 ops/s meet the SLO");

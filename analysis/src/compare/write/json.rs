@@ -133,7 +133,7 @@ fn trend(trend: &Trend) -> Value {
             "metric": row.measure.key(),
             "values": row.values.iter().map(side).collect::<Vec<Value>>(),
             "first_step": row.steps.first().map(|step| letter(step.at)),
-            "change points": steps.collect::<Vec<Value>>(),
+            "steps": steps.collect::<Vec<Value>>(),
         })
     });
     json!({

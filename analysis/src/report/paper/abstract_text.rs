@@ -33,10 +33,10 @@ pub(super) fn paragraphs(
     };
     let site = data.runs.first().map(|run| site::sentence(data, run));
     // An audit after the load says nothing about the time before it.
-    let question = if conclusions::has_faults(context) {
-        "Are the replicas consistent at all times?"
+    let method = if conclusions::has_faults(context) {
+        "Consistency was tested by fault injection."
     } else {
-        "No stress run was made. Only post-run audits test consistency."
+        "No stress run was made. Post-run audits can check only the final state."
     };
     let usual = speed::usual(context).or(latency::loads(context).first().copied());
     let lessons = [on_sweep, on_consensus, on_replicas, on_bets].map(|it| it(context));
@@ -62,7 +62,7 @@ pub(super) fn paragraphs(
             versions.and_then(Versions::headline),
         ])),
         paragraph(present([
-            Some(format!("{question} {}", summary.verdict)),
+            Some(format!("{method} {}", conclusions::verdict(summary))),
             gaps,
             failover::outage_for_abstract(context),
             bets.map(|it| it.lesson),

@@ -32,7 +32,7 @@ const IMMEDIATE_MS: f64 = 100.0;
 const MUCH: f64 = 1.5;
 
 /// What the cluster has, and its ceiling lacks.
-const CONSENSUS: &str = "consensus (including the log)";
+const CONSENSUS: &str = "consensus (including log writes)";
 
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
@@ -118,6 +118,18 @@ pub(super) fn on_gaps(context: &Context<'_>) -> Option<String> {
     (!stress::gaps(context).is_empty()).then(|| text.to_owned())
 }
 
+/// Drops the opening words of a finding if they are one of `leads`, which the paper has already said.
+fn without_lead(finding: &str, leads: &[&str]) -> String {
+    let rest = leads.iter().find_map(|lead| finding.strip_prefix(*lead));
+    rest.map_or_else(|| finding.to_owned(), phrases::capitalised)
+}
+
+/// Returns the verdict as prose. Only a failed or inconclusive one keeps its label.
+pub(super) fn verdict(summary: &Summary) -> String {
+    let labels = ["Consistent: ", "Consistent, but replicas lag: "];
+    without_lead(&summary.verdict, &labels)
+}
+
 fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
     let lesson = match (summary.consistent, !has_faults(context)) {
         (None, _) if consistency::passed_checks(context).is_some() => {
@@ -130,7 +142,7 @@ fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion
         }
         (Some(true), false) => "No consistency violation was found under the injected faults.",
     };
-    let reasons = [Some(summary.verdict.clone()), on_gaps(context)];
+    let reasons = [Some(verdict(summary)), on_gaps(context)];
     Conclusion::new(context, &[], lesson.to_owned(), reasons)
 }
 
@@ -247,7 +259,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
         let shared = " and from CPU contention with the followers";
         let shared = text_if(sharing::competed(group), shared);
         format!(
-            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a loss of {} %. The rest \
+            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %. The rest \
              comes from replication{shared}.",
             sig3(it.figures[0]),
             percent_off(it.ratio.value)
@@ -275,7 +287,7 @@ fn other_losses<'c, 'a>(
     };
     let sentence = match &Vec::from_iter(others.iter().filter_map(loss))[..] {
         [] => String::new(),
-        losses => format!(" The loss is {}.", listed(losses, "and")),
+        losses => format!(" Throughput drops by {}.", listed(losses, "and")),
     };
     (others, sentence)
 }
@@ -332,16 +344,10 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
         format!("Under the faults of the stress test, which may include a loss of quorum, writes were unavailable for up to {longest}.")
     });
-    let lesson = format!(
-        "After {}, writes {effect}.",
-        failover::scenario(context, group)
-    );
-    Conclusion::new(
-        context,
-        &[group],
-        lesson,
-        [failover::answer(context), stressed],
-    )
+    let lead = format!("After {}, ", failover::scenario(context, group));
+    let lesson = format!("{lead}writes {effect}.");
+    let outage = failover::answer(context).map(|text| without_lead(&text, &[lead.as_str()]));
+    Conclusion::new(context, &[group], lesson, [outage, stressed])
 }
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
@@ -371,8 +377,8 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         _ => None,
     };
     let spare = Some((more - 1) / 2).filter(|it| *it > 0);
-    let spare =
-        spare.map(|it| format!("A cluster of {more} replicas tolerates the failure of {it}."));
+    let spare = spare
+        .map(|it| format!("A cluster of {more} replicas tolerates the failure of {it} of them."));
     let lesson = effect(context, large, &change, found);
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),

@@ -86,7 +86,7 @@ pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
 pub(super) fn mostly(context: &Context<'_>, group: &Group<'_>) -> String {
     match share_of_sends(context, group) {
         f64::MIN_POSITIVE..MOSTLY_READS => "mostly reads".to_owned(),
-        0.75..1.0 => "mostly sends".to_owned(),
+        0.75..1.0 => "mostly writes".to_owned(),
         _ => phrases::mix(context, group),
     }
 }

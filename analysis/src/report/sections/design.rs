@@ -189,10 +189,10 @@ fn fdatasync(e: &Environment) -> String {
     let ms = |us: f64| sig3(us / 1000.0);
     let f = &e.fdatasync;
     let overwrite = e.fdatasync_overwrite.map_or(String::new(), |it| {
-        format!("; p50 {} ms if it overwrites", ms(it.p50_us))
+        format!("; p50 {} ms for overwrites", ms(it.p50_us))
     });
     format!(
-        "p50 {} ms, p90 {} ms, p99 {} ms, longest {} ms, of {}{overwrite}",
+        "p50 {} ms, p90 {} ms, p99 {} ms, max {} ms ({} samples){overwrite}",
         ms(f.p50_us),
         ms(f.p90_us),
         ms(f.p99_us),

@@ -63,9 +63,8 @@ pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
     let runs = distinct(runs.map(|run| std::ptr::from_ref(*run))).len();
     let kinds = listed(distinct(all.iter().map(|it| it.kind.name())), "or");
     let total = context.data.runs.len();
-    (runs > 0).then(|| {
-        format!("{runs} of {total} runs had {kinds}; the results agree with the other runs")
-    })
+    (runs > 0)
+        .then(|| format!("{runs} of {total} runs had {kinds}; results agree with undisturbed runs"))
 }
 
 /// Returns one value for each kind that has occurred.

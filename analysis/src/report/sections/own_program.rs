@@ -109,12 +109,14 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         .iter()
         .flat_map(|it| it.per_trial(|run| run.config().measures.value(Measurement::StatusUs)));
     let range = span(statuses, |us| sig3(us / 1e3))?;
+    let status = sig3(status_us / 1e3);
+    let spread = (range != status)
+        .then(|| format!(" ({range} ms over all valid runs of this cluster size)"));
     Some(format!(
-        "With 1 client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {} ms \
-         ({range} ms over all runs of this cluster size){}.",
+        "With 1 client and {}, the median send takes {} ms. A status request, which needs no consensus, takes {status} ms{}{}.",
         phrases::replicas(context, group),
         sig3(send_ms),
-        sig3(status_us / 1e3),
+        spread.unwrap_or_default(),
         sync.unwrap_or_default()
     ))
 }

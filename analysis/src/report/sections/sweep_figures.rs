@@ -209,7 +209,7 @@ impl<'c, 'a> SweepLayout<'c, 'a> {
         let has_ceiling = quantities.iter().any(|it| !it.ceilings.is_empty())
             || self.series.iter().any(|it| it.1 == Colour::Baseline);
         let what = if has_ceiling && !self.curves[0][0].is_null_system() {
-            "Successful operations of all kinds. The grey ceiling is the same server without consensus and log."
+            "Successful operations of all kinds. The grey ceiling is the same server without consensus or a log."
         } else {
             "Successful operations of all kinds."
         };

@@ -118,7 +118,7 @@ fn directories(runs: &[Run]) -> Option<&'static str> {
     }
     // The shards of a run count for the directory of the first.
     runs.iter().any(|run| run.source != first.source).then_some(
-        "The directories were measured at different times. Any result that combines or compares them includes machine drift.",
+        "The directories were measured at different times. Any result that combines or compares them may include machine drift.",
     )
 }
 

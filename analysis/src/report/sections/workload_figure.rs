@@ -73,7 +73,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let what = match series[2].0.as_str() {
         "" => "Successful operations of all kinds.",
         _ => {
-            "Successful operations of all kinds. A ceiling is the throughput of the same server without consensus and log."
+            "Successful operations of all kinds. A ceiling is the throughput of the same server without consensus or a log."
         }
     };
     let plot = sweep::draw(&sweep::Sweep {

@@ -244,11 +244,20 @@ pub(crate) fn insignificant(difference: Difference) -> Option<String> {
     Some(format!(", {}", insignificant_change(difference)?))
 }
 
-/// Returns a clause with the two figures behind a ratio: `, at 7.78 vs 11.9 ms as geometric means`. It is empty if the
+/// Returns a clause with the two figures behind a ratio: `, at 7.78 vs 11.9 ms (geometric means)`. It is empty if the
 /// tables already show these figures.
 pub(crate) fn basis(difference: Difference) -> String {
     let clause = format!(", at {}", figures(difference, "", ""));
     text_if(difference.has_own_figures, clause)
+}
+
+/// Like [`basis`], for a sentence that has just given the pooled values.
+pub(crate) fn basis_clause(difference: Difference) -> String {
+    if !(difference.has_own_figures && difference.is_typical) {
+        return basis(difference);
+    }
+    let ([of, to], ms) = cells::both_figures(difference);
+    format!("; its geometric mean over trials is {of}{ms}, compared with {to}")
 }
 
 /// Names the two figures of a ratio, with `unit` after the first and `other` after the second. It names their trials unless these are those of the tables.
@@ -256,7 +265,7 @@ fn figures(difference: Difference, unit: &str, other: &str) -> String {
     let ([of, to], ms) = cells::both_figures(difference);
     let trials = match (difference.has_own_figures, difference.is_typical) {
         (false, _) => String::new(),
-        (true, true) => " as geometric means".to_owned(),
+        (true, true) => " (geometric means)".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
     };
     format!("{of}{unit} vs {to}{ms}{other}{trials}")

@@ -215,7 +215,10 @@ fn quotation_marks_that_are_not_doubled_are_refused() {
         wrong[0].starts_with("2: stray quote inside a field"),
         "{wrong:?}"
     );
-    assert!(wrong[1].starts_with("4: stray quote"), "{wrong:?}");
+    assert!(
+        wrong[1].starts_with("4: a quote is not closed"),
+        "{wrong:?}"
+    );
 
     for (bad, message) in [
         ("a\"b\",1,1,", "inside a field"),

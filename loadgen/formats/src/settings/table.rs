@@ -332,7 +332,7 @@ impl Setting {
                 ..place_row("round_trips", "sites", Kind::Sites(Form::RoundTrips))
             },
             Setting::Placement => Definition {
-                help: "Site of each replica, as virginia-ohio-tokyo [default: the sites in order].\n\n\
+                help: "Site of each replica, as virginia-ohio-tokyo [default: round-robin].\n\n\
                        Join names that have hyphens with +, as us-east-1+eu-west-1+sa-east-1.",
                 about: "The site of each replica",
                 ..place_row("placement", "placement", Kind::Sites(Form::Placement))

@@ -325,7 +325,7 @@ impl Explanation {
         }
         let most = *clients as f64 / pause.as_secs_f64();
         self.line(format_args!(
-            "  Think time limits throughput to {} ops/s, or {} operations in total.",
+            "  Think time keeps throughput below {} ops/s, or {} operations in total.",
             number(most),
             number((most * duration.as_secs_f64()).round())
         ));

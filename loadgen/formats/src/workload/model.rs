@@ -151,7 +151,7 @@ impl Workload {
         let unpolled = self.unpolled();
         (!unpolled.is_zero() && duration <= unpolled).then(|| {
             format!(
-                "workload {} needs a --duration of more than {}: messages sent after the last polls are never delivered",
+                "workload {} needs a --duration of more than {}: delivery cannot be measured for sends after the last polls",
                 self.name,
                 super::units::duration_text(unpolled)
             )

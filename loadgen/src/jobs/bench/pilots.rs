@@ -147,7 +147,7 @@ pub(super) async fn fit(
     let has_changed = apply(plan, found)?;
     match (workplace.quiet, has_changed, plan.is_own_exam) {
         (false, true, _) => say!(
-            "The pilot runs show that longer runs are needed. New plan for {}",
+            "The pilot runs call for longer runs or more warm-up. New plan for {}",
             plan.outline()?
         ),
         (false, false, true) => say!("Plan for {}", plan.outline()?),

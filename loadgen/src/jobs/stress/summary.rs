@@ -79,7 +79,7 @@ pub(super) fn text(
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     if verdict.replicas > 1 {
         let text = match elections {
-            0 => "none seen, so failover was not tested".to_owned(),
+            0 => "none seen, so this run says nothing about failover".to_owned(),
             some => format!("{some} seen"),
         };
         lines.push(field("Elections", &text));

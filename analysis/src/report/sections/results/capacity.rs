@@ -16,7 +16,7 @@ use crate::report::wording::cells::{heading, warning};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalised;
 
-const CAPTION: &str = "Each rate is the median over searches.";
+const CAPTION: &str = "The highest rate that meets the SLO, as the median over searches.";
 
 const COLUMNS: [Column; 4] = [
     Column::text("configuration", "configuration"),

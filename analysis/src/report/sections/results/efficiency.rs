@@ -12,7 +12,7 @@ use crate::report::wording::context::Context;
 use crate::stats;
 
 const CAPTION: &str = "\
-*Per CPU-second*: successful operations per second of CPU time, summed over all replicas. *Leader CPU*: the leader's CPU time per \
+*Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
 operation. *Log per message*: growth of one replica's log. Cores, log growth and messages per fdatasync are means over trials.";
 
 const COLUMNS: [Column; 9] = [

@@ -18,8 +18,8 @@ use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
 Time from killing the idle leader until another replica reports that it is leader, over all trials without a failed audit. An \
-election still undecided at the *limit* has *no winner*, and ranks as slowest (>limit). *Terms*: mean terms per election, if all \
-had a winner; 1 means no split vote. *First write*: median time to the first acknowledged send. *Polling error*: p99 of the \
+election that exceeds the time *limit* counts under *no winner*, and ranks as the slowest (>limit). *Terms*: mean terms per election, if all \
+had a winner; 1 means no split vote. *First write*: median time to the first acknowledged send. *Polling error*: 99th percentile of the \
 upper bound on the delay in detecting the new leader.";
 
 /// Follows the caption if a configuration has several trials.
@@ -296,7 +296,7 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
     });
     let bound = text_if(failover::unended(loaded) > 0, "over ");
     Some(format!(
-        "The outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
+        "The write outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
          fresh, loaded cluster of {}{own_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
          and end when a new leader is elected.{terms}",
         cluster(loaded),

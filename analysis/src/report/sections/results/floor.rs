@@ -21,8 +21,8 @@ use crate::report::wording::facets::Facets;
 use crate::report::wording::{english, phrases, trials};
 
 const CAPTION: &str = "\
-*Lower bound*: a round trip to the nearest followers that complete a majority, plus their fsync. Disk latency was measured before \
-the first run, as an overwrite with fdatasync, like the log's. With several clients, sends also queue behind each other.";
+*Lower bound*: a round trip to the nearest majority, plus an fsync. Disk latency was measured before \
+the first run, with the log's write pattern (overwrite, then fdatasync). With several clients, sends also queue behind each other.";
 
 const ON_HOSTS: &str =
     " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";

@@ -30,7 +30,7 @@ Percentiles pooled over trials, with 95 % CIs from the per-trial percentiles. Wi
 histogram, each value is the median over trials.";
 
 const OPEN_CAPTION: &str = "\
-Operations arrive at a fixed rate, regardless of responses. Response time includes the wait \
+Operations arrive at a given rate, regardless of responses. Response time includes the wait \
 for a connection, and service time does not. Percentiles are pooled over trials.";
 
 /// Begins the note on a late load generator.
@@ -309,7 +309,7 @@ fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
     let [p50, p99] = at(group)?;
     let baseline = baseline_of(group, &context.groups).and_then(at);
     let baseline = baseline.map_or(String::new(), |[p50, p99]| {
-        format!(" Without consensus and log, they are {p50} and {p99}.")
+        format!(" Without consensus or a log, they are {p50} and {p99}.")
     });
     let valid = group.valid_runs.len();
     let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {

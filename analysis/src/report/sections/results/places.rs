@@ -164,13 +164,17 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
             .max_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms))?;
         let found = difference(worst.group, base.group, SEND, Metric::P50)?;
         let answer = |row: &Row<'_, '_>| format!("if it needs {} ms", sig3(to_ms(row.slowest)));
+        let effect = match phrases::insignificant_change(found) {
+            Some(change) => format!("shows {change}"),
+            None => format!("is {}", phrases::latency(found)),
+        };
         Some(format!(
-            "With a distant or slow minority, median send latency in the worst case is {}{}. It is {} ms if the slowest replica needs {} ms to store an entry, and {}.",
-            phrases::latency(found),
-            phrases::limits(&[found]),
+            "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. With the worst distant or \
+             slow minority tested, the median {effect}{}.",
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
-            medians(others, answer)
+            medians(others, answer),
+            phrases::limits(&[found])
         ))
     };
     sets.into_iter().filter_map(sentence).collect()

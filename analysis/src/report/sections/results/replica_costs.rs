@@ -80,7 +80,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         );
         for same in own_values.chunk_by(|one, other| one.0 == other.0) {
             let values = listed(same.iter().map(|(_, values)| values), "and");
-            note += &format!(" For {name}, they use {}: {values}.", same[0].0);
+            note += &format!(" The changes for {name} use {}: {values}.", same[0].0);
         }
     }
     note += &text_if(is_apart, format!(" Some changes are {ACROSS_DIRECTORIES}."));

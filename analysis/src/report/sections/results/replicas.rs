@@ -52,7 +52,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .collect();
     let caption = format!(
         "Ratios between clusters that differ only in the number of replicas, with 95 % CIs from {}. \
-         Open loops have a fixed rate, so only their latency is compared.",
+         Open loops have a given rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
     let mut table = context.table(
@@ -344,7 +344,8 @@ impl LowerBound {
             return None;
         };
         Some(format!(
-            "{UNDERSTATED}: the leader's CPU time without limits suggests {percent} % with {replicas} replicas."
+            "The leader's CPU time per operation without limits suggests a drop of {percent} % with {replicas} replicas, more than \
+             was measured under CPU limits."
         ))
     }
 }

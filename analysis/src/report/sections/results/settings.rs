@@ -85,7 +85,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let columns = [&columns[..], &RATIO_COLUMNS].concat();
     let caption = format!(
         "Ratios of the results with and without the change, with 95 % CIs from {}. Open \
-         loops have a fixed rate, so only their latency is compared.",
+         loops have a given rate, so only their latency is compared.",
         kind_of_trials(&groups)
     );
     let mut table = context.table(TableId::Settings, &caption, &groups, &columns);

@@ -18,8 +18,8 @@ use crate::report::wording::phrases::{
 const MAX_WORKLOADS: usize = 2;
 
 const CAPTION: &str = "\
-Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to `null`, the same server \
-without consensus, under the same load. Open loops have a fixed rate, and so no ceiling.";
+Successful operations per second, pooled over trials. *Of ceiling*: throughput relative to the same server \
+without consensus, under the same load. Open loops have a given rate, and so no ceiling.";
 
 const COLUMNS: [Column; 11] = [
     Column::text("workload", "workload"),
@@ -111,7 +111,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     Some(match transports::on_socket(context, first).and_then(rate) {
         None => ended_with_load(context, &text, first, &[]),
         Some(rate) => format!(
-            "{} Over WebSocket, throughput is {rate} ({}).",
+            "{} Over WebSocket, the same number of clients reaches {rate}{PER_SECOND} ({}).",
             ended_with_load(context, &format!("over HTTP, {text}"), first, &[]),
             name(0)
         ),

@@ -14,7 +14,7 @@ use crate::report::wording::phrases::{self, is_socket, main_op, over_transport};
 
 const CAPTION: &str = "\
 Each HTTP client has its own connection; up to 1,024 WebSocket clients share one. *Ceiling*: the throughput of the same \
-server without consensus or log, with the same clients and transport.";
+server without consensus or a log, with the same clients and transport.";
 
 const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),

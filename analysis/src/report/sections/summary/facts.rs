@@ -60,7 +60,7 @@ impl Fact {
     }
 }
 
-const CEILING: &str = "throughput of the same HTTP server without consensus and log";
+const CEILING: &str = "throughput of the same HTTP server without consensus or a log";
 
 const SEEN: &str =
     "time from a send until a room member receives it; other latencies are per request";
@@ -76,7 +76,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
-        .map(|it| format!("reused within a trial, after a warm-up of {it} s; runs with faults or elections used fresh clusters"));
+        .map(|it| format!("reused within a trial, after a warm-up of {it} s; runs with faults or elections used fresh, cold clusters"));
     let all = [
         (Label::Load, load(context, &groups, &columns)),
         (Label::Syncs, syncs(&groups)),
@@ -246,6 +246,6 @@ fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
         (late, all) => format!("in {late} of {all} rows, "),
     };
     Some(format!(
-        "{rows}over a quarter of it may be the generator's own delay"
+        "{rows}over a quarter of p99 may be load generator delay"
     ))
 }

@@ -114,7 +114,7 @@ pub(super) enum FieldError {
     #[error("{size} is out of range: give {min} to {max} {what}, or leave it empty")]
     SizeOutOfRange {
         size: u64,
-        /// What the size measures, in the words of the error message, such as "a send has bytes".
+        /// What the size measures, in the words of the error message, such as "bytes per send".
         what: &'static str,
         min: u32,
         max: u32,

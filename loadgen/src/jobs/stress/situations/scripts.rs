@@ -542,7 +542,7 @@ async fn snapshot_late_entries(h: &mut Harness) -> Played {
     late_request(h, Late::CoveredEntries).await?;
     for _ in 0..3 {
         match entries_across_snapshot(h).await {
-            Err(Miss::Chance(why)) => h.note(format!("skip this part, because {why}")),
+            Err(Miss::Chance(why)) => h.note(format!("abandon this part, because {why}")),
             played => return played,
         }
     }

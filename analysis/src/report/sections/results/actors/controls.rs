@@ -170,7 +170,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let found = self.difference(measure);
         let doubt = found.map(doubt).unwrap_or_default();
         let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_significant());
-        let basis = typical.map(phrases::basis).unwrap_or_default();
+        let basis = typical.map(phrases::basis_clause).unwrap_or_default();
         let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
@@ -229,6 +229,7 @@ impl<'c, 'a> Control<'c, 'a> {
             RunMetric::Throughput => ["raises", "lowers"],
             _ => ["lowers", "raises"],
         };
+        let found = self.difference(measure).map(|it| it.change());
         let (outcome, judgement) = match outcome(measure) {
             Some(stats::Verdict::Faster) => (
                 "hypothesis is supported",
@@ -237,6 +238,10 @@ impl<'c, 'a> Control<'c, 'a> {
             Some(stats::Verdict::Slower) => (
                 "hypothesis is contradicted",
                 format!("{name} {worse} {metric}"),
+            ),
+            _ if matches!(found, Some(Change::Small(_) | Change::Negligible(_))) => (
+                "hypothesis is not supported",
+                format!("{name} has no significant effect on {metric}"),
             ),
             _ => (
                 "result is inconclusive",

@@ -151,8 +151,8 @@ fn extent(stress: &[Stress]) -> String {
     let acknowledged = total(stress, |it| it.check.acknowledged);
     let plural = if replicas == "1" { "" } else { "s" };
     format!(
-        "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} of {} \
-         that had an effect.",
+        "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} \
+         with an observed effect ({}).",
         runs(stress.len()),
         all_digits(seconds.round()),
         count(sum(stress.iter().map(Stress::operations))),

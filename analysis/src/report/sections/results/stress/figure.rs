@@ -34,7 +34,7 @@ const LETTERS: [(FaultKind, char); 6] = [
 /// How to read the rows of a replica.
 const ROWS: &str = " Role and term are sampled once a second, with a gap where the replica did not respond. A partition cuts a replica off from \
     some or all others. The third row shows its lag behind the most advanced replica, in entries (log scale, right axis). Dark \
-    bars count those that its log lacks, and light bars all that it has not applied. Both leave out entries that no replica has \
+    bars count entries missing from its log, and light bars all unapplied entries. Both leave out entries that no replica has \
     applied yet.";
 
 const OTHER_FAULTS: &str = " The other faults have a row each, below the replicas.";

@@ -30,8 +30,8 @@ Operations by consistency level, over all stress runs. *Failed* operations had n
 have had one.";
 
 const STALENESS_CAPTION: &str = "\
-Measured at the start of each local read of a room: *messages* of the room and log *entries* that were \
-acknowledged before and that the replica had not applied, and the *ms* since the first of these messages was \
+Measured at the start of each local read of a room. *Messages* (of that room) and log *entries*: the number \
+acknowledged but not yet applied by the replica. *ms*: the time since the oldest such message was \
 acknowledged. Reads that missed nothing count as 0. Percentiles are exact (nearest rank).";
 
 fn verdicts<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a StressVerdict> {
