@@ -22,7 +22,7 @@ use crate::{output, runtime};
 const EXAMPLES: &str = "\
 Examples:
   Record a history, and check it again:
-    telegraft stress --duration 10s --out results/faults
+    telegraft stress --duration 30s --out results/faults
     telegraft check results/faults
 
   Draw each violation as an SVG file:

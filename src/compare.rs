@@ -118,7 +118,7 @@ fn compare(args: &Args) -> Result<Comparison, Failure> {
         (None, false, [a, b]) => compare::sides(a, b, noise),
         (None, false, [] | [_]) => {
             return Err(Failure::usage(
-                "one directory is given: add a second one to compare it with, or compare within it \
+                "only one directory was given: add a second one to compare it with, or compare within it \
                  with --by or --halves",
             ));
         }

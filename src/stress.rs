@@ -46,7 +46,7 @@ Examples:
     telegraft stress --seed 7 --explain
 
   Check the recorded history of a run again:
-    telegraft stress --duration 10s --out results/faults
+    telegraft stress --duration 30s --out results/faults
     telegraft check results/faults
 
 Ctrl-C ends the load early, and what was recorded is checked. A second Ctrl-C

@@ -147,7 +147,7 @@ fn invalid_comparisons_end_with_a_reason() {
     let too_many = [well; 53].to_vec();
     for (arguments, code, reason) in [
         (vec![], 2, "DIR"),
-        (vec![well], 2, "one directory is given"),
+        (vec![well], 2, "only one directory was given"),
         (too_many, 2, "53 directories are given"),
         (vec![well, "--by", "colour"], 2, "colour"),
         (vec![well, "--by", "mailbox", "--halves"], 2, "--halves"),

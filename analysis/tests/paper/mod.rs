@@ -255,7 +255,7 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     for condition in [
         "After a leader crash",
         "faults of the stress test",
-        "slowest case",
+        "slowest network or disk",
     ] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }
@@ -271,8 +271,8 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         ("consistency-answer", "The fault types were kill, "),
         ("method", "follows a warm-up of "),
-        ("replicas-answer", "In the workload write-heavy"),
-        ("replicas-answer", "In the workload read-heavy"),
+        ("replicas-answer", "In the write-heavy workload"),
+        ("replicas-answer", "In the read-heavy workload"),
         ("replicas-table", "read-heavy &"),
         (
             "elections-answer",

@@ -318,7 +318,7 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
             " Network and disk alone do not explain the latency."
         };
         reasons.push(Some(format!(
-            "In the slowest case, RTT and fsync set a lower bound of {floor} ms, and the measured median is {p50} ms."
+            "With the slowest network or disk, RTT and fsync set a lower bound of {floor} ms, and the measured median is {p50} ms."
         )));
     } else {
         reasons.push(floor::answer(context));

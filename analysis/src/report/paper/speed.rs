@@ -133,7 +133,7 @@ pub(super) fn change(
     name: impl Fn(&Group<'_>) -> String,
 ) -> Option<String> {
     Some(format!(
-        "In the workload {} {shared}, throughput goes from {} ops/s with {} to {} with {}, \
+        "In the {} workload {shared}, throughput goes from {} ops/s with {} to {} with {}, \
          and median latency from {} to {}.",
         few.config().workload,
         rate(few)?,

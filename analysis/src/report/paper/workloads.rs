@@ -14,7 +14,7 @@ use crate::report::wording::phrases::{self, plural, share_of, share_of_sends};
 
 const CAPTION: &str = "\
 The load is a number of clients (closed loop) or an arrival rate (open loop). A *send* posts a message, a *read* fetches the \
-messages of a room, and an *inbox read* those of all rooms of a user. Reads are linearizable unless stated otherwise. “About” \
+messages of a room, and an *inbox read* fetches messages from all of a user's rooms. Reads are linearizable unless stated otherwise. “About” \
 marks a median size. The mix of a stress run counts only successful operations.";
 
 /// A load with a smaller share of sends has many more reads than writes.

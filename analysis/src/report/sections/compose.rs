@@ -81,13 +81,14 @@ const METHOD: [&str; 3] = [
     "A *trial* is one run of a configuration. Throughput and percentiles are pooled over all valid trials, including slow ones. \
      In percentiles, unsuccessful operations rank as the slowest (`>timeout`). Each 95 % confidence interval (CI) is a Student's t interval on the \
      logarithms of the per-trial values, and needs at least 3 trials. The CI of a percentile widens when slow trials shift the \
-     pooled value. A run without faults or planned overload has *stalled* if an operation took at least 100 ms, and at least 20 times the \
+     pooled value. A run without faults or planned overload counts as *stalled* if an operation took at least 100 ms, and at least 20 times the \
      median latency of the best trial. Measured rates and times are rounded to 3 significant digits.",
     "Comparisons pair trials that ran close together in time, to control for drift in the machine's performance. Unpaired trials are dropped; without \
      any pairs, Welch's interval is used. Because one stall can dominate a pooled percentile, percentiles are compared by their \
      geometric mean over trials. If the compared values differ from the pooled values in the tables, the text states them. \
-     A difference is *significant* if the 95 % CI of the ratio excludes 1 and is not entirely within 2 % of 1 (*negligible*). So 1 in 20 \
-     comparisons of identical configurations is a false positive. A result is *inconclusive* if its CI includes 1 and extends \
+     A difference is *significant* if the 95 % CI of the ratio excludes 1, so 1 in 20 comparisons of identical configurations \
+     is a false positive. If the whole CI is within 2 % of 1, the difference counts as *negligible* instead. \
+     A result is *inconclusive* if its CI includes 1 and extends \
      more than 10 % from it.",
 ];
 

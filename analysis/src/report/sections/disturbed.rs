@@ -145,12 +145,12 @@ impl Disturbance<'_, '_> {
                     Audience::User => "--warmup and --duration",
                     Audience::Examiner => "the warm-up and the duration",
                 };
-                let (runs, their, which) = match total {
+                let (runs, determiner, which) = match total {
                     1 => (capitalised(&runs), "its", "it"),
-                    _ => (format!("At least {runs}"), "their", "one"),
+                    _ => (format!("At least {runs}"), "the", "one"),
                 };
                 format!(
-                    "{runs} did not reach a steady state, so {their} results depend on {times}. In {which}, {}{}.{distorts}",
+                    "{runs} did not reach a steady state, so {determiner} results depend on {times}. In {which}, {}{}.{distorts}",
                     first.config().steady,
                     audience.reference(&first.name)
                 )

@@ -146,7 +146,7 @@ fn elections(runs: &[Run], audience: Audience) -> Option<String> {
     let advice = audience.advice(match worst.config().cpus() {
         Some(_) => "Raise --cpus or lower --clients.",
         None => {
-            "The leader stalled or crashed, or the election timeout is too short for this load."
+            "The leader stalled, crashed or transferred leadership, or the election timeout is too short for this load."
         }
     });
     Some(format!(

@@ -86,8 +86,8 @@ fn seconds(run: &Run) -> f64 {
     (run.config().duration_s * 1e3).round() / 1e3
 }
 
-/// Returns the sentence that ends a caption: ` From 20 trials of 0.35 s.`
+/// Returns the sentence that ends a caption: ` Based on 20 trials of 0.35 s.`
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     let extent = extent_by_workload(groups);
-    Text::plain(extent.map_or(String::new(), |it| format!(" From {it}.")))
+    Text::plain(extent.map_or(String::new(), |it| format!(" Based on {it}.")))
 }

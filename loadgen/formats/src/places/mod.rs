@@ -70,7 +70,7 @@ pub enum PlaceError {
     #[error("leader_site is {0}, and no replica is there: the placement is {1}")]
     LeaderAlone(&'static str, String),
     /// The slow replica is not in the cluster.
-    #[error("slow_replica is {0}, and the cluster has no such replica: the last one is {1}")]
+    #[error("slow_replica is {0}, but the cluster has no such replica: the last one is {1}")]
     NoSuchReplica(usize, usize),
     /// Two sites in use have no round trip.
     #[error("the RTT between {0} and {1} is missing")]

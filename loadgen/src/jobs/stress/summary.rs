@@ -195,7 +195,7 @@ fn history(
         let unknown = match (kind, unknown) {
             (Kind::Send, unknown) if unknown > 0 => {
                 let there = check.unknown_appeared;
-                format!(", {unknown} unknown ({there} of them happened)")
+                format!(", {unknown} unknown ({there} of them took effect)")
             }
             _ => String::new(),
         };

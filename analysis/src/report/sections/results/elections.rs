@@ -17,10 +17,10 @@ use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::{self, pluralize, replicas};
 
 const CAPTION: &str = "\
-Time from killing the idle leader until another replica reports that it is leader, over all trials without a failed audit. An \
-election that exceeds the time *limit* counts under *no winner*, and ranks as the slowest (>limit). *Terms*: mean terms per election, if all \
-had a winner; 1 means no split vote. *First write*: median time to the first acknowledged send. *Polling error*: 99th percentile of the \
-upper bound on the delay in detecting the new leader.";
+Time from killing the idle leader until another replica reports that it is leader. Trials that failed the audit are excluded. An \
+election that exceeds the time *limit* counts as *no winner*, and ranks as the slowest (>limit). *Terms*: mean terms per election, if all \
+had a winner; 1 means no split vote. *First write*: median time to the first acknowledged send. *Polling error*: how late \
+polling may have detected the new leader (99th percentile).";
 
 /// Follows the caption if a configuration has several trials.
 const TRIALS: &str = " *Min–max*: range of the per-trial means; each trial has its own cluster.";

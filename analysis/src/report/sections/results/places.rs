@@ -24,7 +24,7 @@ use crate::report::wording::phrases;
 const CAPTION: &str = "\
 The *lower bound* counts only network and disk time, including the hops from the client to its replica and on to the leader. \
 A send then waits for fsync on the fastest majority, and a linearizable read for a round trip to the nearest majority. \
-A lease saves that round trip only at the leader. A local read waits for no other replica. *Slowest replica*: computed time \
+A lease read skips that round trip only if the client connects to the leader. A local read waits for no other replica. *Slowest replica*: computed time \
 until all replicas have stored a send.";
 
 /// One operation of a configuration with places.
@@ -169,8 +169,8 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
             None => format!("is {}", phrases::latency(found)),
         };
         Some(format!(
-            "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. With the worst distant or \
-             slow minority tested, the median {effect}{}.",
+            "Median send latency is {} ms if the slowest replica needs {} ms to store an entry, and {}. In the worst case tested, \
+             with a minority of replicas distant or slow, the median {effect}{}.",
             sig3(base.p50_ms),
             sig3(to_ms(base.slowest)),
             medians(others, answer),

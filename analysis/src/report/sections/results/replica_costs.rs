@@ -19,7 +19,7 @@ use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
 
 const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
-const NOTE: &str = "Changes are relative to the smallest cluster, with 95 % CIs.";
+const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 % CIs.";
 
 /// Has a row for each workload and for the shares of a processor, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
@@ -80,7 +80,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         );
         for same in own_values.chunk_by(|one, other| one.0 == other.0) {
             let values = listed(same.iter().map(|(_, values)| values), "and");
-            note += &format!(" The changes for {name} use {}: {values}.", same[0].0);
+            note += &format!(
+                " The changes for {name} use {} instead of the pooled values: {values}.",
+                same[0].0
+            );
         }
     }
     note += &text_if(is_apart, format!(" Some changes are {ACROSS_DIRECTORIES}."));

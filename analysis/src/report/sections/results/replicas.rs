@@ -344,8 +344,8 @@ impl LowerBound {
             return None;
         };
         Some(format!(
-            "The leader's CPU time per operation without limits suggests a drop of {percent} % with {replicas} replicas, more than \
-             was measured under CPU limits."
+            "In the runs without CPU limits, the leader's CPU time per operation suggests a throughput drop of {percent} % with \
+             {replicas} replicas, more than was measured under CPU limits."
         ))
     }
 }

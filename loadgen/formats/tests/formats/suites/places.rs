@@ -77,7 +77,7 @@ fn wrong_places_are_refused_with_their_line() {
         (
             "\"slow\"",
             "\"slow\"\nslow_replica = 4",
-            ":10: slow_replica is 4, and the cluster has no such replica",
+            ":10: slow_replica is 4, but the cluster has no such replica",
         ),
         (
             "\"slow\"",

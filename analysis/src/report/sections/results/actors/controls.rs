@@ -303,7 +303,7 @@ impl<'c, 'a> Control<'c, 'a> {
                 if is_open && [self.with, self.without].map(elections) == [0, 0] =>
             {
                 format!(
-                    "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether priorities prevent one.",
+                    "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
                     shown(self.without, HEARTBEAT)?
                 )
             }

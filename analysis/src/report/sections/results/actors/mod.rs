@@ -32,7 +32,7 @@ const VARIED: [Setting; 5] = [
 const CAPTION: &str = "\
 Closed loop without think time; each replica serves requests on at least 4 threads. The default priority mailbox (`lanes`) puts peer \
 and log messages before client requests; `fifo` is a single queue. *Batch*: messages that the leader's actor dequeues at once. \
-*Heartbeat*: time from sending a heartbeat until the first response is processed (p99 of a trial's worst second). Batch, rejections, \
+*Heartbeat*: time from sending a heartbeat until the first response is processed (a trial's highest per-second p99). Batch, rejections, \
 heartbeat and the leader's fsyncs are means over trials.";
 
 /// Explains the columns that the table in a paper leaves out.

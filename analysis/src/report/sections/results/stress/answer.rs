@@ -181,7 +181,7 @@ fn answer(stress: &[Stress]) -> Text {
         let rest: Vec<String> = rest.map(|(n, answer)| format!("{n} {answer}")).collect();
         match rest.as_slice() {
             [] => String::new(),
-            rest => format!(" Of the others, {}.", listed(rest, "and")),
+            rest => format!(" Other runs: {}.", listed(rest, "and")),
         }
     };
     let consistent = many(StressAnswer::Consistent);
@@ -344,13 +344,13 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
     ];
     let (p50, p99) = (duration_text(ms.p50), duration_text(ms.p99));
     let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
-        Some((share, _)) if messages.p99 == 0 => format!("at least {share} missed no message"),
-        Some((share, _)) => format!("at least {share} missed no message (p99 staleness {p99})"),
+        Some((share, _)) if messages.p99 == 0 => format!("at least {share} were up to date"),
+        Some((share, _)) => format!("at least {share} were up to date (p99 staleness {p99})"),
         None => format!("the p50 staleness was {p50} and the p99 {p99}"),
     };
     Some(Text::plain(format!(
-        "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. A read \
-         missed up to {} of its room.{several}",
+        "A local read returns one replica's state, which may be stale. Of {} such reads, {behind}. Reads \
+         were stale by up to {} in one room.{several}",
         count(reads),
         pluralize(messages.max as usize, "message"),
     )))

@@ -34,8 +34,8 @@ const LETTERS: [(FaultKind, char); 6] = [
 /// How to read the rows of a replica.
 const ROWS: &str = " Role and term are sampled once a second, with a gap where the replica did not respond. A partition cuts a replica off from \
     some or all others. The third row shows its lag behind the most advanced replica, in entries (log scale, right axis). Dark \
-    bars count entries missing from its log, and light bars all unapplied entries. Both leave out entries that no replica has \
-    applied yet.";
+    bars count entries missing from its log, and light bars all unapplied entries. Only entries that some replica has already \
+    applied are counted.";
 
 const OTHER_FAULTS: &str = " The other faults have a row each, below the replicas.";
 

@@ -30,9 +30,9 @@ Operations by consistency level, over all stress runs. *Failed* operations had n
 have had one.";
 
 const STALENESS_CAPTION: &str = "\
-Measured at the start of each local read of a room. *Messages* (of that room) and log *entries*: the number \
-acknowledged but not yet applied by the replica. *ms*: the time since the oldest such message was \
-acknowledged. Reads that missed nothing count as 0. Percentiles are exact (nearest rank).";
+Measured at the start of each local read of a room. Staleness in *messages* (of that room) or log *entries* is the number \
+acknowledged but not yet applied by the replica. Staleness in *ms* is the time since the oldest such message was \
+acknowledged. Up-to-date reads count as 0. Percentiles are exact (nearest rank).";
 
 fn verdicts<'a>(context: &Context<'a>) -> impl Iterator<Item = &'a StressVerdict> {
     answer::verdicts(&context.data.stress)
