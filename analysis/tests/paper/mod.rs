@@ -284,14 +284,14 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
         ),
         (
             "elections-answer",
-            "split votes: on average, an election takes 1.95 terms",
+            "split votes: on average, an election takes 1.75 terms",
         ),
     ] {
         assert!(plain(name).contains(reason), "{reason} in {}", plain(name));
     }
-    // In this run, only the intervals of the first two steps include 1.
+    // In this run, only the intervals of the last two steps include 1.
     let steps = plain("replicas-answer");
-    for (from, is_named) in [(1, true), (3, true), (5, false)] {
+    for (from, is_named) in [(1, false), (3, false), (5, true), (7, true)] {
         let step = format!("from {from} to ");
         assert_eq!(steps.contains(&step), is_named, "{steps}");
     }

@@ -32,6 +32,18 @@ fn in_turns(root: &Path, old_and_new: &[Variant; 2]) -> PathBuf {
 }
 
 #[test]
+fn rows_keep_their_released_names() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = versions(dir.path());
+    telegraft_analysis::report::write(&path).unwrap();
+    let table = fs::read_to_string(path.join("tables/versions.csv")).unwrap();
+    assert!(
+        table.contains("write-heavy (three replicas, 64 clients)"),
+        "{table}"
+    );
+}
+
+#[test]
 fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
     let dir = tempfile::tempdir().unwrap();
     let paths = [
