@@ -8,6 +8,7 @@
 //! | `measurement.rs` | a cell: one metric of one configuration |
 //! | `differences.rs` | the settings in which two configurations differ |
 //! | `metric.rs`, `pairing.rs` | what is compared, and whether two configurations differ in it |
+//! | `leading.rs` | the metric that each kind of experiment is about |
 //! | `search.rs` | the highest rate that `find-max` found for a configuration |
 //! | `findings.rs` | the peaks, and the effects of the settings |
 //! | `stalls.rs` | the trials in which an operation waited very long |
@@ -19,6 +20,7 @@ pub(crate) mod findings;
 pub(crate) mod group;
 pub(crate) mod id;
 pub(crate) mod key;
+mod leading;
 pub(crate) mod limit;
 pub(crate) mod measurement;
 pub(crate) mod metric;

@@ -95,6 +95,8 @@ pub(crate) struct Figure {
     /// The picture for papers.
     pub(crate) pdf: Vec<u8>,
     pub(crate) drawing: Drawing,
+    /// The command that draws the same values, if there is one. Only pages print it.
+    pub(crate) command: String,
 }
 
 /// A picture from a result directory. Its content is not trusted.
@@ -120,6 +122,7 @@ impl Figure {
             svg: plot.svg,
             pdf: plot.pdf,
             drawing: plot.drawing,
+            command: String::new(),
         }
     }
 

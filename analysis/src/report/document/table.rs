@@ -30,6 +30,8 @@ pub(crate) struct Table {
     pub(crate) usual_rows: Vec<usize>,
     /// The indexes of the rows whose rate was set, so that its interval says nothing about the system.
     pub(crate) set_rates: Vec<usize>,
+    /// The commands that show the same values, one on each line. Only pages print them.
+    pub(crate) command: String,
 }
 
 /// A column.
@@ -261,6 +263,7 @@ impl Table {
             caveats: Vec::new(),
             usual_rows: Vec::new(),
             set_rates: Vec::new(),
+            command: String::new(),
         }
     }
 

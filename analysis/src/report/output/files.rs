@@ -188,6 +188,7 @@ mod tests {
             notes: Text::default(),
             pdf: plot.pdf,
             drawing: plot.drawing,
+            command: String::new(),
         }]);
         Document {
             title: String::new(),

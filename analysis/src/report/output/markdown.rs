@@ -1,6 +1,7 @@
 //! Writes reports as Markdown.
 
 use super::own_files::MARKDOWN_MARK;
+use crate::lists::text_if;
 use crate::report::document::text::{escape, first_sentence, one_line};
 use crate::report::document::{Block, Document, Figure, Link, Section, Text};
 
@@ -46,7 +47,7 @@ fn write_block(block: &Block, plots: &str) -> String {
         Block::List(items) | Block::Warnings(items) => items.iter().map(item).collect(),
         Block::Links(links) => links.iter().map(link).collect(),
         Block::Facts(facts) => facts.iter().map(fact).collect(),
-        Block::Table(table) => table.brief().markdown_with_caption(),
+        Block::Table(table) => table.brief().markdown_with_caption() + &command(&table.command),
         Block::Filed(table) => format!("{}\n", table.reference().markdown()),
         Block::Figure(figure) => write_figure(figure, &figure.caption, plots),
         Block::Picture(picture) => {
@@ -70,15 +71,22 @@ fn write_block(block: &Block, plots: &str) -> String {
                 blocks.join("\n")
             )
         }
-        Block::Code { language, text } => {
-            // Use a fence that is longer than any in the text.
-            let mut fence = "```".to_owned();
-            while text.contains(&fence) {
-                fence.push('`');
-            }
-            format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
-        }
+        Block::Code { language, text } => code(language, text),
     }
+}
+
+fn code(language: &str, text: &str) -> String {
+    // Use a fence that is longer than any in the text.
+    let mut fence = "```".to_owned();
+    while text.contains(&fence) {
+        fence.push('`');
+    }
+    format!("{fence}{language}\n{}\n{fence}\n", text.trim_end())
+}
+
+/// Returns the command below a table or plot, if it has one.
+fn command(text: &str) -> String {
+    text_if(!text.is_empty(), format!("\n{}", code("sh", text)))
 }
 
 fn item(text: &Text) -> String {
@@ -112,5 +120,5 @@ fn write_figure(figure: &Figure, caption: &Text, plots: &str) -> String {
         figure.name,
         escape(&figure.title),
         caption.markdown()
-    )
+    ) + &command(&figure.command)
 }

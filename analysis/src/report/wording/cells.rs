@@ -170,7 +170,11 @@ pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
 
 /// Returns a ratio and its interval as cells. Rounding never makes the interval seem to include 1.
 pub(crate) fn ratio(found: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
-    let ratio = found.map(|it| it.ratio);
+    estimated_ratio(found.map(|found| found.ratio), digits)
+}
+
+/// Like [`ratio`], for a ratio from any source.
+pub(crate) fn estimated_ratio(ratio: Option<Estimate>, digits: fn(f64) -> Number) -> [Cell; 2] {
     let [_, interval] = with_digits(ratio, |end| digits(end).apart_from(1.0));
     let [value, _] = with_digits(ratio, digits);
     [value, interval]

@@ -15,6 +15,7 @@ pub(crate) mod cells;
 pub(crate) mod colours;
 pub(crate) mod conditions;
 pub(crate) mod context;
+pub(crate) mod effects;
 pub(crate) mod english;
 pub(crate) mod facets;
 pub(crate) mod hosts;

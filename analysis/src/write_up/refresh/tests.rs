@@ -37,6 +37,7 @@ fn document() -> Document {
         notes: Text::default(),
         pdf: Vec::new(),
         drawing: Default::default(),
+        command: String::new(),
     }]);
     let mut threats = Section::new("threats", "Threats");
     threats.list(vec![Text::plain("It is small.")]);

@@ -20,6 +20,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::files::PLOTS;
 use super::own_files::PAGE_MARK;
+use crate::lists::text_if;
 use crate::report::document::{Block, Document, Figure, Link, Picture, Section, Text};
 use escape::{attribute, escaped_line, lines, mark, marked_up};
 
@@ -259,8 +260,15 @@ fn picture(figure: &Figure) -> String {
         )
     };
     format!(
-        "<figure id=\"figure-{}\">\n{svg}\n<figcaption>{caption} {}</figcaption>\n</figure>\n",
+        "<figure id=\"figure-{}\">\n{svg}\n<figcaption>{caption} {}{}</figcaption>\n</figure>\n",
         attribute(&figure.name),
-        file_links(PLOTS, &figure.name, [("SVG", "svg"), ("PDF", "pdf")])
+        file_links(PLOTS, &figure.name, [("SVG", "svg"), ("PDF", "pdf")]),
+        command(&figure.command)
     )
+}
+
+/// Returns the command below a table or plot, if it has one.
+fn command(text: &str) -> String {
+    let html = format!("<pre class=\"command\"><code>{}</code></pre>", lines(text));
+    text_if(!text.is_empty(), html)
 }

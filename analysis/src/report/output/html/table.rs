@@ -1,7 +1,7 @@
 //! Writes tables for the HTML page.
 
 use super::escape::{attribute, escaped_line, marked_up};
-use super::file_links;
+use super::{command, file_links};
 use crate::lists::{present, text_if};
 use crate::report::document::{Cell, Column, ColumnKind, MARK, Table};
 use crate::report::output::files::TABLES;
@@ -55,10 +55,11 @@ pub(super) fn table(table: &Table) -> String {
          <table{}{noted}>\n<caption id=\"{id}-caption\"><span>{caption} {}</span></caption>\n\
          <thead>\n<tr>\n{heads}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
          <p class=\"hint\" aria-hidden=\"true\">Scroll sideways for more columns.</p>\n\
-         {notes}</div>\n",
+         {notes}{}</div>\n",
         classes(table),
         text_if(sortable(table), " class=\"sortable\""),
         files(table),
+        command(&table.command),
     )
 }
 

@@ -354,3 +354,14 @@ pub(crate) fn grid(context: &Context<'_>) -> Option<Table> {
     }
     (table.rows.len() > 1 && !keys.is_empty()).then_some(table)
 }
+
+/// Names the figure of the leading metric by the main swept setting.
+pub(crate) fn figure_name(context: &Context<'_>) -> Option<String> {
+    let varied = context.swept().next()?;
+    let stem = match context.groups[varied.curves[0][0]].leading_metric() {
+        Metric::Outage => "failover",
+        Metric::AchievedPerS => "throughput",
+        _ => "latency",
+    };
+    Some(format!("{stem}-{}", varied.setting.name()))
+}

@@ -28,6 +28,7 @@ fn figure(name: &str) -> Block {
         notes: Text::default(),
         pdf: Vec::new(),
         drawing: Default::default(),
+        command: String::new(),
     })
 }
 
@@ -308,6 +309,7 @@ pub(super) fn small() -> Document {
         notes: Text::default(),
         pdf: Vec::new(),
         drawing: Default::default(),
+        command: String::new(),
     }));
     shape.list(vec![Text::parse("one"), Text::plain("`two`")]);
     shape

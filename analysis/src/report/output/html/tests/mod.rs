@@ -159,6 +159,7 @@ fn text_from_files_is_escaped() {
         notes: Text::default(),
         pdf: Vec::new(),
         drawing: Default::default(),
+        command: String::new(),
     }));
     section.blocks.push(Block::Picture(Picture {
         file: HOSTILE.to_owned(),

@@ -1,0 +1,294 @@
+//! The effects of a sweep's settings, for Telegraft's results and for a user's table alike.
+//!
+//! Each row compares two configurations that differ in one setting, and names them. No row stands
+//! for others.
+
+use super::cells;
+use crate::groups::pairing::Change;
+use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::number::{Number, TIMES, percent_off, times};
+use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
+use crate::stats::{Estimate, LogMean, any_is_significant};
+
+/// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
+const CLEAR_TURN: f64 = 1.2;
+
+/// The most comparisons of one setting and metric in a terminal.
+const MAX_TERMINAL_ROWS: usize = 8;
+
+/// A longer finding is harder to read than its table.
+const MAX_WORDS: usize = 30;
+
+/// A reader with a calculator notices if a ratio is this far from the quotient of its rows.
+const VISIBLE_GAP: f64 = 0.02;
+
+const CAPTION: &str = "Each ratio is the metric after the change, divided by the metric before it.";
+
+const PER_TRIAL: &str =
+    "Ratios are estimated from single trials, so they can differ from the pooled results.";
+
+const BORDERLINE: &str = "Borderline: not significant once corrected for multiple comparisons.";
+
+const COLUMNS: [Column; 7] = [
+    Column::text("setting", "setting"),
+    Column::text("change", "change"),
+    Column::text("with", "with"),
+    Column::text("metric", "metric"),
+    Column::number("ratio", "ratio", ""),
+    Column::interval("ratio_95", "95 % CI", ""),
+    Column::text("verdict", "verdict"),
+];
+
+/// One metric of configurations that differ in one setting.
+#[derive(Clone, Debug)]
+pub(crate) struct Curve {
+    pub(crate) setting: String,
+    pub(crate) metric: String,
+    /// What tells this curve from the setting's other curves. May be empty.
+    pub(crate) with: String,
+    /// Whether the setting's values have an order.
+    pub(crate) is_numeric: bool,
+    /// Each value of the setting with the metric's value, in the order of the axis.
+    pub(crate) points: Vec<(String, f64)>,
+}
+
+/// The metric at one point, divided by that at an earlier one.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ratio {
+    pub(crate) mean: LogMean,
+    /// The largest relative change that does not matter.
+    pub(crate) noise: f64,
+}
+
+/// A row of the table.
+#[derive(Clone, Debug)]
+pub(crate) struct Comparison {
+    curve: Curve,
+    /// Indexes into the curve's points.
+    pub(crate) from: usize,
+    to: usize,
+    ratio: Ratio,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+enum Verdict {
+    Significant,
+    /// The CI excludes 1, but among the setting's comparisons, chance explains that.
+    Borderline,
+    Inconclusive,
+    #[strum(to_string = "within 10 %")]
+    Small,
+    Negligible,
+    Untested,
+}
+
+impl Ratio {
+    fn estimate(self) -> Estimate {
+        self.mean.estimate(1.0)
+    }
+
+    fn change(self) -> Change {
+        Change::classify(self.estimate(), self.noise)
+    }
+
+    /// The size of the change in either direction: 1 or more.
+    fn factor(self) -> f64 {
+        self.estimate().value.ln().abs().exp()
+    }
+
+    fn is_clear(self) -> bool {
+        self.factor() >= CLEAR_TURN || matches!(self.change(), Change::Significant(_))
+    }
+}
+
+impl Curve {
+    /// Compares the first name with each other one. Numbers are compared from end to end, with a
+    /// stop at a clear peak or trough. `divide` gets the indexes of an earlier and a later point.
+    pub(crate) fn comparisons(
+        &self,
+        divide: impl Fn(usize, usize) -> Option<Ratio>,
+    ) -> Vec<Comparison> {
+        let mut stops: Vec<usize> = (0..self.points.len()).collect();
+        stops.retain(|at| self.value(*at) > 0.0);
+        let [first, .., last] = stops[..] else {
+            return Vec::new();
+        };
+        if self.is_numeric {
+            stops.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
+            stops.drain(1..stops.len() - 1);
+            let is_clear = |from, to| from < to && divide(from, to).is_some_and(Ratio::is_clear);
+            stops.retain(|turn| is_clear(first, *turn) && is_clear(*turn, last));
+            stops.extend([first, last]);
+            stops.sort_unstable();
+        }
+        let comparisons = stops.windows(2).filter_map(|pair| {
+            let from = if self.is_numeric { pair[0] } else { first };
+            Some(Comparison {
+                curve: self.clone(),
+                from,
+                to: pair[1],
+                ratio: divide(from, pair[1])?,
+            })
+        });
+        comparisons.collect()
+    }
+
+    fn value(&self, at: usize) -> f64 {
+        self.points[at].1
+    }
+}
+
+impl Comparison {
+    /// Returns both values of the setting. A unit that they share follows only the second.
+    fn labels(&self) -> [&str; 2] {
+        let [from, to] = [self.from, self.to].map(|at| self.curve.points[at].0.as_str());
+        let number = to.rfind(' ').and_then(|at| from.strip_suffix(&to[at..]));
+        match number {
+            Some(number) if self.curve.is_numeric => [number, to],
+            _ => [from, to],
+        }
+    }
+
+    fn is_quotient_of_rows(&self) -> bool {
+        let quotient = self.curve.value(self.to) / self.curve.value(self.from);
+        (self.ratio.estimate().value / quotient - 1.0).abs() < VISIBLE_GAP
+    }
+}
+
+/// Judges each comparison. Those of a setting must first pass one test together.
+fn judge(all: &[Comparison]) -> Vec<(&Comparison, Verdict)> {
+    let mut judged = Vec::new();
+    for of_setting in grouped_by(all, |row| row.curve.setting.clone()) {
+        let p_values = of_setting.iter().filter_map(|row| row.ratio.mean.p());
+        let has_effect = any_is_significant(p_values.collect(), of_setting.len());
+        for row in grouped_by(of_setting, |row| row.curve.metric.clone()).concat() {
+            let verdict = match row.ratio.change() {
+                Change::Significant(_) if has_effect => Verdict::Significant,
+                Change::Significant(_) => Verdict::Borderline,
+                Change::Inconclusive(_) => Verdict::Inconclusive,
+                Change::Small(_) => Verdict::Small,
+                Change::Negligible(_) => Verdict::Negligible,
+                Change::Untested => Verdict::Untested,
+            };
+            judged.push((row, verdict));
+        }
+    }
+    judged
+}
+
+/// Returns the table for pages and files.
+pub(crate) fn table(all: &[Comparison]) -> Table {
+    tabulate(&judge(all))
+}
+
+/// Returns the table for a terminal. Of many comparisons, it has the lowest and the highest ratio.
+pub(crate) fn short_table(all: &[Comparison]) -> Table {
+    let mut shown = Vec::new();
+    let mut notes = Vec::new();
+    for mut rows in grouped_by(judge(all), |&(row, _)| {
+        (&row.curve.setting, &row.curve.metric)
+    }) {
+        let count = rows.len();
+        if count > MAX_TERMINAL_ROWS {
+            let value = |row: &Comparison| row.ratio.estimate().value;
+            rows.sort_by(|(a, _), (b, _)| value(a).total_cmp(&value(b)));
+            rows.drain(1..count - 1);
+            let Curve {
+                setting, metric, ..
+            } = &rows[0].0.curve;
+            notes.push(Text::plain(format!(
+                "For {setting}, only the lowest and the highest of {count} {metric} ratios are shown."
+            )));
+        }
+        shown.extend(rows);
+    }
+    let mut table = tabulate(&shown);
+    table.notes.extend(notes);
+    // A setting and its change are named once for all their rows.
+    for at in (1..table.rows.len()).rev() {
+        let repeated = (0..2).take_while(|&nth| table.rows[at][nth] == table.rows[at - 1][nth]);
+        let repeated = repeated.count();
+        table.rows[at][..repeated].fill(Cell::text(""));
+    }
+    table.for_readers()
+}
+
+fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
+    let mut table = Table::new(TableId::Effects, Text::plain(CAPTION), &COLUMNS);
+    for (row, verdict) in rows {
+        let curve = &row.curve;
+        let [ratio, interval] = cells::estimated_ratio(Some(row.ratio.estimate()), Number::sig3);
+        table.row(vec![
+            Cell::text(&curve.setting),
+            Cell::text(row.labels().join(" → ")),
+            Cell::text(&curve.with).only_if(!curve.with.is_empty()),
+            Cell::text(&curve.metric),
+            ratio,
+            interval,
+            Cell::text(verdict.to_string()),
+        ]);
+    }
+    if let [metric] = distinct(rows.iter().map(|(row, _)| &row.curve.metric))[..]
+        && let Some(at) = table.position("metric")
+    {
+        table.own_title = Some(interned(format!("Effects on {metric}")));
+        table.columns[at] = table.columns[at].data_only();
+    }
+    if !rows.iter().all(|(row, _)| row.is_quotient_of_rows()) {
+        table.notes.push(Text::plain(PER_TRIAL));
+    }
+    if rows
+        .iter()
+        .any(|(_, verdict)| *verdict == Verdict::Borderline)
+    {
+        table.notes.push(Text::plain(BORDERLINE));
+    }
+    table.without_empty_columns()
+}
+
+/// Words the largest of one setting's comparisons. A significant one goes before a larger one that
+/// is not. Returns `None` if the sentence would be long.
+pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
+    let mut judged = judge(all);
+    judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));
+    judged.sort_by_key(|(_, verdict)| *verdict == Verdict::Significant);
+    let (row, verdict) = judged.pop()?;
+    let Curve {
+        setting,
+        metric,
+        with,
+        ..
+    } = &row.curve;
+    let ratio = row.ratio.estimate().value;
+    let effect = match verdict {
+        Verdict::Borderline | Verdict::Inconclusive => {
+            format!("has an inconclusive effect on {metric}")
+        }
+        Verdict::Small | Verdict::Negligible => format!("leaves {metric} about the same"),
+        _ if ratio >= TIMES => format!("raises {metric} {}×", times(ratio)),
+        _ if ratio >= 1.0 => format!("raises {metric} by {} %", percent_off(ratio)),
+        _ => format!("lowers {metric} by {} %", percent_off(ratio)),
+    };
+    let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
+    let remarks = join_filled([with.clone(), untested], "; ");
+    let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
+    let [from, to] = row.labels();
+    if_short(format!(
+        "Changing {setting} from {from} to {to} {effect}{remarks}."
+    ))
+}
+
+/// Returns a finding, unless it is too long.
+pub(crate) fn if_short(finding: String) -> Option<String> {
+    (finding.split_whitespace().count() <= MAX_WORDS).then_some(finding)
+}
+
+/// Names the table that stands in place of a finding.
+pub(crate) fn pointer(table: TableId) -> String {
+    format!(
+        "See the table “{}” (tables/{}.md).",
+        table.title(),
+        <&str>::from(table)
+    )
+}
