@@ -1,46 +1,62 @@
-//! Users' papers, write-ups and scripts name parts of a report by keys. These keep working, however the text is reworded.
+//! Users' papers, write-ups and scripts name parts of a report by keys. These keep working, however
+//! the text is reworded.
 //!
-//! `data/keys/NAME.txt` has the keys of revision 8779f848 for one result directory. Nothing regenerates these files. Remove a
-//! line only if a new committed run no longer measures what it names.
+//! `data/keys/NAME.txt` has the keys of revisions 8779f848 and 8dffa384 for one result directory.
+//! Nothing regenerates these files. Remove a line only if a new committed run no longer measures
+//! what it names.
+//!
+//! | line | what must exist |
+//! |---|---|
+//! | `answer QUESTION` | an entry of `summary.answers` |
+//! | `findings SECTION`, `value KEY` | a marker of `--write-up`; the first also in JSON |
+//! | `fields POINTER KEYS` | the keys of an object in the report's JSON |
+//! | `json TABLE KEYS` | the columns of a table in JSON, in this order |
+//! | `csv TABLE KEYS` | the same in CSV, and the table's other files with its LaTeX label |
+//! | `figure NAME` | a plot as SVG and PDF |
+//! | `macros PREFIX ENDINGS` | macros in `values.tex` |
+//! | `table ROWS/COLS/METRICS KEYS` | the CSV columns of `telegraft table`, in this order |
+//! | `table-json ROWS/COLS/METRICS KEYS` | the keys of its rows in JSON |
+//! | `paper files NAMES`, `paper names NAMES` | the paper's files; its labels and macros |
+
+mod sweeps;
 
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use telegraft_analysis::report::Draft;
+use telegraft_analysis::report::query::{TableFormat, TableLayout};
+use telegraft_analysis::report::{Draft, write_paper};
 use telegraft_analysis::write_up::write_up;
 
 /// Checks a draft, whose results and files are in `directory`.
 pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
     let pinned = fs::read_to_string(crate::data(&format!("keys/{name}.txt"))).unwrap();
     let json: Value = serde_json::from_str(&draft.json().unwrap()).unwrap();
-    let file =
-        |name: &str| fs::read_to_string(directory.join("tables").join(name)).unwrap_or_default();
-    let (macros, mut markers, mut missing) = (file("values.tex"), String::new(), Vec::new());
+    let paper = tempfile::tempdir().unwrap();
+    if pinned.contains("\npaper ") {
+        write_paper(&[directory.to_owned()], paper.path()).unwrap();
+    }
+    let output = Output {
+        json,
+        directory,
+        generated: &paper.path().join("generated"),
+    };
+    let mut markers = String::new();
+    let mut missing = Vec::new();
     for line in pinned.lines() {
         let (kind, key) = line.split_once(' ').unwrap();
-        let (owner, parts) = key.split_once(' ').unwrap_or_default();
-        let mut parts = parts.split(',');
-        let exists = match kind {
-            "macros" => parts.all(|end| macros.contains(&format!("{{\\{owner}{end}}}"))),
-            "json" => parts.all(|column| json["tables"][owner]["rows"][0].get(column).is_some()),
-            "csv" => {
-                let table = file(&format!("{owner}.csv"));
-                let header = table.lines().next().unwrap_or_default();
-                parts.all(|column| header.split(',').any(|known| known == column))
-            }
-            "answer" => (json["summary"]["answers"].as_array().unwrap().iter())
-                .any(|answer| answer["question"] == key),
-            "figure" => directory.join(format!("plots/{key}.pdf")).exists(),
-            "findings" => json["findings"].get(key).is_some(),
-            "value" => {
-                writeln!(markers, "a <!-- telegraft:{line} --><!-- /telegraft -->").unwrap();
-                continue;
-            }
-            _ => panic!("unknown kind of key: {line}"),
-        };
-        missing.extend((!exists).then_some(line));
+        if kind == "value" {
+            writeln!(markers, "a <!-- telegraft:{line} --><!-- /telegraft -->").unwrap();
+        } else if !output.has(kind, key) {
+            missing.push(line);
+        } else if kind == "findings" {
+            writeln!(
+                markers,
+                "\n<!-- telegraft:{line} -->\n<!-- /telegraft -->\n"
+            )
+            .unwrap();
+        }
     }
     assert!(missing.is_empty(), "{name} lacks {missing:#?}");
     let text = directory.join("write-up.md");
@@ -48,4 +64,105 @@ pub(crate) fn check(name: &str, draft: &Draft, directory: &Path) {
     if let Err(error) = write_up(&[directory.to_owned()], directory, &text, false) {
         panic!("{name}: {error}");
     }
+}
+
+/// What today's version makes of a result directory.
+struct Output<'a> {
+    json: Value,
+    directory: &'a Path,
+    /// The generated files of the paper.
+    generated: &'a Path,
+}
+
+impl Output<'_> {
+    fn has(&self, kind: &str, key: &str) -> bool {
+        let (owner, list) = key.split_once(' ').unwrap_or((key, ""));
+        let mut names = list.split(',');
+        match (kind, owner) {
+            ("answer", _) => strings(&self.json["summary"]["answers"], "question").contains(&key),
+            ("findings", _) => self.json["findings"].get(key).is_some(),
+            ("fields", _) => {
+                names.all(|name| self.json.pointer(&format!("{owner}{name}")).is_some())
+            }
+            ("json", _) => {
+                has_in_order(strings(&self.json["tables"][owner]["columns"], "key"), list)
+            }
+            ("csv", _) => {
+                has_in_order(header(&self.table_file(owner, "csv")), list)
+                    && !self.table_file(owner, "md").is_empty()
+                    && self
+                        .table_file(owner, "tex")
+                        .contains(&format!("tab:{owner}"))
+            }
+            ("figure", _) => ["svg", "pdf"].iter().all(|format| {
+                self.directory
+                    .join(format!("plots/{key}.{format}"))
+                    .exists()
+            }),
+            ("macros", _) => {
+                let macros = self.table_file("values", "tex");
+                names.all(|end| macros.contains(&format!("{{\\{owner}{end}}}")))
+            }
+            ("table", _) => has_in_order(header(&self.query(owner, TableFormat::Csv)), list),
+            ("table-json", _) => {
+                let table: Value =
+                    serde_json::from_str(&self.query(owner, TableFormat::Json)).unwrap();
+                names.all(|name| table["rows"][0].get(name).is_some())
+            }
+            ("paper", "files") => names.all(|name| self.generated.join(name).exists()),
+            ("paper", "names") => {
+                let files = fs::read_dir(self.generated).unwrap();
+                let text: String = files
+                    .filter_map(|file| fs::read_to_string(file.unwrap().path()).ok())
+                    .collect();
+                names.all(|name| text.contains(&format!("{{{name}}}")))
+            }
+            _ => panic!("unknown kind of key: {kind} {key}"),
+        }
+    }
+
+    fn table_file(&self, name: &str, format: &str) -> String {
+        let path = self.directory.join(format!("tables/{name}.{format}"));
+        fs::read_to_string(path).unwrap_or_default()
+    }
+
+    fn query(&self, options: &str, format: TableFormat) -> String {
+        let mut lists = options
+            .split('/')
+            .map(|list| list.split_terminator(',').map(str::to_owned).collect());
+        let layout = TableLayout {
+            rows: lists.next().unwrap(),
+            cols: lists.next().unwrap(),
+            metrics: lists.next().unwrap(),
+            format,
+            ..TableLayout::default()
+        };
+        let table = crate::query::query(self.directory).table(&layout).unwrap();
+        String::from_utf8(table.bytes).unwrap()
+    }
+}
+
+/// Returns one field of each object in an array.
+fn strings<'a>(array: &'a Value, field: &str) -> Vec<&'a str> {
+    let objects = array.as_array().into_iter().flatten();
+    objects
+        .filter_map(|object| object[field].as_str())
+        .collect()
+}
+
+fn header(csv: &str) -> Vec<&str> {
+    csv.lines().next().unwrap_or_default().split(',').collect()
+}
+
+/// Whether the columns begin with the pinned ones. New columns may only precede those that the CSV
+/// writer appends to every table.
+fn has_in_order(columns: Vec<&str>, pinned: &str) -> bool {
+    let mut columns = columns.into_iter();
+    pinned.split(',').all(|key| {
+        if key == "marked" || key.ends_with("replicas") || key.ends_with("_of") {
+            columns.any(|column| column == key)
+        } else {
+            columns.next() == Some(key)
+        }
+    })
 }
