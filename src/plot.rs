@@ -41,7 +41,7 @@ pub(crate) struct Args {
     x: Option<String>,
     /// Metrics on the y axis [default: throughput].
     ///
-    /// Each metric gets a panel. Latencies share one, up to six lines.
+    /// Each metric gets a panel, up to 24. Latencies share one, up to six lines.
     #[arg(long, short, value_name = "METRIC,…", value_delimiter = ',', help_heading = LAYOUT)]
     y: Vec<String>,
     /// Settings whose values get their own lines or bars.
@@ -58,6 +58,9 @@ pub(crate) struct Args {
     /// PDF and PNG support Western European characters, and transliterate others. SVG supports all.
     #[arg(long, value_name = "TEXT", help_heading = APPEARANCE)]
     title: Option<String>,
+    /// Line below the title; '' removes it [default: operation and filters].
+    #[arg(long, value_name = "TEXT", help_heading = APPEARANCE)]
+    subtitle: Option<String>,
     /// Label of the x axis.
     #[arg(long, alias = "xlabel", value_name = "TEXT", help_heading = APPEARANCE)]
     x_label: Option<String>,
@@ -96,6 +99,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         bars: args.bars,
         log: (!args.log.is_empty()).then(|| [Log::X, Log::Y].map(is_log)),
         title: args.title.clone(),
+        subtitle: args.subtitle.clone(),
         x_label: args.x_label.clone(),
         y_labels: args.y_label.clone(),
         legend: args.legend.clone(),

@@ -80,17 +80,26 @@ pub(crate) fn same_but_replicas(one: &Group<'_>, other: &Group<'_>) -> bool {
     same_but(one, other, &[Setting::Replicas])
 }
 
-/// Whether two of `all` groups are points of one curve along a setting. A suite may give slow points a longer warm-up.
+/// Whether the ratio of two groups shows the effect of the `changed` settings alone. Within one
+/// system, a suite may give slow configurations a longer warm-up.
+pub(crate) fn are_comparable(one: &Group<'_>, other: &Group<'_>, changed: &[Setting]) -> bool {
+    let mut free: Vec<Aspect> = changed.iter().copied().map(Aspect::Of).collect();
+    if !changed.contains(&Setting::System) {
+        free.extend([Aspect::WarmUp, Aspect::Connections]);
+    }
+    same_unless(one, other, &free)
+}
+
+/// Whether two of `all` groups are points of one curve along a setting.
 pub(crate) fn share_curve(
     one: &Group<'_>,
     other: &Group<'_>,
     along: Setting,
     all: &[Group<'_>],
 ) -> bool {
-    let free = [Aspect::Of(along), Aspect::WarmUp, Aspect::Connections];
     match along {
         Setting::System => are_rivals(one, other, all),
-        _ => same_unless(one, other, &free),
+        _ => are_comparable(one, other, &[along]),
     }
 }
 
@@ -110,5 +119,5 @@ pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) 
 
 /// Whether two clusters did the same under the same conditions, on different systems.
 fn same_but_system(one: &Group<'_>, other: &Group<'_>) -> bool {
-    one.config().system != other.config().system && same_but(one, other, &[Setting::System])
+    one.config().system != other.config().system && are_comparable(one, other, &[Setting::System])
 }

@@ -94,6 +94,22 @@ impl<'a> Group<'a> {
         self.is_open() && self.runs.iter().filter(falls_behind).count() * 2 < self.runs.len()
     }
 
+    /// Whether it is an open loop that fell behind or had too many errors in at least half of its
+    /// trials, and not just because of a fault.
+    pub(crate) fn is_overloaded(&self) -> bool {
+        if !self.is_open() {
+            return false;
+        }
+        if self.has_faults() {
+            return !self.keeps_up() && self.runs.iter().any(|run| overload(run.line()).is_some());
+        }
+        let with_errors = self
+            .runs
+            .iter()
+            .filter(|run| !run.valid() && run.is_valid_but_for_errors());
+        !self.keeps_up() || with_errors.count() * 2 >= self.runs.len()
+    }
+
     /// Returns the index of the first directory that has one of its runs.
     pub(crate) fn directory(&self) -> usize {
         self.runs[0].source

@@ -3,6 +3,7 @@
 use super::group::Group;
 use super::metric::{Figure, Metric};
 use crate::input::op::Op;
+use crate::input::run::Run;
 use crate::stats::Estimate;
 
 /// One metric of one operation of a configuration, in [`Metric::unit`].
@@ -16,10 +17,34 @@ pub(crate) struct Measurement {
     pub(crate) has_few_samples: bool,
 }
 
-impl Group<'_> {
+impl<'a> Group<'a> {
+    /// Returns the group that `table` and `plot` take a metric from, if it has invalid runs too.
+    pub(crate) fn counting_for(&self, metric: Metric) -> Option<Group<'a>> {
+        let counts: fn(&Run) -> bool = match metric {
+            // Without these runs, an overload would hide its own errors.
+            Metric::OkPerS | Metric::AchievedPerS | Metric::ErrorRate => {
+                Run::is_valid_but_for_errors
+            }
+            // Elections do not depend on the load before them.
+            Metric::ElectionTime => Run::audit_fine,
+            _ => return None,
+        };
+        let mut counted = self.runs.clone();
+        counted.retain(|run| run.valid() || counts(run));
+        if counted.len() == self.valid_runs.len() {
+            return None;
+        }
+        let mut wider = Group::of(self.runs.clone());
+        wider.valid_runs = counted;
+        Some(wider)
+    }
+
     pub(crate) fn measure(&self, op: &Op, metric: Metric) -> Measurement {
-        let mut outages = self.valid_runs.iter().filter_map(|run| run.outage());
-        let is_lower_bound = metric == Metric::Outage && outages.any(|outage| outage.is_unended);
+        let is_lower_bound = self.valid_runs.iter().any(|run| match metric {
+            Metric::Outage => run.outage().is_some_and(|outage| outage.is_unended),
+            Metric::CatchUp => run.catch_up().is_some_and(|catch_up| catch_up.is_unended),
+            _ => false,
+        });
         let figure = match Figure::clone(&self.figure(op, metric)) {
             Figure::Known(mut estimate) => {
                 estimate.interval.take_if(|_| is_lower_bound);

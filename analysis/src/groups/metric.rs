@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use telegraft_formats::results::{LatencyUs, Percentile};
+use telegraft_formats::results::{ELECTION, LatencyUs, Percentile};
 
 use crate::groups::settings::CLOSED;
 use crate::input::cluster::{Rate, ReplicaTotals};
-use crate::input::op::{ALL, Op, SEND};
-use crate::input::run::{Run, missed, recorded, sum};
+use crate::input::op::{ALL, Op, SEND, seen};
+pub(crate) use crate::input::resources::Replicas;
+use crate::input::run::{P50, P999, Run, missed, recorded, sum};
 use crate::number::mean;
 use crate::stats::{Better, Estimate, Responses, Sample};
 
@@ -32,6 +33,18 @@ pub(crate) enum Metric {
     FsyncsPerOp,
     /// The longest time without a successful write after a fault, in milliseconds.
     Outage,
+    /// The median time from a kill of the leader until another replica leads, in microseconds.
+    ElectionTime,
+    /// The median time from a send until a member of the room has the message, in microseconds.
+    DeliveryLatency,
+    /// The longest time from the start of a restarted replica until it is ready, in milliseconds.
+    CatchUp,
+    /// The Raft messages that all replicas sent per operation of any kind.
+    MessagesPerOp,
+    /// The mean CPU use, in cores.
+    Cpu(Replicas),
+    /// Each replica's peak of anonymous memory, in bytes.
+    Memory(Replicas),
 }
 
 /// Latencies below twice this value, in microseconds, have a bucket for each microsecond.
@@ -150,6 +163,67 @@ impl Metric {
             Metric::CpuPerOp => per_op(config.cluster_cpu_cores * 1e6),
             Metric::FsyncsPerOp => per_op(replica_rate(run, |replica| replica.fdatasyncs)?),
             Metric::Outage => Some(TrialValue::Rate(run.outage()?.ms, 1.0)),
+            Metric::ElectionTime => percentile(run, &ELECTION.into(), P50.into()),
+            Metric::DeliveryLatency => percentile(run, &seen(), P50.into()),
+            Metric::CatchUp => Some(TrialValue::Rate(run.catch_up()?.ms, 1.0)),
+            Metric::MessagesPerOp => per_op(run.raft_messages_per_s()?),
+            Metric::Cpu(replicas) => Some(TrialValue::Rate(run.cpu_cores(replicas)?, seconds)),
+            Metric::Memory(replicas) => Some(TrialValue::Rate(run.peak_bytes(replicas)?, 1.0)),
+        }
+    }
+
+    /// The name on the command line: `p99`.
+    pub(crate) fn name(self) -> String {
+        let [name, _, _] = self.names();
+        name
+    }
+
+    /// The name in CSV and JSON, with the unit: `p99_ms`.
+    pub(crate) fn key(self) -> String {
+        let [_, key, _] = self.names();
+        key
+    }
+
+    /// The name of a column or an axis, without the unit: `p99 latency`.
+    pub(crate) fn head(self) -> String {
+        let [_, _, head] = self.names();
+        head
+    }
+
+    fn names(self) -> [String; 3] {
+        let names = match self {
+            Metric::Response(at) => return [at.name(), at.key() + "_ms", at.name() + " latency"],
+            Metric::OkPerS | Metric::AchievedPerS => ["throughput", "ops_per_s", "throughput"],
+            Metric::Mean => ["mean", "mean_ms", "mean latency"],
+            Metric::ErrorRate => ["error-rate", "errors_percent", "error rate"],
+            Metric::MessageBytesPerS => ["data-rate", "data_mb_per_s", "message data"],
+            Metric::CpuPerOp => ["cpu-per-op", "cpu_per_op_us", "CPU per op"],
+            Metric::FsyncsPerOp => ["fsyncs-per-op", "fsyncs_per_op", "fsyncs per op"],
+            Metric::Outage => ["failover", "failover_ms", "write outage"],
+            Metric::ElectionTime => ["election-time", "election_p50_ms", "p50 election time"],
+            Metric::DeliveryLatency => ["delivery-latency", "seen_p50_ms", "p50 delivery latency"],
+            Metric::CatchUp => ["catch-up", "catch_up_ms", "catch-up time"],
+            Metric::MessagesPerOp => ["messages-per-op", "messages_per_op", "Raft messages per op"],
+            Metric::Cpu(Replicas::All) => ["cpu", "cpu_cores", "cluster CPU"],
+            Metric::Cpu(_) => ["cpu", "cpu_cores", "CPU per replica"],
+            Metric::Memory(Replicas::All) => ["memory", "memory_mb", "cluster memory"],
+            Metric::Memory(_) => ["memory", "memory_mb", "memory per replica"],
+        };
+        names.map(str::to_owned)
+    }
+
+    /// Whether each kind of operation has its own value.
+    pub(crate) fn depends_on_op(self) -> bool {
+        use Metric::{AchievedPerS, ErrorRate, Mean, OkPerS, Response};
+        matches!(self, OkPerS | AchievedPerS | Response(_) | Mean | ErrorRate)
+    }
+
+    /// Returns the percentile, if the metric is read from a histogram.
+    fn percentile(self) -> Option<Percentile> {
+        match self {
+            Metric::Response(at) => Some(at),
+            Metric::ElectionTime | Metric::DeliveryLatency => Some(P50.into()),
+            _ => None,
         }
     }
 
@@ -157,19 +231,28 @@ impl Metric {
     pub(crate) fn unit(self) -> &'static str {
         match self {
             Metric::OkPerS | Metric::AchievedPerS => "ops/s",
-            Metric::Response(_) | Metric::Mean | Metric::Outage => "ms",
+            Metric::Response(_)
+            | Metric::Mean
+            | Metric::Outage
+            | Metric::ElectionTime
+            | Metric::DeliveryLatency
+            | Metric::CatchUp => "ms",
             Metric::ErrorRate => "%",
             Metric::MessageBytesPerS => "MB/s",
             Metric::CpuPerOp => "µs",
-            Metric::FsyncsPerOp => "",
+            Metric::FsyncsPerOp | Metric::MessagesPerOp => "",
+            Metric::Cpu(_) => "cores",
+            Metric::Memory(_) => "MB",
         }
     }
 
     /// Converts a recorded value to [`Metric::unit`].
     pub(crate) fn in_unit(self, recorded: f64) -> f64 {
         match self {
-            Metric::Response(_) | Metric::Mean => recorded / 1e3,
-            Metric::MessageBytesPerS => recorded / 1e6,
+            Metric::Response(_) | Metric::Mean | Metric::ElectionTime | Metric::DeliveryLatency => {
+                recorded / 1e3
+            }
+            Metric::MessageBytesPerS | Metric::Memory(_) => recorded / 1e6,
             _ => recorded,
         }
     }
@@ -181,10 +264,9 @@ impl Metric {
             TrialValue::Histogram(responses, _) => Some(&**responses),
             _ => None,
         });
-        let pooled = match self {
-            Metric::Response(at) => TrialValue::of(Responses::together(histograms).at(at)),
-            _ => None,
-        };
+        let pooled = self
+            .percentile()
+            .and_then(|at| TrialValue::of(Responses::together(histograms).at(at)));
         let of_trials = sample(trials);
         match pooled {
             Some(TrialValue::Known(0.0)) => Figure::Zero,
@@ -211,10 +293,20 @@ impl Metric {
     /// (HdrHistogram with three digits) records whole microseconds below 2,048, and doubles the
     /// step at each power of two from there on.
     pub(crate) fn step(self, value: f64) -> f64 {
-        match self {
-            Metric::Response(_) => (value / FINE_US).log2().floor().max(0.0).exp2(),
-            _ => 0.0,
+        match self.percentile() {
+            Some(_) => (value / FINE_US).log2().floor().max(0.0).exp2(),
+            None => 0.0,
         }
+    }
+}
+
+/// Reads the name or the key of a percentile: `p99.9`, `p999_ms`, `median` or `max`.
+pub(crate) fn parse_percentile(name: &str) -> Option<Percentile> {
+    match name.to_lowercase().trim_end_matches("_ms") {
+        "median" => Some(P50.into()),
+        "p999" => Some(P999.into()),
+        "max" => Some(1000.into()),
+        other => other.strip_prefix('p')?.parse().ok(),
     }
 }
 

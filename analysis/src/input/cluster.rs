@@ -72,6 +72,25 @@ pub(crate) struct ReplicaTotals {
     /// Entries that the leader had committed and this replica had not applied. The seconds in which
     /// it led itself are left out.
     pub(crate) stale_entries: Option<OverSeconds>,
+    /// Raft messages that it sent; none if they were never known.
+    pub(crate) raft_messages: Option<Rate>,
+    pub(crate) in_any_role: Usage,
+    pub(crate) as_leader: Usage,
+    pub(crate) as_follower: Usage,
+}
+
+/// The CPU and the memory of one replica over some seconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Usage {
+    pub(crate) cpu_cores: Option<Rate>,
+    pub(crate) peak_bytes: Option<u64>,
+}
+
+impl Usage {
+    fn add(&mut self, row: &SampleColumns) {
+        add(&mut self.cpu_cores, row.cpu_cores);
+        self.peak_bytes = self.peak_bytes.max(row.anon_bytes);
+    }
 }
 
 /// A sum over the seconds with a known value, at least one.
@@ -133,6 +152,8 @@ struct SampleColumns {
     log_bytes: Option<f64>,
     fdatasyncs: Option<f64>,
     cpu_cores: Option<f64>,
+    anon_bytes: Option<u64>,
+    raft_messages: Option<f64>,
     actor: [Option<f64>; 4],
     seen: ReplicaSecond,
 }
@@ -159,6 +180,8 @@ impl RunRows {
             log_bytes: row.log_bytes_per_s,
             fdatasyncs: row.fdatasyncs_per_s,
             cpu_cores: row.cpu_cores,
+            anon_bytes: row.anon_bytes,
+            raft_messages: None,
             actor: Actor::of(row),
             seen: ReplicaSecond {
                 second: row.second,
@@ -252,6 +275,13 @@ impl ReplicaTotals {
         // Each row covers one second, so its rate is also the number in that second.
         add(&mut self.log_bytes, row.log_bytes);
         add(&mut self.fdatasyncs, row.fdatasyncs);
+        add(&mut self.raft_messages, row.raft_messages);
+        self.in_any_role.add(row);
+        match row.seen.role {
+            Some(ReplicaRole::Leader) => self.as_leader.add(row),
+            Some(ReplicaRole::Follower) => self.as_follower.add(row),
+            _ => {}
+        }
     }
 }
 

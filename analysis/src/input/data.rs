@@ -115,6 +115,30 @@ impl Data {
         self
     }
 
+    /// Returns a copy that has only the wanted runs. The others, with their histograms, are not
+    /// copied.
+    pub(crate) fn with_only(&self, is_wanted: impl Fn(&Run) -> bool) -> Data {
+        Data {
+            runs: self
+                .runs
+                .iter()
+                .filter(|run| is_wanted(run))
+                .cloned()
+                .collect(),
+            sources: self.sources.clone(),
+            percentiles: self.percentiles.clone(),
+            stress: self.stress.clone(),
+            situations: self.situations.clone(),
+            failed_audits: self.failed_audits.clone(),
+            lost_runs: self.lost_runs,
+            unused: self.unused.clone(),
+            problems: self.problems.clone(),
+            subject: self.subject.clone(),
+            of_program: self.of_program.clone(),
+            unreadable: self.unreadable.clone(),
+        }
+    }
+
     /// Returns the chosen percentiles, or else the `usual` ones, which count thousandths.
     pub(crate) fn percentiles_or(&self, usual: &[u64]) -> Vec<Percentile> {
         let usual = usual.iter().filter(|_| self.percentiles.is_empty());

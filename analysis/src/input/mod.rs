@@ -8,6 +8,7 @@
 //! | `system.rs`, `hosts.rs` | what a row says about its system and its hosts |
 //! | `audit_row.rs` | what can still be read of a damaged row |
 //! | `run.rs`, `stress.rs`, `situations.rs` | one run, the verdict of a stress run, and that of a situation |
+//! | `resources.rs`, `catch_up.rs` | a run's CPU, memory and messages, and the catch-up of its replicas |
 //! | `locate.rs` | which results a path stands for |
 //! | `criterion.rs` | criterion's directory, which is not part of the data |
 //! | `machine_and_build.rs` | which directories have an equal machine and build |
@@ -19,6 +20,7 @@
 //! | `gather.rs` | reading all directories |
 
 pub(crate) mod audit_row;
+mod catch_up;
 pub(crate) mod cluster;
 pub(crate) mod criterion;
 pub(crate) mod data;
@@ -26,6 +28,7 @@ pub(crate) mod hosts;
 pub(crate) mod locate;
 pub(crate) mod machine_and_build;
 pub(crate) mod op;
+pub(crate) mod resources;
 pub(crate) mod run;
 pub(crate) mod shards;
 pub(crate) mod situations;

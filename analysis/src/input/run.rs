@@ -278,6 +278,12 @@ impl Run {
         self.whole() && self.audit_fine() && counts
     }
 
+    /// Whether the run would be valid if any number of its operations were allowed to fail.
+    pub(crate) fn is_valid_but_for_errors(&self) -> bool {
+        let is_measured = |row: &RunLine| row.counts() || row.verdict == RunVerdict::Errors;
+        self.whole() && self.audit_fine() && self.rows.iter().all(is_measured)
+    }
+
     /// Whether the run would count if its other shards were there.
     pub(crate) fn only_lacks_shards(&self) -> bool {
         let is_part = |it: &Shares| it.found.len() < it.of as usize && it.wrong.len() == 1;

@@ -194,6 +194,7 @@ impl Canvas {
             elements: self.elements.into_inner(),
             width: self.width,
             height: self.height,
+            svg_size: None,
             producer,
         }
     }

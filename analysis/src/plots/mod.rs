@@ -15,6 +15,7 @@
 //! markers and dashes, so that readers need not see colours. Equal inputs produce equal bytes.
 
 mod canvas;
+mod custom;
 mod drawing;
 mod legend;
 mod panel;
@@ -45,6 +46,7 @@ pub(crate) mod trend;
 use std::fmt;
 
 pub(crate) use canvas::WIDTH;
+pub(crate) use custom::Custom;
 pub(crate) use drawing::{Drawing, PIXELS_PER_CM};
 pub(crate) use legend::MOST_SERIES;
 pub(crate) use png::PNG_SCALE;
@@ -63,6 +65,9 @@ pub(crate) const REPORT_PRODUCER: &str = "telegraft report";
 
 /// The most lines in a panel that readers can tell apart.
 pub(crate) const MOST_LINES: usize = 6;
+
+/// The most panels of a plot. More would fill several pages, and their PNG much memory.
+pub(crate) const MOST_PANELS: usize = 24;
 
 /// A drawn plot.
 #[derive(Clone, Debug, PartialEq)]

@@ -1,6 +1,6 @@
 //! Scales convert values to positions on an axis, and choose its ticks.
 
-use super::text::{decimal, fit, float, sane};
+use super::text::{decimal, fit, fit_distinct, float, sane};
 
 /// The most width of a name on an axis, in pixels.
 pub(super) const LONGEST_NAME: f64 = 200.0;
@@ -178,9 +178,10 @@ impl Scale {
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
     pub(super) fn named(labels: &[String]) -> Scale {
-        let tick =
-            |(at, label): (usize, &String)| Tick::labelled(float(at), fit(label, LONGEST_NAME));
-        let ticks = labels.iter().enumerate().map(tick).collect();
+        let names = fit_distinct(labels, LONGEST_NAME).into_iter().enumerate();
+        let ticks = names
+            .map(|(at, name)| Tick::labelled(float(at), name))
+            .collect();
         let high = float(labels.len().max(1)) - 0.5;
         Scale::new(Spacing::Linear, -0.5, high, ticks)
     }

@@ -14,12 +14,12 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
     let Drawing { width, height, .. } = drawing;
     // A report removes the files that have only its own class.
     let custom = text_if(drawing.producer != REPORT_PRODUCER, " custom");
+    let on_a_page = [width, height].map(|side| format!("{:.0}", side * 720.0 / WIDTH));
+    let [shown_width, shown_height] = drawing.svg_size.as_ref().unwrap_or(&on_a_page);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
-         width=\"{:.0}\" height=\"{:.0}\" class=\"{SVG_CLASS}{custom}\" role=\"img\" \
+         width=\"{shown_width}\" height=\"{shown_height}\" class=\"{SVG_CLASS}{custom}\" role=\"img\" \
          aria-labelledby=\"{name}-title {name}-desc\" font-family=\"sans-serif\">\n",
-        width * 720.0 / WIDTH,
-        height * 720.0 / WIDTH,
     );
     let _ = write!(
         svg,

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use super::canvas::{Canvas, WIDTH, line};
-use super::legend::{Legend, Symbol};
+use super::canvas::{WIDTH, line};
+use super::custom::{Custom, axis_name};
+use super::legend::Symbol;
 use super::panel::{Frame, HEAD, NAMED_FOOT, Panel};
 use super::scale::{LONGEST_NAME, Scale, grows_by_factors};
 use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{
-    FontStyle, LINE_HEIGHT, fit, float, labelled, list, sane, width, with_interval, wrap,
+    FontStyle, LINE_HEIGHT, float, labelled, list, sane, width, with_interval, wrap,
 };
-use super::{Colour, Heading, Plot, REPORT_PRODUCER};
+use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
 
 /// The height of the panels if they form one row, in pixels.
@@ -18,9 +19,6 @@ const HEIGHT: f64 = 270.0;
 
 /// The height of the panels if they form several rows.
 const SMALL_HEIGHT: f64 = 150.0;
-
-/// The least height of a panel in a plot of a given size.
-const LEAST_HEIGHT: f64 = 60.0;
 
 /// The least width of a panel that has another one beside it.
 const HALF_WIDTH: f64 = 210.0;
@@ -60,23 +58,6 @@ pub(crate) struct Sweep {
     pub(crate) quantities: Vec<Quantity>,
 }
 
-/// The choices of `telegraft plot`. The plots of a report have none.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Custom {
-    /// The title inside the picture. May be empty.
-    pub(crate) title: String,
-    /// A warning at the end of the legend.
-    pub(crate) warning: Option<String>,
-    /// In pixels.
-    pub(crate) width: Option<f64>,
-    /// The plot gets higher if its panels would have no room.
-    pub(crate) height: Option<f64>,
-    /// Whether x and y are logarithmic. By default, the values decide.
-    pub(crate) log: Option<[bool; 2]>,
-    /// Whether x is a metric. Each point then has its own place, and a line joins the places in their order.
-    pub(crate) is_x_measured: bool,
-}
-
 /// Something that was measured for each configuration.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Quantity {
@@ -108,6 +89,8 @@ pub(crate) struct Point {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum PointValue {
     Known(DrawnEstimate),
+    /// A value that includes runs in which too many operations failed.
+    WithErrors(DrawnEstimate),
     /// A lower bound.
     MoreThan(f64),
     /// A latency that is unknown because too many operations failed.
@@ -146,9 +129,9 @@ impl DrawnEstimate {
 }
 
 impl Point {
-    fn estimate(&self) -> Option<DrawnEstimate> {
+    pub(crate) fn estimate(&self) -> Option<DrawnEstimate> {
         match self.value {
-            PointValue::Known(estimate) => estimate.sane(),
+            PointValue::Known(estimate) | PointValue::WithErrors(estimate) => estimate.sane(),
             PointValue::MoreThan(value) => Some(DrawnEstimate {
                 value: sane(value)?,
                 interval: None,
@@ -171,6 +154,10 @@ impl Point {
         let DrawnEstimate { value, interval } = self.estimate()?;
         let bound = if self.is_bound() { "more than " } else { "" };
         Some(format!("{bound}{}", with_interval(value, interval)))
+    }
+
+    fn has_errors(&self) -> bool {
+        matches!(self.value, PointValue::WithErrors(_))
     }
 
     fn is_bound(&self) -> bool {
@@ -293,28 +280,19 @@ pub(crate) fn has_room_for(names: &[String]) -> bool {
 
 /// Draws the plot.
 pub(crate) fn draw(input: &Sweep) -> Plot {
-    draw_as(input, &Custom::default(), REPORT_PRODUCER)
+    draw_custom(input, &Custom::default())
 }
 
-/// Draws a plot that is not part of a report, so that no report replaces its file.
 pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
-    draw_as(input, custom, "telegraft plot")
-}
-
-fn draw_as(input: &Sweep, custom: &Custom, producer: &'static str) -> Plot {
     let nothing = [Quantity::default()];
     let quantities = match &input.quantities[..] {
         [] => &nothing[..],
         some => some,
     };
     let looks = looks(input.series.iter().map(|series| series.1));
-    let plot_width = custom.width.unwrap_or(WIDTH);
-    let mut entries = entries(input, &looks);
-    entries.extend(custom.warning.clone().map(|text| (Symbol::None, text)));
-    let legend = Legend::within(plot_width, entries);
-    let plot_title = wrap(&custom.title, plot_width - 4.0, FontStyle::Bold);
-    let legend_top = float(plot_title.len()) * (LINE_HEIGHT + 4.0);
-    let panels_top = legend_top + legend.height;
+    let header = custom.header(entries(input, &looks));
+    let plot_width = header.width;
+    let panels_top = header.height();
     let columns = if plot_width < WIDTH {
         1
     } else {
@@ -325,15 +303,11 @@ fn draw_as(input: &Sweep, custom: &Custom, producer: &'static str) -> Plot {
     let title_lines = quantities.iter().map(|it| title(it).len()).max();
     let head = float(title_lines.unwrap_or(0)) * LINE_HEIGHT + HEAD + 4.0;
     let rows = quantities.len().div_ceil(columns);
-    let high = match custom.height {
-        Some(height) => ((height - panels_top) / float(rows) - head - NAMED_FOOT).max(LEAST_HEIGHT),
-        None if rows > 1 => SMALL_HEIGHT,
-        None => HEIGHT,
-    };
+    let taken = panels_top + float(rows) * (head + NAMED_FOOT);
+    let usual = if rows > 1 { SMALL_HEIGHT } else { HEIGHT };
+    let high = custom.panel_height(taken, rows).unwrap_or(usual);
     let row_height = head + high + NAMED_FOOT;
-    let canvas = Canvas::sized(plot_width, panels_top + float(rows) * row_height);
-    canvas.lines((2.0, 12.0), &plot_title, FontStyle::Bold);
-    legend.draw(&canvas, legend_top + 2.0);
+    let canvas = header.canvas(panels_top + float(rows) * row_height);
     for (at, quantity) in quantities.iter().enumerate() {
         let left = float(at % columns) * wide;
         let top = panels_top + float(at / columns) * row_height;
@@ -343,14 +317,9 @@ fn draw_as(input: &Sweep, custom: &Custom, producer: &'static str) -> Plot {
         let panel = Panel::new(&canvas, frame, input.x_scale(quantity, custom), y);
         draw_quantity(&panel, input, quantity, &looks, custom);
     }
-    let (drawing, caption) = (canvas.finish(producer), caption(input, custom));
+    let drawing = custom.finish(canvas);
+    let caption = caption(input, custom);
     input.heading.plot_drawing(drawing, alt(input), &caption)
-}
-
-/// Marks the name of a logarithmic axis. The mark survives if the name is cut to its `room`, and suits a name in any language.
-fn axis_name(name: &str, scale: &Scale, room: f64) -> String {
-    let mark = text_if(!scale.suffix().is_empty(), " [log]");
-    fit(name, room - width(&mark)) + &mark
 }
 
 fn has_trials(input: &Sweep) -> bool {
@@ -368,7 +337,6 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
     };
     let labels = input.series.iter().map(|series| series.0.clone());
     let mut entries: Vec<_> = looks.iter().map(symbol).zip(labels).collect();
-    entries.retain(|(_, label)| !label.is_empty());
     if input.points().any(|it| it.ends().next().is_some()) {
         entries.push((Symbol::Whisker, "95 % CI".to_owned()));
     }
@@ -382,6 +350,10 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
     }
     if input.points().any(Point::beyond_timeout) {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
+    }
+    if input.points().any(Point::has_errors) {
+        let label = "hollow: includes runs with errors".to_owned();
+        entries.push((Symbol::hollow(Marker::Circle), label));
     }
     if input.points().any(Point::is_bound) {
         entries.push((Symbol::beyond_timeout(), "lower bound".to_owned()));
@@ -574,8 +546,12 @@ impl SeriesLayout<'_> {
             let end = self.at(point, end).1;
             canvas.path(&[(x - 5.0, end), (x + 5.0, end)], ink);
         }
-        if self.bar.is_none() {
+        if point.has_errors() {
+            canvas.marker((x, top), Marker::Circle, solid, true, 5.0);
+        } else if self.bar.is_none() {
             canvas.marker((x, top), self.look.shape, solid, false, 4.6);
+        }
+        if self.bar.is_none() {
             canvas.tip((x, top), (self.tip)(point));
         }
     }

@@ -1,6 +1,6 @@
 //! Measures, shortens and formats text for plots.
 
-use crate::lists::text_if;
+use crate::lists::{grouped_by, text_if};
 use crate::number::{Number, group};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -73,6 +73,40 @@ pub(super) fn fit(text: &str, most: f64) -> String {
     }
     short.truncate(short.trim_end().len());
     short + "…"
+}
+
+/// Like [`fit`], but different names stay different. Names that would be cut to the same text lose
+/// their common start instead. If that does not help, they get their position as a number.
+pub(super) fn fit_distinct(names: &[String], most: f64) -> Vec<String> {
+    let mut fitted: Vec<String> = names.iter().map(|name| fit(name, most)).collect();
+    for clash in clashes(names, &fitted) {
+        let first = &names[clash[0]];
+        let is_shared = |end: &usize| {
+            clash
+                .iter()
+                .all(|at| names[*at].starts_with(&first[..*end]))
+        };
+        let ends = first.char_indices().map(|(at, _)| at);
+        let shared = &first[..ends.take_while(is_shared).last().unwrap_or(0)];
+        // The word in which the names differ stays whole, unless it is long.
+        let word = shared.rfind(|c: char| !c.is_alphanumeric());
+        let word = word.filter(|start| width(&shared[*start..]) < most / 2.0);
+        for at in clash {
+            let rest = &names[at][word.unwrap_or(shared.len())..];
+            fitted[at] = fit(&format!("…{rest}"), most);
+        }
+    }
+    for at in clashes(names, &fitted).concat() {
+        fitted[at] = fit(&format!("{}: {}", at + 1, fitted[at]), most);
+    }
+    fitted
+}
+
+/// Returns the indexes of each set of different names that read the same once they are `fitted`.
+fn clashes(names: &[String], fitted: &[String]) -> Vec<Vec<usize>> {
+    let mut alike = grouped_by(0..names.len(), |at| &fitted[*at]);
+    alike.retain(|same| same.iter().any(|at| names[*at] != names[same[0]]));
+    alike
 }
 
 /// Breaks a text at spaces into lines that are at most `most` wide.

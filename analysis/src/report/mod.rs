@@ -7,10 +7,11 @@
 //! |---|---|
 //! | `document/` | sections, tables, figures and text, independent of the output formats |
 //! | `wording/` | the words, cells and colours that the sections share |
+//! | `query/` | tables and plots of selected results, for the reports and the commands |
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
 //! | `user_table/`, `microbench/`, `foreign.rs` | the reports of a user's table and of criterion's directory |
-//! | `query/` | `telegraft table` and `telegraft plot`; `user_table/` implements its `Dataset` |
+//! | `query_input.rs` | the input of `telegraft table` and `telegraft plot` |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 pub(crate) mod document;
@@ -20,6 +21,7 @@ pub(crate) mod output;
 mod paper;
 #[doc(hidden)]
 pub mod query;
+mod query_input;
 pub(crate) mod sections;
 mod user_table;
 pub(crate) mod wording;

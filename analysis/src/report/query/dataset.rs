@@ -3,6 +3,8 @@
 use telegraft_formats::results::{NOTHING, SettingValue};
 use telegraft_formats::settings::Setting;
 
+use super::Filter;
+use crate::groups::metric::Metric;
 use crate::lists::grouped_by;
 use crate::report::document::Text;
 use crate::stats::Estimate;
@@ -12,6 +14,7 @@ pub(crate) type Row = usize;
 
 pub(crate) trait Dataset {
     fn row_count(&self) -> usize;
+    fn dimensions(&self) -> Vec<Dimension>;
     fn metrics(&self) -> Vec<MetricInfo>;
     /// Finds a metric by its name. It may be one that [`Dataset::metrics`] does not list, such as a rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
@@ -19,6 +22,19 @@ pub(crate) trait Dataset {
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading>;
     fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate>;
     fn annotate(&self, rows: &[Row]) -> Annotations;
+    /// Returns what the commands print on stderr.
+    fn warnings(&self, rows: &[Row]) -> Vec<String>;
+
+    /// Whether a ratio shows the effect of the `changed` dimension alone. The rows agree in all
+    /// other settings that both have.
+    fn are_comparable(&self, _row: Row, _baseline: Row, _changed: &Dimension) -> bool {
+        true
+    }
+
+    /// Returns the value of each trial, if a report's plot shows them.
+    fn trials(&self, _row: Row, _metric: &MetricInfo) -> Vec<f64> {
+        Vec::new()
+    }
 }
 
 /// A setting, or anything else that tells rows apart.
@@ -69,7 +85,18 @@ pub(crate) struct MetricInfo {
     pub(crate) unit: &'static str,
     /// Whether a table has it unless the user chooses metrics.
     pub(crate) is_default: bool,
-    pub(crate) is_latency: bool,
+    pub(crate) kind: MetricKind,
+    /// The metric of Telegraft's runs; `None` for a search and for a user's column.
+    pub(crate) of_runs: Option<Metric>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum MetricKind {
+    /// Several of them can share a panel.
+    Latency,
+    /// It is shown with all its digits.
+    Count,
+    Other,
 }
 
 /// One metric of one row.
@@ -77,6 +104,13 @@ pub(crate) struct MetricInfo {
 pub(crate) struct Reading {
     pub(crate) estimate: Option<Estimate>,
     pub(crate) flags: Vec<Flag>,
+}
+
+impl Reading {
+    /// Whether the system or its results lack the metric.
+    pub(super) fn is_lacking(&self) -> bool {
+        self.estimate.is_none() && self.flags.is_empty()
+    }
 }
 
 /// What a reader must know about a value.
@@ -90,6 +124,10 @@ pub(crate) enum Flag {
     FewSamples,
     #[strum(to_string = "invalid runs left out")]
     InvalidRuns,
+    #[strum(to_string = "invalid runs with errors included")]
+    RunsWithErrors,
+    #[strum(to_string = "overloaded")]
+    Overloaded,
     #[strum(to_string = "an audit failed")]
     FailedAudit,
     #[strum(to_string = "the search found no rate")]
@@ -102,6 +140,8 @@ pub(crate) enum Flag {
     Unstable,
     #[strum(to_string = "no ratio to a baseline")]
     NoRatio,
+    #[strum(to_string = "the baseline differs in other conditions too")]
+    NotComparable,
 }
 
 /// What a reader must know about some rows.
@@ -112,15 +152,25 @@ pub(crate) struct Annotations {
     pub(crate) conditions: String,
     /// They belong below a table.
     pub(crate) notes: Vec<Text>,
-    /// They go to stderr.
-    pub(crate) warnings: Vec<String>,
+    /// Names the operation of all rows, if the user chose none.
+    pub(crate) operation: Option<String>,
     pub(crate) has_violation: bool,
 }
 
 /// Compares names regardless of case and of the separator between words.
 pub(crate) fn same_name(one: &str, other: &str) -> bool {
-    let normalize = |name: &str| name.trim().to_lowercase().replace(['_', ' '], "-");
+    let normalize = |name: &str| {
+        as_argument(name)
+            .trim()
+            .to_lowercase()
+            .replace(['_', ' '], "-")
+    };
     normalize(one) == normalize(other)
+}
+
+/// Drops the characters that would end a name on the command line.
+pub(super) fn as_argument(name: &str) -> String {
+    name.replace([',', '='], "")
 }
 
 impl Level {
@@ -135,7 +185,30 @@ impl Level {
     }
 }
 
+impl PartialEq for Dimension {
+    fn eq(&self, other: &Self) -> bool {
+        self.name == other.name && self.key == other.key
+    }
+}
+
 impl Dimension {
+    /// Returns a value as a cell or an axis shows it. A user's label stays as it was typed.
+    pub(super) fn shown(&self, row: Row) -> Option<String> {
+        let level = self.levels[row].as_ref()?;
+        Some(match self.setting {
+            Some(_) => level.value.to_string(),
+            None => level.spelled.clone(),
+        })
+    }
+
+    /// Returns the filter that keeps the values of some rows.
+    pub(super) fn filter(&self, rows: &[Row]) -> Filter {
+        Filter {
+            setting: as_argument(&self.name),
+            values: self.values(rows).join(","),
+        }
+    }
+
     pub(super) fn spelled(&self, row: Row) -> &str {
         self.levels[row]
             .as_ref()

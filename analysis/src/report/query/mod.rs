@@ -3,34 +3,43 @@
 //! | file | contents |
 //! |---|---|
 //! | `dataset.rs` | rows with settings and metrics, from any source |
-//! | `results.rs` | Telegraft's own results as such rows |
-//! | `selection.rs` | filters, baselines, and the settings that keep different configurations apart |
-//! | `table.rs`, `plot.rs` | the two layouts |
+//! | `results/` | Telegraft's own results as such rows |
+//! | `selection.rs` | filters, and the settings that keep different configurations apart |
+//! | `baseline.rs` | the ratios of `--relative-to` |
+//! | `notes.rs` | what readers must know about a selection |
+//! | `table.rs`, `plot/` | the layouts |
+//! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
-pub(super) mod dataset;
-mod plot;
-mod results;
-mod selection;
-mod table;
+mod baseline;
+mod command;
+pub(crate) mod dataset;
+mod notes;
+pub(super) mod plot;
+pub(super) mod results;
+pub(super) mod selection;
+pub(super) mod table;
+#[allow(dead_code, reason = "the reports are about to use it")]
+mod view;
 
+use std::fmt;
 use std::path::PathBuf;
 use std::str::FromStr;
 
 pub use plot::{PlotFormat, PlotLayout, Size};
 pub use table::{TableFormat, TableLayout};
 use telegraft_formats::run_table::Choices;
+#[allow(unused_imports, reason = "the reports are about to use them")]
+pub(crate) use {
+    command::shell_word,
+    results::{MAX_RATE, Results},
+    view::{Shown, View},
+};
 
 use super::document::text::one_line;
-use super::user_table::{self, UserDataset};
-use super::wording::context::Context;
 use crate::AnalysisError;
-use crate::input::data::Data;
-use dataset::same_name;
-use results::{DIRECTORY, OP, Results};
-use selection::Selection;
 
 /// What to read, and which part of it to show.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Query {
     /// Result directories, or a user's CSV files.
     pub paths: Vec<PathBuf>,
@@ -47,8 +56,14 @@ pub struct Query {
 /// `SETTING=VALUE`. Commas separate alternative values.
 #[derive(Clone, Debug)]
 pub struct Filter {
-    setting: String,
-    values: String,
+    pub(crate) setting: String,
+    pub(crate) values: String,
+}
+
+impl fmt::Display for Filter {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}={}", self.setting, self.values)
+    }
 }
 
 impl FromStr for Filter {
@@ -98,51 +113,4 @@ pub struct Output {
     pub bytes: Vec<u8>,
     /// The warnings and notes that the content does not have.
     pub messages: Vec<String>,
-}
-
-impl Query {
-    /// Lists the settings with their values, and the metrics.
-    pub fn list(&self) -> Result<Output, QueryError> {
-        self.select(&[OP.to_owned()], |selection| {
-            Ok(Output {
-                bytes: selection.list().into_bytes(),
-                messages: Vec::new(),
-            })
-        })
-    }
-
-    /// Makes a table.
-    pub fn table(&self, layout: &TableLayout) -> Result<Output, QueryError> {
-        let named = [&layout.rows[..], &layout.cols].concat();
-        self.select(&named, |selection| table::write(selection, layout))
-    }
-
-    /// Draws a plot.
-    pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
-        let named = [std::slice::from_ref(&layout.x), &layout.series].concat();
-        self.select(&named, |selection| plot::draw(selection, layout))
-    }
-
-    /// Reads the input, and passes the filtered rows to `arrange`, whose layout has the `named` settings.
-    fn select(
-        &self,
-        named: &[String],
-        arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
-    ) -> Result<Output, QueryError> {
-        let is_named = |name: &str| {
-            let filters = self.filters.iter().chain(&self.relative_to);
-            let mut names = filters.map(|filter| &filter.setting).chain(named);
-            names.any(|given| same_name(given, name))
-        };
-        if let Some(choices) = &self.choices {
-            let table = user_table::read(&self.paths, choices)?;
-            let dataset = UserDataset::new(&table);
-            return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
-        }
-        let data = Data::read(&self.paths)?.with_percentiles(&[]);
-        data.readable()?;
-        let context = Context::new(&data);
-        let dataset = Results::new(&context, is_named(OP), is_named(DIRECTORY));
-        arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
-    }
 }

@@ -1,39 +1,27 @@
-//! The rows that a query selects, their baselines, and the settings that keep them apart.
-
-use std::ptr;
+//! The rows that a query selects, and the settings that keep them apart.
 
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{
-    Annotations, Dataset, Dimension, Flag, MetricInfo, Reading, Role, Row, label, partition,
-    same_name,
-};
+use super::baseline::Baselines;
+use super::dataset::{Dataset, Dimension, MetricInfo, Reading, Role, Row, partition, same_name};
 use super::{Filter, Query, QueryError};
-use crate::lists::{distinct, grouped_by, text_if};
-use crate::report::document::Text;
+use crate::lists::grouped_by;
 use crate::report::document::text::wrap;
-use crate::report::wording::cells::warning;
-use crate::report::wording::phrases::{capitalised, pluralize};
+use crate::report::wording::phrases::pluralize;
 
-/// The most rows that a note names.
-const MOST_NAMED: usize = 6;
+/// The most values of a tiebreak that `--list` shows.
+const MOST_LISTED: usize = 6;
 
 #[derive(Clone)]
-pub(super) struct Selection<'a> {
-    dataset: &'a dyn Dataset,
+pub(crate) struct Selection<'a> {
+    pub(super) dataset: &'a dyn Dataset,
     pub(super) dimensions: &'a [Dimension],
     pub(super) rows: Vec<Row>,
-    /// The dimension of `--relative-to`, and the rows that have its value.
-    baselines: Option<(&'a Dimension, Vec<Row>)>,
+    pub(super) filters: Vec<Filter>,
+    pub(super) baselines: Option<Baselines<'a>>,
     pub(super) without_intervals: bool,
-    /// Sentences on the rows that the layout has no place for.
-    left_out: Vec<String>,
-}
-
-pub(super) fn includes(dimensions: &[&Dimension], wanted: &Dimension) -> bool {
-    dimensions
-        .iter()
-        .any(|dimension| ptr::eq(*dimension, wanted))
+    /// Sentences on the rows and the metrics that the output lacks.
+    pub(super) left_out: Vec<String>,
 }
 
 fn unknown(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
@@ -45,7 +33,7 @@ fn unknown(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
 }
 
 impl<'a> Selection<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         dataset: &'a dyn Dataset,
         dimensions: &'a [Dimension],
         query: &Query,
@@ -54,6 +42,7 @@ impl<'a> Selection<'a> {
             dataset,
             dimensions,
             rows: (0..dataset.row_count()).collect(),
+            filters: query.filters.clone(),
             baselines: None,
             without_intervals: query.without_intervals,
             left_out: Vec::new(),
@@ -65,39 +54,60 @@ impl<'a> Selection<'a> {
         }
         // The baselines are found before the filters apply, so that a table need not show them.
         if let Some(filter) = &query.relative_to {
-            let (dimension, rows) = (
-                selection.dimension(&filter.setting)?,
-                selection.matching(filter)?,
-            );
+            let dimension = selection.dimension(&filter.setting)?;
+            let rows = selection.matching(filter)?;
             if dimension.values(&rows).len() > 1 {
                 return Err(QueryError::Conflict(
                     "--relative-to takes one value".to_owned(),
                 ));
             }
-            selection.baselines = Some((dimension, rows));
+            selection.baselines = Some(Baselines { dimension, rows });
         }
         for filter in &query.filters {
             selection.rows = selection.matching(filter)?;
         }
+        let all: Vec<&Dimension> = dimensions.iter().collect();
+        if partition(&selection.rows, &all).len() < selection.rows.len() {
+            return Err(QueryError::Conflict(
+                "no setting tells two of the configurations apart: give fewer inputs".to_owned(),
+            ));
+        }
         Ok(selection)
+    }
+
+    /// Splits a filter's values at commas, except for those within a user's label.
+    fn split_values<'t>(
+        &self,
+        dimension: &Dimension,
+        text: &'t str,
+    ) -> Result<Vec<&'t str>, QueryError> {
+        let exists = |value: &str| {
+            self.rows
+                .iter()
+                .any(|row| dimension.matches(*row, value.trim()))
+        };
+        let mut values = Vec::new();
+        let mut rest = text;
+        while !exists(rest) {
+            let mut commas = rest.match_indices(',').map(|(at, _)| at);
+            let Some(end) = commas.find(|end| exists(&rest[..*end])) else {
+                let missing = rest.split(',').next().unwrap_or_default().trim();
+                return Err(unknown(
+                    &dimension.name,
+                    missing,
+                    dimension.values(&self.rows),
+                ));
+            };
+            values.push(rest[..end].trim());
+            rest = &rest[end + 1..];
+        }
+        values.push(rest.trim());
+        Ok(values)
     }
 
     fn matching(&self, filter: &Filter) -> Result<Vec<Row>, QueryError> {
         let dimension = self.dimension(&filter.setting)?;
-        let exists = |value: &str| self.rows.iter().any(|row| dimension.matches(*row, value));
-        // A label in a user's file may contain a comma.
-        let values: Vec<&str> = if exists(&filter.values) {
-            vec![&filter.values]
-        } else {
-            filter.values.split(',').map(str::trim).collect()
-        };
-        if let Some(missing) = values.iter().find(|value| !exists(value)) {
-            return Err(unknown(
-                &dimension.name,
-                missing,
-                dimension.values(&self.rows),
-            ));
-        }
+        let values = self.split_values(dimension, &filter.values)?;
         // Names appear in the order of the filter.
         let position = |row: &Row| {
             values
@@ -130,46 +140,70 @@ impl<'a> Selection<'a> {
             .ok_or_else(|| unknown("setting", name, valid.collect()))
     }
 
-    fn has(&self, metric: &MetricInfo) -> bool {
+    fn applies(&self, metric: &MetricInfo) -> bool {
         self.rows
             .iter()
             .any(|row| self.read(*row, metric).is_some())
     }
 
-    pub(super) fn metric_names(&self) -> Vec<String> {
-        let metrics = self
-            .dataset
-            .metrics()
-            .into_iter()
-            .filter(|metric| self.has(metric));
-        metrics.map(|metric| metric.name).collect()
+    pub(super) fn has(&self, row: Row, metric: &MetricInfo) -> bool {
+        self.read(row, metric)
+            .is_some_and(|reading| !reading.is_lacking())
     }
 
-    /// Finds the metrics with these names, or the default ones. Drops the rows to which none applies.
+    fn any_has(&self, metric: &MetricInfo) -> bool {
+        self.rows.iter().any(|row| self.has(*row, metric))
+    }
+
+    pub(super) fn metric_names(&self) -> Vec<String> {
+        let mut metrics = self.dataset.metrics();
+        metrics.retain(|metric| self.any_has(metric));
+        metrics.into_iter().map(|metric| metric.name).collect()
+    }
+
+    pub(super) fn unknown_metric(&self, name: &str) -> QueryError {
+        unknown("metric", name, self.metric_names())
+    }
+
+    /// Finds the metrics with these names, or the default ones. Drops the rows to which none
+    /// applies.
     pub(super) fn choose_metrics(
         &mut self,
         names: &[String],
     ) -> Result<Vec<MetricInfo>, QueryError> {
-        let mut metrics = self.dataset.metrics();
-        metrics.retain(|metric| names.is_empty() && metric.is_default && self.has(metric));
+        let mut metrics = Vec::new();
+        if names.is_empty() {
+            metrics = self.dataset.metrics();
+            metrics.retain(|metric| metric.is_default && self.applies(metric));
+        }
         for name in names {
-            let metric = self.dataset.metric(name).filter(|metric| self.has(metric));
-            let metric = metric.ok_or_else(|| unknown("metric", name, self.metric_names()))?;
+            let metric = self
+                .dataset
+                .metric(name)
+                .ok_or_else(|| self.unknown_metric(name))?;
+            if !self.any_has(&metric) {
+                self.left_out
+                    .push(format!("The selected results do not have {}.", metric.name));
+            }
             metrics.retain(|earlier| earlier.key != metric.key);
             metrics.push(metric);
         }
-        if metrics.is_empty() {
-            return Err(QueryError::Conflict(format!(
-                "choose a metric: {}",
-                self.metric_names().join(", ")
-            )));
-        }
-        let dataset = self.dataset;
-        self.rows.retain(|row| {
+        let mut rows = self.rows.clone();
+        rows.retain(|row| {
             metrics
                 .iter()
-                .any(|metric| dataset.read(*row, metric).is_some())
+                .any(|metric| self.read(*row, metric).is_some())
         });
+        if rows.is_empty() {
+            return Err(match names.first() {
+                Some(name) => self.unknown_metric(name),
+                None => QueryError::Conflict(format!(
+                    "choose a metric: {}",
+                    self.metric_names().join(", ")
+                )),
+            });
+        }
+        self.rows = rows;
         Ok(metrics)
     }
 
@@ -178,7 +212,7 @@ impl<'a> Selection<'a> {
         let mut placed = Vec::new();
         for name in names {
             let dimension = self.dimension(name)?;
-            if includes(&placed, dimension) {
+            if placed.contains(&dimension) {
                 return Err(QueryError::Conflict(format!("{name} is named twice")));
             }
             self.keep(
@@ -212,18 +246,13 @@ impl<'a> Selection<'a> {
         all.extend(
             settings
                 .into_iter()
-                .filter(|own| !includes(placed, own) && self.varies(own)),
+                .filter(|own| !placed.contains(own) && self.varies(own)),
         );
         for dimension in tiebreaks {
             if !dimension.follows_from(&all, &self.rows) {
                 all.push(dimension);
             }
         }
-        assert_eq!(
-            partition(&self.rows, &all).len(),
-            self.rows.len(),
-            "rows differ in a dimension"
-        );
         all.split_off(placed.len())
     }
 
@@ -272,117 +301,8 @@ impl<'a> Selection<'a> {
         Some(reading)
     }
 
-    /// Names the value of `--relative-to`.
-    pub(super) fn baseline_label(&self) -> Option<String> {
-        let (dimension, rows) = self.baselines.as_ref()?;
-        Some(label(rows[0], &[dimension]))
-    }
-
-    /// Returns the one row that differs from `row` only in the dimension of `--relative-to`. Two systems may also differ in
-    /// settings that one of them lacks.
-    fn baseline(&self, row: Row) -> Option<Row> {
-        let (changed, candidates) = self.baselines.as_ref()?;
-        let differences = |other: Row| {
-            self.dimensions
-                .iter()
-                .filter(move |own| own.spelled(row) != own.spelled(other))
-        };
-        let is_comparable = |other: &Row| {
-            differences(*other).all(|own| {
-                let is_lacking =
-                    own.value(row).and(own.value(*other)).is_none() && own.role != Role::Load;
-                ptr::eq(own, *changed)
-                    || own.role == Role::Tiebreak
-                    || changed.setting == Some(Setting::System) && is_lacking
-            })
-        };
-        // Of several, the best is in the same directory, is selected too, and has the default settings.
-        let distance = |other: &Row| {
-            let unusual = differences(*other)
-                .flat_map(|own| &own.levels[*other])
-                .filter(|level| !level.is_default);
-            (
-                differences(*other).count(),
-                !self.rows.contains(other),
-                unusual.count(),
-            )
-        };
-        let alike = grouped_by(candidates.iter().copied().filter(is_comparable), distance);
-        let closest = alike.into_iter().min_by_key(|rows| distance(&rows[0]))?;
-        (closest.len() == 1).then(|| closest[0])
-    }
-
-    /// Like [`Selection::read`], divided by the baseline. Returns `None` without `--relative-to`.
-    pub(super) fn ratio(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
-        self.baselines.as_ref()?;
-        let mut flags = self.read(row, metric)?.flags;
-        let estimate = self.baseline(row).and_then(|baseline| {
-            let divisor = self
-                .read(baseline, metric)
-                .filter(|own| !own.flags.contains(&Flag::LowerBound))?;
-            let mut ratio = self.dataset.ratio(row, baseline, metric)?;
-            flags.extend(divisor.flags);
-            ratio.interval.take_if(|_| {
-                self.without_intervals || row == baseline || flags.contains(&Flag::LowerBound)
-            });
-            Some(ratio)
-        });
-        flags.extend(estimate.is_none().then_some(Flag::NoRatio));
-        Some(Reading {
-            estimate,
-            flags: distinct(flags),
-        })
-    }
-
-    /// Returns the ratio if there is `--relative-to`, and else the value.
-    pub(super) fn ratio_or_value(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
-        self.ratio(row, metric).or_else(|| self.read(row, metric))
-    }
-
-    /// Returns what readers must know. The `shown` dimensions name the rows that have flags.
-    pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
-        let baselines = self.rows.iter().filter_map(|row| self.baseline(*row));
-        let mut annotations = self
-            .dataset
-            .annotate(&baselines.chain(self.rows.clone()).collect::<Vec<_>>());
-        annotations.warnings.extend(self.left_out.clone());
-        let mut flagged = Vec::new();
-        for &row in &self.rows {
-            let readings = metrics
-                .iter()
-                .filter_map(|metric| self.ratio_or_value(row, metric));
-            let flags = distinct(readings.flat_map(|reading| reading.flags));
-            flagged.extend(flags.into_iter().map(|flag| (flag, row)));
-        }
-        for same in grouped_by(flagged, |(flag, _)| *flag) {
-            let mut names: Vec<String> = same
-                .iter()
-                .take(MOST_NAMED)
-                .map(|(_, row)| label(*row, shown))
-                .collect();
-            names.extend(
-                (same.len() > MOST_NAMED).then(|| format!("and {} more", same.len() - MOST_NAMED)),
-            );
-            let names = text_if(!shown.is_empty(), format!(": {}", names.join("; ")));
-            annotations
-                .notes
-                .push(warning(capitalised(&format!("{}{names}.", same[0].0))));
-        }
-        annotations
-    }
-
-    /// Says which values the `implied` dimensions have for each value of the `shown` ones.
-    pub(super) fn note_on(&self, implied: &[&Dimension], shown: &[&Dimension]) -> Option<Text> {
-        let rows = partition(&self.rows, shown).into_iter().map(|part| part[0]);
-        let rows = rows.filter(|row| !label(*row, implied).is_empty());
-        let each: Vec<String> = rows
-            .map(|row| format!("{}: {}.", label(row, shown), label(row, implied)))
-            .collect();
-        (!each.is_empty()).then(|| Text::plain(each.join(" ")))
-    }
-
     /// Lists the settings with their values, and the metrics.
-    pub(super) fn list(&self) -> String {
+    pub(crate) fn list(&self) -> String {
         let (mut varying, mut constant) = (Vec::new(), Vec::new());
         for dimension in self.known_dimensions() {
             let (name, mut rows) = (&dimension.name, self.rows.clone());
@@ -390,7 +310,7 @@ impl<'a> Selection<'a> {
                 rows.retain(|row| dimension.value(*row).is_some());
                 constant.push(format!("{name}={}", dimension.spelled(rows[0])));
             } else if dimension.role != Role::Tiebreak
-                || dimension.values(&rows).len() <= MOST_NAMED
+                || dimension.values(&rows).len() <= MOST_LISTED
             {
                 varying.extend(wrap(
                     &format!("  {name:16} {}", dimension.values(&rows).join(", ")),

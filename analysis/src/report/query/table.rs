@@ -1,6 +1,6 @@
 //! Arranges a selection as a table.
 
-use super::dataset::{Dimension, Flag, MetricInfo, Reading, Row, label, partition};
+use super::dataset::{Dimension, Flag, MetricInfo, MetricKind, Reading, Row, label, partition};
 use super::selection::Selection;
 use super::{Output, QueryError};
 use crate::lists::{join_filled, listed, text_if};
@@ -12,7 +12,7 @@ use crate::report::wording::cells;
 use crate::report::wording::phrases::capitalised;
 
 /// The options of `telegraft table`.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct TableLayout {
     /// The settings that name the rows.
     pub rows: Vec<String>,
@@ -44,20 +44,62 @@ pub enum TableFormat {
     Json,
 }
 
+/// How the numbers of a column are rounded.
+#[derive(Clone, Copy, PartialEq)]
+enum Digits {
+    /// To three significant digits.
+    Measurement,
+    /// To no less than whole numbers.
+    Count,
+    /// So that an interval that excludes 1 shows it.
+    Ratio,
+}
+
 /// A table that grows by columns.
 struct Builder<'a> {
     table: Table,
     selection: &'a Selection<'a>,
-    /// Whether a program reads the table. Its cells are then plain numbers, and their flags get a column.
-    is_data: bool,
+    format: TableFormat,
     /// The flags in each line.
     flags: Vec<Vec<String>>,
 }
 
-pub(super) fn write(
+pub(crate) fn write(
     mut selection: Selection<'_>,
     layout: &TableLayout,
 ) -> Result<Output, QueryError> {
+    let table = build(&mut selection, layout)?;
+    let mut messages = selection.warnings();
+    if layout.format == TableFormat::Csv && !selection.filters.is_empty() {
+        messages.push(format!("Selection: {}.", selection.scope(None)));
+    }
+    // A note in a file is easy to miss, and CSV has no notes.
+    let is_repeated = |note: &&Text| {
+        layout.format == TableFormat::Csv || note.is_marked() && layout.format != TableFormat::Text
+    };
+    messages.extend(table.notes.iter().filter(is_repeated).map(Text::terminal));
+    let text = match layout.format {
+        TableFormat::Text => {
+            text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
+                + &table.text_with_notes()
+        }
+        TableFormat::Csv => table.csv(),
+        TableFormat::Markdown => table.markdown_with_conditions(),
+        TableFormat::Latex => table.latex_as_arranged(),
+        TableFormat::Json => {
+            serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
+        }
+    };
+    Ok(Output {
+        bytes: text.into_bytes(),
+        messages,
+    })
+}
+
+pub(super) fn build(
+    selection: &mut Selection<'_>,
+    layout: &TableLayout,
+) -> Result<Table, QueryError> {
     let metrics = selection.choose_metrics(&layout.metrics)?;
     let placed = selection.place(&[&layout.rows[..], &layout.cols].concat())?;
     let (down, across) = placed.split_at(layout.rows.len());
@@ -87,8 +129,8 @@ pub(super) fn write(
             rows: vec![Vec::new(); lines.len()],
             ..Table::new(latex_name(&layout.name), annotations.caption, &[])
         },
-        selection: &selection,
-        is_data: matches!(layout.format, TableFormat::Csv | TableFormat::Json),
+        selection,
+        format: layout.format,
         flags: vec![Vec::new(); lines.len()],
     };
     for dimension in down {
@@ -109,28 +151,7 @@ pub(super) fn write(
             );
         }
     }
-    let (table, mut messages) = (builder.finish(), annotations.warnings);
-    // A note in a file is easy to miss, and CSV has no notes.
-    let is_repeated = |note: &&Text| {
-        layout.format == TableFormat::Csv || note.is_marked() && layout.format != TableFormat::Text
-    };
-    messages.extend(table.notes.iter().filter(is_repeated).map(Text::terminal));
-    let text = match layout.format {
-        TableFormat::Text => {
-            text_if(layout.title.is_some(), format!("{}\n\n", table.title()))
-                + &table.text_with_notes()
-        }
-        TableFormat::Csv => table.csv(),
-        TableFormat::Markdown => table.markdown_with_conditions(),
-        TableFormat::Latex => table.latex_as_arranged(),
-        TableFormat::Json => {
-            serde_json::to_string(&table.json()).expect("a table is valid JSON") + "\n"
-        }
-    };
-    Ok(Output {
-        bytes: text.into_bytes(),
-        messages,
-    })
+    Ok(builder.finish())
 }
 
 /// For example `Throughput and p99 latency by replicas`.
@@ -161,10 +182,11 @@ impl Builder<'_> {
         let rows = || lines.iter().map(|line| line[0]);
         let is_numeric =
             rows().all(|row| dimension.number(row).is_some() || dimension.value(row).is_none());
-        let cells = rows().map(|row| match (dimension.number(row), dimension.value(row)) {
-            (Some(number), _) => Cell::Number(Number::setting(number)),
-            (None, value) => value.map_or(Cell::Unknown, |word| Cell::text(word.to_string())),
+        let cells = rows().map(|row| match dimension.number(row).map(Number::setting) {
+            Some(number) if self.is_formatted(number, dimension, row) => Cell::Number(number),
+            _ => dimension.shown(row).map_or(Cell::Unknown, Cell::Text),
         });
+        let cells: Vec<Cell> = cells.collect();
         let [key, head] = [&dimension.key, &dimension.head].map(|text| interned(one_line(text)));
         self.push(
             if is_numeric {
@@ -176,6 +198,25 @@ impl Builder<'_> {
         );
     }
 
+    /// Whether a setting's cell is a number. Its format must not change a user's label, such as
+    /// 2024 or 0.50, unless programs could not read that label.
+    fn is_formatted(&self, number: Number, dimension: &Dimension, row: Row) -> bool {
+        let typed = dimension.spelled(row);
+        match self.format {
+            _ if dimension.setting.is_some() || number.to_string() == typed => true,
+            TableFormat::Json => true,
+            // CSV escapes a text that begins with a sign.
+            TableFormat::Csv => typed.parse() != Ok(number.value) || typed.starts_with(['-', '+']),
+            TableFormat::Text | TableFormat::Markdown | TableFormat::Latex => false,
+        }
+    }
+
+    /// Whether a program reads the table. Its cells are then plain numbers, and their flags get a
+    /// column.
+    fn is_data(&self) -> bool {
+        matches!(self.format, TableFormat::Csv | TableFormat::Json)
+    }
+
     /// Adds the values of `rows`, one for each line, and their ratios.
     fn add_metric(&mut self, metric: &MetricInfo, [key, head]: [&str; 2], rows: &[Option<Row>]) {
         let selection = self.selection;
@@ -184,17 +225,21 @@ impl Builder<'_> {
             interned(one_line(head)),
             metric.unit,
         );
+        let digits = match metric.kind {
+            MetricKind::Count => Digits::Count,
+            MetricKind::Latency | MetricKind::Other => Digits::Measurement,
+        };
         self.add_readings(
             column,
             rows.iter().map(|row| selection.read((*row)?, metric)),
-            false,
+            digits,
         );
         if selection.baseline_label().is_some() {
             let column = Column::number(interned(format!("{}_ratio", column.key)), "ratio", "");
             self.add_readings(
                 column,
                 rows.iter().map(|row| selection.ratio((*row)?, metric)),
-                true,
+                Digits::Ratio,
             );
         }
     }
@@ -203,15 +248,24 @@ impl Builder<'_> {
         &mut self,
         column: Column,
         readings: impl Iterator<Item = Option<Reading>>,
-        is_ratio: bool,
+        digits: Digits,
     ) {
-        let (mut values, mut intervals) = (Vec::new(), Vec::new());
+        let is_data = self.is_data();
+        let mut values = Vec::new();
+        let mut intervals = Vec::new();
         for (reading, of_line) in readings.zip(&mut self.flags) {
             let Reading { estimate, flags } = reading.unwrap_or_default();
-            let [value, interval] = cells::estimate(estimate);
+            let [mut value, interval] = cells::estimate(estimate);
+            if let Cell::Number(count) = &mut value
+                && digits == Digits::Count
+            {
+                // The mean of several trials' counts may have decimals.
+                let is_whole = (count.value - count.value.round()).abs() < 1e-6;
+                count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
+            }
             of_line.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
             values.push(match value {
-                plain if self.is_data => plain,
+                plain if is_data => plain,
                 _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
                 Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
                     Cell::text(format!("≥{bound}"))
@@ -219,7 +273,7 @@ impl Builder<'_> {
                 value => value.marked_if(!flags.is_empty()),
             });
             intervals.push(match interval {
-                Cell::Interval(low, high) if is_ratio => {
+                Cell::Interval(low, high) if digits == Digits::Ratio => {
                     Cell::Interval(low.apart_from(1.0), high.apart_from(1.0))
                 }
                 interval => interval,
@@ -238,11 +292,11 @@ impl Builder<'_> {
             .iter()
             .map(|flags| Cell::text(flags.join("; ")))
             .collect();
-        if self.is_data {
+        if self.is_data() {
             self.push(Column::text("flags", "flags"), flags);
         }
         // Programs get the same columns for any number of trials.
-        let keeps_empty = self.is_data && !self.selection.without_intervals;
+        let keeps_empty = self.is_data() && !self.selection.without_intervals;
         self.table.without_columns(|column, cells| {
             column.kind == ColumnKind::Interval && are_unknown(cells) && !keeps_empty
         })

@@ -10,7 +10,7 @@ use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::dataset::{
-    Annotations, Dataset, Dimension, Level, MetricInfo, Reading, Role, Row, same_name,
+    Annotations, Dataset, Dimension, Level, MetricInfo, MetricKind, Reading, Role, Row, same_name,
 };
 use crate::report::wording::units::{Unit, Units};
 use crate::stats::Estimate;
@@ -47,7 +47,21 @@ impl<'t> UserDataset<'t> {
                 head: measure.name.clone(),
                 unit: measure.units.symbol(),
                 is_default: true,
-                is_latency: measure.column.meaning.is_latency(),
+                kind: if measure.column.meaning.is_latency() {
+                    MetricKind::Latency
+                } else if measure.column.meaning != Meaning::Rate
+                    && measure
+                        .column
+                        .numbers
+                        .iter()
+                        .flatten()
+                        .all(|number| number.fract() == 0.0)
+                {
+                    MetricKind::Count
+                } else {
+                    MetricKind::Other
+                },
+                of_runs: None,
             };
             (info, measure)
         });
@@ -57,7 +71,19 @@ impl<'t> UserDataset<'t> {
         }
     }
 
-    pub(crate) fn dimensions(&self) -> Vec<Dimension> {
+    fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
+        Some(
+            &self
+                .measures
+                .iter()
+                .find(|(info, _)| info.key == metric.key)?
+                .1,
+        )
+    }
+}
+
+impl Dataset for UserDataset<'_> {
+    fn dimensions(&self) -> Vec<Dimension> {
         let level = |column: &Column, rows: &[usize]| {
             let mut level =
                 Level::word(Some(&column.texts[rows[0]]).filter(|text| !text.is_empty())?);
@@ -95,18 +121,6 @@ impl<'t> UserDataset<'t> {
             .collect()
     }
 
-    fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
-        Some(
-            &self
-                .measures
-                .iter()
-                .find(|(info, _)| info.key == metric.key)?
-                .1,
-        )
-    }
-}
-
-impl Dataset for UserDataset<'_> {
     fn row_count(&self) -> usize {
         self.table.configurations.len()
     }
@@ -142,6 +156,11 @@ impl Dataset for UserDataset<'_> {
         )
     }
 
+    fn warnings(&self, _rows: &[Row]) -> Vec<String> {
+        let warnings = [notes::warnings(self.table), notes::guesses(self.table, &[])].concat();
+        warnings.iter().map(Text::terminal).collect()
+    }
+
     fn annotate(&self, rows: &[Row]) -> Annotations {
         let table = self.table;
         let counts = rows.iter().map(|row| match &table.requests {
@@ -153,14 +172,12 @@ impl Dataset for UserDataset<'_> {
         } else {
             "Trials"
         };
-        let warnings = [notes::warnings(table), notes::guesses(table, &[])].concat();
         Annotations {
             caption: Text::plain(format!(
                 "{noun} per configuration: {}.",
                 span(counts, all_digits).unwrap_or_default()
             )),
             conditions: notes::conditions(table),
-            warnings: warnings.iter().map(Text::terminal).collect(),
             ..Annotations::default()
         }
     }

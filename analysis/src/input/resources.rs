@@ -1,0 +1,83 @@
+//! The CPU time, memory and Raft messages of a run's replicas.
+
+use super::cluster::{Rate, ReplicaTotals, Usage};
+use super::run::Run;
+use crate::number::mean;
+
+/// The replicas whose resources a value covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, strum::Display)]
+#[strum(serialize_all = "lowercase")]
+pub(crate) enum Replicas {
+    /// The sum over the cluster.
+    All,
+    /// The mean per replica, over the seconds in which it led.
+    Leader,
+    /// The mean per replica, over the seconds in which it followed.
+    Follower,
+}
+
+impl Run {
+    pub(crate) fn cpu_cores(&self, replicas: Replicas) -> Option<f64> {
+        if replicas == Replicas::All {
+            // A system that is not scraped has only the total in `runs.csv`, where 0 means unknown.
+            let total = Some(self.config().cluster_cpu_cores).filter(|cores| *cores > 0.0);
+            return self
+                .cluster_rate(|replica| replica.in_any_role.cpu_cores)
+                .or(total);
+        }
+        let rates = self.usages(replicas).filter_map(|usage| usage.cpu_cores);
+        let together = rates.reduce(|one, other| Rate {
+            sum: one.sum + other.sum,
+            seconds: one.seconds + other.seconds,
+        });
+        together.map(Rate::per_s)
+    }
+
+    pub(crate) fn peak_bytes(&self, replicas: Replicas) -> Option<f64> {
+        let peaks = self.usages(replicas).filter_map(|usage| usage.peak_bytes);
+        let peaks: Vec<f64> = peaks.map(|bytes| bytes as f64).collect();
+        match replicas {
+            Replicas::All => self
+                .is_whole_cluster(peaks.len())
+                .then(|| peaks.iter().sum()),
+            Replicas::Leader | Replicas::Follower => mean(&peaks),
+        }
+    }
+
+    pub(crate) fn raft_messages_per_s(&self) -> Option<f64> {
+        self.cluster_rate(|replica| replica.raft_messages)
+    }
+
+    fn replica_totals(&self) -> impl Iterator<Item = &ReplicaTotals> {
+        self.cluster
+            .iter()
+            .flat_map(|cluster| cluster.replicas.values())
+    }
+
+    fn usages(&self, replicas: Replicas) -> impl Iterator<Item = Usage> {
+        self.replica_totals().map(move |replica| match replicas {
+            Replicas::All => replica.in_any_role,
+            Replicas::Leader => replica.as_leader,
+            Replicas::Follower => replica.as_follower,
+        })
+    }
+
+    /// A sum over fewer replicas would be too low.
+    fn is_whole_cluster(&self, known_replicas: usize) -> bool {
+        known_replicas >= self.config().replicas.max(1)
+    }
+
+    /// Adds up a rate over all replicas.
+    fn cluster_rate(&self, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
+        let rates: Vec<Rate> = self.replica_totals().filter_map(counter).collect();
+        if !self.is_whole_cluster(rates.len()) {
+            return None;
+        }
+        if !self.has_faults() {
+            return Some(rates.into_iter().map(Rate::per_s).sum());
+        }
+        // With faults, a missing second is one in which the replica was down and did nothing.
+        let seconds = rates.iter().map(|rate| rate.seconds).max()?;
+        Some(rates.iter().map(|rate| rate.sum).sum::<f64>() / seconds as f64)
+    }
+}

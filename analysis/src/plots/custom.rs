@@ -1,0 +1,103 @@
+//! The size, the titles and the scales that a user chooses, for each kind of plot that has them.
+
+use super::canvas::{Canvas, WIDTH};
+use super::legend::{Legend, Symbol};
+use super::scale::Scale;
+use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap};
+use super::{Drawing, REPORT_PRODUCER};
+use crate::lists::text_if;
+
+/// The least height of a panel in a plot of a given size.
+const LEAST_HEIGHT: f64 = 60.0;
+
+/// The choices of `telegraft plot`. The plots of a report have the default.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Custom {
+    /// The title inside the picture. May be empty.
+    pub(crate) title: String,
+    /// The line below the title. May be empty.
+    pub(crate) subtitle: String,
+    /// A warning at the end of the legend.
+    pub(crate) warning: Option<String>,
+    /// In pixels.
+    pub(crate) width: Option<f64>,
+    /// The plot gets higher if its panels would have no room.
+    pub(crate) height: Option<f64>,
+    /// The width and the height of the SVG, with their unit.
+    pub(crate) svg_size: Option<[String; 2]>,
+    /// Whether x and y are logarithmic. By default, the values decide.
+    pub(crate) log: Option<[bool; 2]>,
+    /// Whether x is a metric. Each point then has its own place, and a line joins the places in
+    /// their order.
+    pub(crate) is_x_measured: bool,
+    /// Whether the plot is not part of a report, so that no report replaces its file.
+    pub(crate) is_standalone: bool,
+}
+
+/// The titles and the legend above the panels.
+pub(super) struct Header {
+    title: Vec<String>,
+    subtitle: Vec<String>,
+    legend: Legend,
+    pub(super) width: f64,
+}
+
+impl Custom {
+    pub(super) fn header(&self, mut entries: Vec<(Symbol, String)>) -> Header {
+        let width = self.width.unwrap_or(WIDTH);
+        entries.retain(|(_, label)| !label.is_empty());
+        entries.extend(self.warning.clone().map(|text| (Symbol::None, text)));
+        Header {
+            title: wrap(&self.title, width - 4.0, FontStyle::Bold),
+            subtitle: wrap(&self.subtitle, width - 4.0, FontStyle::Normal),
+            legend: Legend::within(width, entries),
+            width,
+        }
+    }
+
+    /// Returns the height of each of `rows` panels, if the plot's height is given. Everything but
+    /// the panels is `taken` pixels high.
+    pub(super) fn panel_height(&self, taken: f64, rows: usize) -> Option<f64> {
+        Some(((self.height? - taken) / float(rows)).max(LEAST_HEIGHT))
+    }
+
+    pub(super) fn finish(&self, canvas: Canvas) -> Drawing {
+        let producer = if self.is_standalone {
+            "telegraft plot"
+        } else {
+            REPORT_PRODUCER
+        };
+        Drawing {
+            svg_size: self.svg_size.clone(),
+            ..canvas.finish(producer)
+        }
+    }
+}
+
+impl Header {
+    pub(super) fn height(&self) -> f64 {
+        text_height(&self.title) + text_height(&self.subtitle) + self.legend.height
+    }
+
+    /// Returns a canvas with the header at its top.
+    pub(super) fn canvas(&self, height: f64) -> Canvas {
+        let canvas = Canvas::sized(self.width, height);
+        canvas.lines((2.0, 12.0), &self.title, FontStyle::Bold);
+        let top = text_height(&self.title);
+        canvas.lines((2.0, top + 12.0), &self.subtitle, FontStyle::Normal);
+        self.legend
+            .draw(&canvas, top + text_height(&self.subtitle) + 2.0);
+        canvas
+    }
+}
+
+fn text_height(lines: &[String]) -> f64 {
+    float(lines.len()) * (LINE_HEIGHT + 4.0)
+}
+
+/// Marks the name of a logarithmic axis. The mark survives if the name is cut to its `room`, and
+/// suits a name in any language.
+pub(super) fn axis_name(name: &str, scale: &Scale, room: f64) -> String {
+    let mark = text_if(!scale.suffix().is_empty(), " [log]");
+    fit(name, room - width(&mark)) + &mark
+}

@@ -1,0 +1,105 @@
+//! The ratios of `--relative-to`.
+//!
+//! This file only finds each row's baseline. The dataset says whether the two are comparable.
+
+use telegraft_formats::settings::Setting;
+
+use super::dataset::{Dimension, Flag, MetricInfo, Reading, Role, Row, label};
+use super::selection::Selection;
+use crate::lists::{distinct, grouped_by};
+
+/// The dimension of `--relative-to`, and the rows that have its value.
+#[derive(Clone)]
+pub(super) struct Baselines<'a> {
+    pub(super) dimension: &'a Dimension,
+    pub(super) rows: Vec<Row>,
+}
+
+impl Selection<'_> {
+    /// Names the value of `--relative-to`.
+    pub(super) fn baseline_label(&self) -> Option<String> {
+        let Baselines { dimension, rows } = self.baselines.as_ref()?;
+        Some(label(rows[0], &[dimension]))
+    }
+
+    /// Returns the closest counterpart of a row, unless several are equally close.
+    pub(super) fn baseline(&self, row: Row) -> Option<Row> {
+        let Baselines { dimension, rows } = self.baselines.as_ref()?;
+        let mut candidates = rows.clone();
+        candidates.retain(|other| self.is_counterpart(row, *other, dimension));
+        let alike = grouped_by(candidates, |other| self.distance(row, *other));
+        let closest = alike
+            .into_iter()
+            .min_by_key(|rows| self.distance(row, rows[0]))?;
+        (closest.len() == 1).then(|| closest[0])
+    }
+
+    fn differences(&self, row: Row, other: Row) -> impl Iterator<Item = &Dimension> {
+        self.dimensions
+            .iter()
+            .filter(move |own| own.spelled(row) != own.spelled(other))
+    }
+
+    /// Whether two rows differ only in the `changed` dimension. Two systems may also differ in
+    /// settings that one of them lacks.
+    fn is_counterpart(&self, row: Row, other: Row, changed: &Dimension) -> bool {
+        let is_by_system = changed.setting == Some(Setting::System);
+        self.differences(row, other).all(|own| {
+            let is_lacking =
+                own.value(row).and(own.value(other)).is_none() && own.role != Role::Load;
+            own == changed || own.role == Role::Tiebreak || is_by_system && is_lacking
+        })
+    }
+
+    /// The closest row is in the same directory, is selected too, and has the default settings.
+    fn distance(&self, row: Row, other: Row) -> (usize, bool, usize) {
+        let unusual = self
+            .differences(row, other)
+            .flat_map(|own| &own.levels[other])
+            .filter(|level| !level.is_default);
+        (
+            self.differences(row, other).count(),
+            !self.rows.contains(&other),
+            unusual.count(),
+        )
+    }
+
+    /// Like [`Selection::read`], divided by the baseline. Returns `None` without `--relative-to`.
+    pub(super) fn ratio(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
+        let changed = self.baselines.as_ref()?.dimension;
+        let own = self.read(row, metric).filter(|own| !own.is_lacking())?;
+        let mut flags = own.flags;
+        let mut estimate = None;
+        if let Some(baseline) = self.baseline(row)
+            && let Some(divisor) = self.read(baseline, metric)
+            && !divisor.flags.contains(&Flag::LowerBound)
+            && let Some(mut ratio) = self.dataset.ratio(row, baseline, metric)
+        {
+            // An overloaded baseline does not make this row overloaded.
+            flags.extend(
+                divisor
+                    .flags
+                    .iter()
+                    .filter(|flag| **flag != Flag::Overloaded),
+            );
+            if !self.dataset.are_comparable(row, baseline, changed) {
+                flags.push(Flag::NotComparable);
+            }
+            if self.without_intervals || row == baseline || flags.contains(&Flag::LowerBound) {
+                ratio.interval = None;
+            }
+            estimate = Some(ratio);
+        } else {
+            flags.push(Flag::NoRatio);
+        }
+        Some(Reading {
+            estimate,
+            flags: distinct(flags),
+        })
+    }
+
+    /// Returns the ratio if there is `--relative-to`, and else the value.
+    pub(super) fn ratio_or_value(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
+        self.ratio(row, metric).or_else(|| self.read(row, metric))
+    }
+}

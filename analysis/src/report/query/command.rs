@@ -1,0 +1,68 @@
+//! Writes the command lines that reports and errors suggest.
+
+use super::dataset::as_argument;
+use super::{Filter, PlotLayout, Query, TableLayout};
+use crate::lists::{join_filled, text_if};
+
+/// Quotes a word for a shell, unless that is unnecessary. The crate `shlex` would quote every
+/// `replicas=3,5` too, and these commands are there to be read.
+pub(crate) fn shell_word(text: &str) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "=,.-_%+/".contains(c);
+    if !text.is_empty() && text.chars().all(is_plain) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+pub(super) fn table(inputs: &[String], query: &Query, layout: &TableLayout) -> String {
+    let options = [
+        list_option("rows", &layout.rows),
+        list_option("cols", &layout.cols),
+        list_option("metric", &layout.metrics),
+    ];
+    line("table", inputs, &options, query)
+}
+
+pub(super) fn plot(inputs: &[String], query: &Query, layout: &PlotLayout) -> String {
+    let options = [
+        option("x", &layout.x),
+        list_option("y", &layout.y),
+        list_option("series", &layout.series),
+        text_if(layout.bars, "--bars"),
+    ];
+    line("plot", inputs, &options, query)
+}
+
+pub(super) fn where_options(filters: &[Filter]) -> String {
+    let options = filters
+        .iter()
+        .map(|filter| option("where", &filter.to_string()));
+    join_filled(options, " ")
+}
+
+fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> String {
+    let mut parts = vec![format!("telegraft {command}")];
+    parts.extend(inputs.iter().map(|input| shell_word(input)));
+    parts.extend_from_slice(layout);
+    parts.push(where_options(&query.filters));
+    if let Some(baseline) = &query.relative_to {
+        parts.push(option("relative-to", &baseline.to_string()));
+    }
+    parts.push(text_if(query.without_intervals, "--no-ci"));
+    join_filled(parts, " ")
+}
+
+fn list_option(name: &str, values: &[String]) -> String {
+    let values = values.iter().map(|value| as_argument(value));
+    option(name, &join_filled(values, ","))
+}
+
+/// Returns nothing for an empty value.
+fn option(name: &str, value: &str) -> String {
+    // As a word of its own, a value that begins with a dash would be taken for an option.
+    let separator = if value.starts_with('-') { '=' } else { ' ' };
+    text_if(
+        !value.is_empty(),
+        format!("--{name}{separator}{}", shell_word(value)),
+    )
+}

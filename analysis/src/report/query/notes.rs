@@ -1,0 +1,104 @@
+//! What readers must know about a selection: its operation, its filters and its marked values.
+
+use super::Filter;
+use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, partition};
+use super::selection::Selection;
+use crate::groups::metric::Metric;
+use crate::lists::{distinct, grouped_by, join_filled};
+use crate::report::document::Text;
+use crate::report::document::text::one_line;
+use crate::report::wording::cells::warning;
+use crate::report::wording::phrases::capitalised;
+
+/// The most rows that a note names.
+const MOST_NAMED: usize = 6;
+
+/// A marked value.
+struct Flagged<'m> {
+    flag: Flag,
+    row: Row,
+    metric: &'m str,
+}
+
+impl Selection<'_> {
+    fn rows_with_baselines(&self) -> Vec<Row> {
+        let baselines = self.rows.iter().filter_map(|row| self.baseline(*row));
+        baselines.chain(self.rows.clone()).collect()
+    }
+
+    /// Returns what the commands print on stderr.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.dataset.warnings(&self.rows_with_baselines());
+        warnings.extend_from_slice(&self.left_out);
+        warnings
+    }
+
+    /// Names the operation and the filters: `all operations; replicas=3,5`. May be empty.
+    pub(super) fn scope(&self, operation: Option<String>) -> String {
+        let filters = self.filters.iter().map(Filter::to_string);
+        one_line(&join_filled(operation.into_iter().chain(filters), "; "))
+    }
+
+    /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
+    pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
+        let mut annotations = self.dataset.annotate(&self.rows_with_baselines());
+        if !metrics
+            .iter()
+            .filter_map(|metric| metric.of_runs)
+            .any(Metric::depends_on_op)
+        {
+            annotations.operation = None;
+        }
+        let scope = self.scope(annotations.operation.clone());
+        if !scope.is_empty() {
+            let sentence = Text::plain(format!(" Selection: {scope}."));
+            annotations.caption = annotations.caption.then(sentence);
+        }
+        for same in grouped_by(self.flagged(metrics), |value| value.flag) {
+            annotations
+                .notes
+                .push(flag_note(&same, metrics.len(), shown));
+        }
+        annotations
+    }
+
+    fn flagged<'m>(&self, metrics: &'m [MetricInfo]) -> Vec<Flagged<'m>> {
+        let mut flagged = Vec::new();
+        for &row in &self.rows {
+            for metric in metrics {
+                let flags = self.ratio_or_value(row, metric).unwrap_or_default().flags;
+                let metric = metric.name.as_str();
+                flagged.extend(flags.into_iter().map(|flag| Flagged { flag, row, metric }));
+            }
+        }
+        flagged
+    }
+
+    /// Says which values the `implied` dimensions have for each value of the `shown` ones.
+    pub(super) fn note_on(&self, implied: &[&Dimension], shown: &[&Dimension]) -> Option<Text> {
+        let rows = partition(&self.rows, shown).into_iter().map(|part| part[0]);
+        let rows = rows.filter(|row| !label(*row, implied).is_empty());
+        let each: Vec<String> = rows
+            .map(|row| format!("{}: {}.", label(row, shown), label(row, implied)))
+            .collect();
+        (!each.is_empty()).then(|| Text::plain(each.join(" ")))
+    }
+}
+
+/// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`
+fn flag_note(values: &[Flagged<'_>], all_metrics: usize, shown: &[&Dimension]) -> Text {
+    let mut note = capitalised(&values[0].flag.to_string());
+    let metrics = distinct(values.iter().map(|value| value.metric));
+    if metrics.len() < all_metrics {
+        note += &format!(" ({})", metrics.join(", "));
+    }
+    if !shown.is_empty() {
+        let rows = distinct(values.iter().map(|value| value.row));
+        let names = rows.iter().take(MOST_NAMED).map(|row| label(*row, shown));
+        note += &format!(": {}", join_filled(names, "; "));
+        if rows.len() > MOST_NAMED {
+            note += &format!("; and {} more", rows.len() - MOST_NAMED);
+        }
+    }
+    warning(note + ".")
+}

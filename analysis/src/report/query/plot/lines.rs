@@ -1,0 +1,184 @@
+//! Decides which rows form which line, and splits a plot that has too many.
+
+use std::cmp::Reverse;
+
+use crate::lists::distinct;
+use crate::report::query::command::where_options;
+use crate::report::query::dataset::{
+    Annotations, Dimension, MetricInfo, Role, Row, label, partition,
+};
+use crate::report::query::selection::Selection;
+use crate::report::query::{Filter, QueryError};
+
+/// The lines of a plot, or its series of bars.
+pub(super) struct Lines<'a> {
+    /// The rows of each line.
+    pub(super) rows: Vec<Vec<Row>>,
+    /// The dimension along which a line runs.
+    pub(super) along: Option<&'a Dimension>,
+    /// The dimensions of `--series`.
+    series: Vec<&'a Dimension>,
+    /// The other dimensions that tell the lines apart.
+    further: Vec<&'a Dimension>,
+    /// The dimensions that follow from the `subjects`. The legend leaves them out.
+    implied: Vec<&'a Dimension>,
+    subjects: Vec<&'a Dimension>,
+}
+
+/// Splits a crowded selection by the values of one dimension.
+pub(super) struct Cut<'a> {
+    dimension: &'a Dimension,
+    pieces: Vec<Vec<Row>>,
+}
+
+/// A part of a selection that makes a readable plot.
+pub(crate) struct Part {
+    pub(crate) filters: Vec<Filter>,
+    row_count: usize,
+}
+
+impl<'a> Lines<'a> {
+    pub(super) fn new(
+        selection: &Selection<'a>,
+        series: &[&'a Dimension],
+        along: Option<&'a Dimension>,
+    ) -> Self {
+        let placed = [along.as_slice(), series].concat();
+        let mut subjects = placed.clone();
+        subjects.retain(|dimension| dimension.role == Role::Subject);
+        let mut further = Vec::new();
+        let mut implied = Vec::new();
+        for dimension in selection.further(&placed) {
+            if dimension.role == Role::Subject {
+                subjects.push(dimension);
+                further.push(dimension);
+            } else if dimension.follows_from(&subjects, &selection.rows) {
+                implied.push(dimension);
+            } else {
+                further.push(dimension);
+            }
+        }
+        Lines {
+            rows: selection.lines(&[series, &further].concat(), along.as_slice()),
+            along,
+            series: series.to_vec(),
+            further,
+            implied,
+            subjects,
+        }
+    }
+
+    /// Names the lines. If several further settings vary, a name has only those that differ from
+    /// their defaults.
+    pub(super) fn names(&self) -> Vec<String> {
+        let short: Vec<String> = self
+            .rows
+            .iter()
+            .map(|line| self.short_name(line[0]))
+            .collect();
+        if self.further.len() > 1 && distinct(&short).len() == short.len() {
+            return short;
+        }
+        self.rows
+            .iter()
+            .map(|line| self.name(line[0], &self.further))
+            .collect()
+    }
+
+    fn short_name(&self, row: Row) -> String {
+        let mut unusual = self.further.clone();
+        unusual.retain(|dimension| {
+            let level = dimension.levels[row].as_ref();
+            dimension.role == Role::Load || level.is_some_and(|level| !level.is_default)
+        });
+        self.name(row, &unusual)
+    }
+
+    fn name(&self, row: Row, further: &[&Dimension]) -> String {
+        match label(row, &[&self.series, further].concat()) {
+            name if name.is_empty() && self.rows.len() > 1 => "default".to_owned(),
+            name => name,
+        }
+    }
+
+    pub(super) fn annotate(
+        &self,
+        selection: &Selection<'_>,
+        metrics: &[MetricInfo],
+    ) -> Annotations {
+        let shown = [&self.series, &self.further, self.along.as_slice()].concat();
+        let mut annotations = selection.annotate(metrics, &shown);
+        annotations
+            .notes
+            .extend(selection.note_on(&self.implied, &self.subjects));
+        annotations
+    }
+
+    /// Returns a cut if there are more than `most` lines. It keeps the user's own series together
+    /// for as long as it can.
+    pub(super) fn cut(&self, most: usize) -> Option<Cut<'a>> {
+        if self.rows.len() <= most {
+            return None;
+        }
+        let rows = self.rows.concat();
+        let mut dimensions = self.further.iter().chain(&self.series).copied();
+        let dimension = dimensions.find(|own| own.values(&rows).len() > 1)?;
+        let pieces = partition(&rows, &[dimension]);
+        // A piece for each value would leave a single line in each plot.
+        if pieces.len() == self.rows.len() {
+            return Cut::in_halves(dimension, &rows);
+        }
+        Some(Cut { dimension, pieces })
+    }
+}
+
+impl<'a> Cut<'a> {
+    /// Returns `None` if the rows have a single value.
+    pub(super) fn in_halves(dimension: &'a Dimension, rows: &[Row]) -> Option<Self> {
+        let values = partition(rows, &[dimension]);
+        let (first, second) = values.split_at(values.len().div_ceil(2));
+        let pieces = vec![first.concat(), second.concat()];
+        (!second.is_empty()).then_some(Cut { dimension, pieces })
+    }
+}
+
+/// Cuts a selection until `find_cut` finds each part readable.
+pub(super) fn readable_parts<'a>(
+    selection: &Selection<'a>,
+    find_cut: &dyn Fn(&Selection<'a>) -> Option<Cut<'a>>,
+) -> Vec<Part> {
+    let Some(Cut { dimension, pieces }) = find_cut(selection) else {
+        return vec![Part {
+            filters: Vec::new(),
+            row_count: selection.rows.len(),
+        }];
+    };
+    let mut parts = Vec::new();
+    let mut piece = selection.clone();
+    for rows in pieces {
+        let filter = dimension.filter(&rows);
+        piece.rows = rows;
+        for mut part in readable_parts(&piece, find_cut) {
+            // A later cut of the same dimension is narrower.
+            if part
+                .filters
+                .iter()
+                .all(|later| later.setting != filter.setting)
+            {
+                part.filters.insert(0, filter.clone());
+            }
+            parts.push(part);
+        }
+    }
+    parts
+}
+
+/// Refuses a plot that needs several parts, and suggests the largest.
+pub(super) fn require_one(parts: &[Part]) -> Result<(), QueryError> {
+    match parts.iter().min_by_key(|part| Reverse(part.row_count)) {
+        Some(largest) if parts.len() > 1 => {
+            Err(QueryError::Crowded(where_options(&largest.filters)))
+        }
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,119 @@
+//! Applies the user's texts and size to any kind of plot, and writes its file.
+
+use super::{PlotFormat, PlotLayout, Size};
+use crate::lists::text_if;
+use crate::plots::{Custom, Heading, PNG_SCALE, Plot};
+use crate::report::document::Text;
+use crate::report::query::dataset::Annotations;
+use crate::report::query::selection::Selection;
+use crate::report::query::{Output, QueryError};
+use crate::report::wording::cells::heading;
+
+/// Everything about a plot but its data.
+pub(super) struct Picture<'a> {
+    layout: &'a PlotLayout,
+    pub(super) custom: Custom,
+    pub(super) messages: Vec<String>,
+}
+
+impl<'a> Picture<'a> {
+    pub(super) fn new(
+        layout: &'a PlotLayout,
+        selection: &Selection<'_>,
+        annotations: Annotations,
+    ) -> Self {
+        let mut messages = selection.warnings();
+        messages.extend(annotations.notes.iter().map(Text::terminal));
+        let scope = selection.scope(annotations.operation);
+        let custom = Custom {
+            title: layout.title.clone().unwrap_or_default(),
+            subtitle: layout.subtitle.clone().unwrap_or(scope),
+            warning: annotations
+                .has_violation
+                .then(|| "Warning: these results have a consistency violation.".to_owned()),
+            width: layout.size.map(|size| size.sides[0]),
+            height: layout.size.map(|size| size.sides[1]),
+            svg_size: layout.size.map(Size::in_svg),
+            log: layout.log,
+            is_x_measured: false,
+            is_standalone: true,
+        };
+        Picture {
+            layout,
+            custom,
+            messages,
+        }
+    }
+
+    pub(super) fn write(mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Output, QueryError> {
+        let mut plot = draw(&self.custom);
+        if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
+            let scope = std::mem::take(&mut self.custom.subtitle);
+            self.messages.push(format!(
+                "--size leaves no room for the subtitle. Put it into your caption: {scope}."
+            ));
+            plot = draw(&self.custom);
+        }
+        if let Some(percent) = self.excess_percent(&plot) {
+            return Err(QueryError::Conflict(format!(
+                "the plot does not fit --size: it needs at least {percent} % more height"
+            )));
+        }
+        let png_scale = self.layout.size.map_or(PNG_SCALE, |size| size.png_scale);
+        Ok(Output {
+            bytes: match self.layout.format {
+                PlotFormat::Svg => plot.svg.into_bytes(),
+                PlotFormat::Pdf => plot.pdf,
+                PlotFormat::Png => plot.drawing.png(png_scale),
+            },
+            messages: self.messages,
+        })
+    }
+
+    /// Returns by how much a plot is higher than `--size` allows.
+    fn excess_percent(&self, plot: &Plot) -> Option<f64> {
+        let allowed = self.custom.height?;
+        let needed = plot.drawing.height;
+        (needed > allowed + 0.5).then(|| ((needed / allowed - 1.0) * 100.0).ceil())
+    }
+}
+
+impl PlotLayout {
+    pub(super) fn heading(&self, default_title: &str) -> Heading {
+        heading("plot", self.title.as_deref().unwrap_or(default_title))
+    }
+
+    pub(super) fn x_name(&self, default: &str) -> String {
+        self.x_label.as_deref().unwrap_or(default).to_owned()
+    }
+
+    pub(super) fn rename_y<'n>(
+        &self,
+        names: impl IntoIterator<Item = &'n mut String>,
+    ) -> Result<(), QueryError> {
+        rename("--y-label", &self.y_labels, names.into_iter().collect())
+    }
+
+    pub(super) fn rename_series<'n>(
+        &self,
+        names: impl IntoIterator<Item = &'n mut String>,
+    ) -> Result<(), QueryError> {
+        rename("--legend", &self.legend, names.into_iter().collect())
+    }
+}
+
+fn rename(option: &str, given: &[String], names: Vec<&mut String>) -> Result<(), QueryError> {
+    if !given.is_empty() && given.len() != names.len() {
+        return Err(QueryError::Conflict(format!(
+            "{option} needs one name for each of {names:?}"
+        )));
+    }
+    for (name, new) in names.into_iter().zip(given) {
+        name.clone_from(new);
+    }
+    Ok(())
+}
+
+pub(super) fn with_unit(head: &str, unit: &str) -> String {
+    head.to_owned() + &text_if(!unit.is_empty(), format!(" ({unit})"))
+}

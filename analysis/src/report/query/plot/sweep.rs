@@ -1,0 +1,399 @@
+//! Plots metrics by a setting, or against another metric.
+
+use super::PlotLayout;
+use super::lines::{Cut, Lines, Part, readable_parts, require_one};
+use super::picture::{Picture, with_unit};
+use crate::lists::join_filled;
+use crate::number::sig3;
+use crate::plots::sweep::{self, Point, PointValue, Quantity, Sweep};
+use crate::plots::{Colour, MOST_LINES, MOST_PANELS, MOST_SERIES, PIXELS_PER_CM, WIDTH};
+use crate::report::query::dataset::{
+    Annotations, Dimension, Flag, MetricInfo, MetricKind, Reading, Role, Row, partition,
+};
+use crate::report::query::selection::Selection;
+use crate::report::query::{Output, QueryError, table};
+use crate::report::wording::cells::estimate_in_plot;
+
+enum XAxis<'a> {
+    Setting(&'a Dimension),
+    Metric(MetricInfo),
+}
+
+/// A position on the x axis.
+struct Place {
+    rows: Vec<Row>,
+    name: String,
+    /// `None` for a group of bars.
+    number: Option<f64>,
+}
+
+struct Arrangement<'a> {
+    lines: Lines<'a>,
+    places: Vec<Place>,
+}
+
+pub(crate) struct Plotter<'a> {
+    layout: &'a PlotLayout,
+    selection: Selection<'a>,
+    x: XAxis<'a>,
+    metrics: Vec<MetricInfo>,
+    series: Vec<&'a Dimension>,
+    shows_trials: bool,
+}
+
+pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Output, QueryError> {
+    let mut plotter = Plotter::new(selection, layout)?;
+    let (input, annotations) = plotter.build()?;
+    let mut picture = Picture::new(layout, &plotter.selection, annotations);
+    picture.custom.is_x_measured = matches!(plotter.x, XAxis::Metric(_));
+    let needed = sweep::width_for(&input.places);
+    if input.bars && layout.size.is_none() && needed > WIDTH {
+        picture.custom.width = Some(needed);
+        picture.messages.push(format!(
+            "The plot is about {} cm wide, so that the names on the x axis fit.",
+            whole_cm(needed)
+        ));
+    }
+    picture.write(|custom| sweep::draw_custom(&input, custom))
+}
+
+fn whole_cm(pixels: f64) -> f64 {
+    (pixels / PIXELS_PER_CM).ceil()
+}
+
+impl Arrangement<'_> {
+    fn has_bars(&self) -> bool {
+        self.places.iter().any(|place| place.number.is_none())
+    }
+
+    fn place_names(&self) -> Vec<String> {
+        self.places.iter().map(|place| place.name.clone()).collect()
+    }
+
+    /// Returns the width at which each group of bars has its name.
+    fn least_width(&self) -> f64 {
+        if self.has_bars() {
+            sweep::width_for(&self.place_names())
+        } else {
+            0.0
+        }
+    }
+}
+
+impl<'a> Plotter<'a> {
+    pub(crate) fn new(
+        mut selection: Selection<'a>,
+        layout: &'a PlotLayout,
+    ) -> Result<Self, QueryError> {
+        if layout.y.len() > MOST_PANELS {
+            return Err(QueryError::Conflict(format!(
+                "a plot has at most {MOST_PANELS} panels, but --y names {} metrics",
+                layout.y.len()
+            )));
+        }
+        let metrics = axis_metrics(&mut selection, &layout.y)?;
+        let x_name = std::slice::from_ref(&layout.x);
+        let mut series;
+        let x = if let Err(QueryError::Unknown {
+            given, mut valid, ..
+        }) = selection.dimension(&layout.x)
+        {
+            let Ok(mut metric) = axis_metrics(&mut selection, x_name) else {
+                valid.extend(selection.metric_names());
+                let kind = "setting or metric".to_owned();
+                return Err(QueryError::Unknown { kind, given, valid });
+            };
+            if layout.bars || layout.y.is_empty() {
+                return Err(QueryError::Conflict(
+                    "a metric as --x needs --y, and cannot have --bars".to_owned(),
+                ));
+            }
+            series = selection.place(&layout.series)?;
+            XAxis::Metric(metric.remove(0))
+        } else {
+            series = selection.place(&[x_name, &layout.series].concat())?;
+            XAxis::Setting(series.remove(0))
+        };
+        Ok(Plotter {
+            layout,
+            selection,
+            x,
+            metrics,
+            series,
+            shows_trials: false,
+        })
+    }
+
+    /// Adds a dot for each trial, unless the plot shows ratios.
+    pub(crate) fn with_trials(mut self) -> Self {
+        self.shows_trials = self.selection.baselines.is_none();
+        self
+    }
+
+    pub(crate) fn build(&mut self) -> Result<(Sweep, Annotations), QueryError> {
+        self.drop_side_experiments();
+        let arranged = self.arrange(&self.selection);
+        let width = self.layout.size.map_or(2.0 * WIDTH, |size| size.sides[0]);
+        if self.layout.size.is_some() && arranged.least_width() > width {
+            return Err(QueryError::Conflict(format!(
+                "the names on the x axis need a width of {} cm: widen --size, or leave it out",
+                whole_cm(arranged.least_width())
+            )));
+        }
+        require_one(&self.readable_parts(MOST_SERIES, width))?;
+        let mut input = self.input(&arranged);
+        self.layout
+            .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
+        self.layout
+            .rename_y(input.quantities.iter_mut().map(|panel| &mut panel.axis))?;
+        check_log(&input, self.layout.log.unwrap_or_default())?;
+        let mut metrics = self.metrics.clone();
+        if let XAxis::Metric(metric) = &self.x {
+            metrics.push(metric.clone());
+        }
+        Ok((input, arranged.lines.annotate(&self.selection, &metrics)))
+    }
+
+    /// Splits the selection into plots whose lines and names of bars stay within these limits.
+    pub(crate) fn readable_parts(&self, most_lines: usize, width: f64) -> Vec<Part> {
+        readable_parts(&self.selection, &|selection| {
+            let arranged = self.arrange(selection);
+            // Bars differ only in colour, and lines in their dashes too.
+            let most = if arranged.has_bars() {
+                MOST_LINES
+            } else {
+                most_lines
+            };
+            match arranged.lines.cut(most) {
+                None if arranged.least_width() > width => {
+                    Cut::in_halves(arranged.lines.along?, &selection.rows)
+                }
+                cut => cut,
+            }
+        })
+    }
+
+    fn arrange(&self, selection: &Selection<'a>) -> Arrangement<'a> {
+        let along = match self.x {
+            XAxis::Setting(dimension) => Some(dimension),
+            XAxis::Metric(_) => swept_load(selection, &self.series),
+        };
+        let parts = partition(&selection.rows, along.as_slice()).into_iter();
+        let places = match &self.x {
+            XAxis::Setting(dimension) => parts
+                .filter_map(|rows| self.place_by_setting(rows, dimension))
+                .collect(),
+            XAxis::Metric(metric) => parts
+                .flatten()
+                .filter_map(|row| self.place_by_metric(row, metric))
+                .collect(),
+        };
+        Arrangement {
+            lines: Lines::new(selection, &self.series, along),
+            places,
+        }
+    }
+
+    fn place_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<Place> {
+        Some(Place {
+            name: dimension.shown(rows[0])?,
+            number: if self.layout.bars {
+                None
+            } else {
+                dimension.number(rows[0])
+            },
+            rows,
+        })
+    }
+
+    fn place_by_metric(&self, row: Row, metric: &MetricInfo) -> Option<Place> {
+        let x = self.selection.read(row, metric)?.estimate?.value;
+        Some(Place {
+            rows: vec![row],
+            name: sig3(x),
+            number: Some(x),
+        })
+    }
+
+    /// Drops the lines with a single point, if only they make the plot unreadable. A suite has many
+    /// of them: its experiments on other settings.
+    fn drop_side_experiments(&mut self) {
+        let arranged = self.arrange(&self.selection);
+        if arranged.has_bars() || arranged.lines.rows.len() <= MOST_SERIES {
+            return;
+        }
+        let mut curves = arranged.lines.rows;
+        curves.retain(|line| line.len() > 1);
+        if let Some(along) = arranged.lines.along
+            && (1..=MOST_SERIES).contains(&curves.len())
+        {
+            let reason = format!(
+                "measured at only one value of {}; --where selects them",
+                along.name
+            );
+            let kept = curves.concat();
+            self.selection.keep(|row| kept.contains(row), &reason);
+        }
+    }
+
+    fn input(&self, arranged: &Arrangement<'_>) -> Sweep {
+        let axis = match &self.x {
+            XAxis::Setting(dimension) => dimension.head.clone(),
+            XAxis::Metric(metric) => with_unit(&metric.head, metric.unit),
+        };
+        let what = format!("{} by {axis}", table::title(&self.metrics, &[]));
+        let numbers: Option<Vec<f64>> = arranged.places.iter().map(|place| place.number).collect();
+        let mut input = Sweep {
+            heading: self.layout.heading(&what),
+            what,
+            axis: self.layout.x_name(&axis),
+            places: arranged.place_names(),
+            numbers: numbers.unwrap_or_default(),
+            bars: arranged.has_bars(),
+            ..Sweep::default()
+        };
+        let are_few_latencies = self.metrics.len() > 1
+            && self
+                .metrics
+                .iter()
+                .all(|metric| metric.kind == MetricKind::Latency)
+            && self.metrics.len() * arranged.lines.rows.len() <= MOST_LINES;
+        if are_few_latencies {
+            self.add_shared_panel(&mut input, arranged);
+        } else {
+            self.add_panels(&mut input, arranged);
+        }
+        input
+    }
+
+    fn add_panels(&self, input: &mut Sweep, arranged: &Arrangement<'_>) {
+        let names = arranged.lines.names().into_iter();
+        input.series.extend(names.zip((0..).map(Colour::Hue)));
+        for metric in &self.metrics {
+            let mut panel = self.empty_panel(&metric.head, metric.unit);
+            for line in &arranged.lines.rows {
+                panel
+                    .points
+                    .push(self.points(line, metric, &arranged.places));
+            }
+            input.quantities.push(panel);
+        }
+    }
+
+    fn add_shared_panel(&self, input: &mut Sweep, arranged: &Arrangement<'_>) {
+        let names = arranged.lines.names();
+        let mut panel = self.empty_panel("latency", self.metrics[0].unit);
+        for (nth, line) in arranged.lines.rows.iter().enumerate() {
+            for metric in &self.metrics {
+                let hue = if input.bars || names.len() == 1 {
+                    input.series.len()
+                } else {
+                    nth
+                };
+                let name = join_filled([names[nth].clone(), metric.name.clone()], ", ");
+                input.series.push((name, Colour::Hue(hue)));
+                panel
+                    .points
+                    .push(self.points(line, metric, &arranged.places));
+            }
+        }
+        input.quantities.push(panel);
+    }
+
+    fn empty_panel(&self, head: &str, unit: &str) -> Quantity {
+        Quantity {
+            axis: match self.selection.baseline_label() {
+                Some(baseline) => format!("{head} relative to {baseline}"),
+                None => with_unit(head, unit),
+            },
+            name: head.to_owned(),
+            ..Quantity::default()
+        }
+    }
+
+    fn points(&self, line: &[Row], metric: &MetricInfo, places: &[Place]) -> Vec<Point> {
+        line.iter()
+            .filter_map(|row| self.point(*row, metric, places))
+            .collect()
+    }
+
+    fn point(&self, row: Row, metric: &MetricInfo, places: &[Place]) -> Option<Point> {
+        let mut reading = self.selection.ratio_or_value(row, metric)?;
+        if let XAxis::Metric(x) = &self.x
+            && self
+                .selection
+                .read(row, x)?
+                .flags
+                .contains(&Flag::RunsWithErrors)
+        {
+            reading.flags.push(Flag::RunsWithErrors);
+        }
+        let mut trials = self.selection.dataset.trials(row, metric);
+        if !self.shows_trials || trials.len() == 1 {
+            trials.clear();
+        }
+        Some(Point {
+            place: places.iter().position(|place| place.rows.contains(&row))?,
+            value: point_value(&reading),
+            trials,
+        })
+    }
+}
+
+/// Finds the metrics of an axis, or the main one. Drops the rows that lack them all, because a plot
+/// has no dashes.
+fn axis_metrics(
+    selection: &mut Selection<'_>,
+    names: &[String],
+) -> Result<Vec<MetricInfo>, QueryError> {
+    let mut metrics = selection.choose_metrics(names)?;
+    metrics.truncate(names.len().max(1));
+    let whole = selection.clone();
+    let has_value = |row: &Row| metrics.iter().any(|metric| whole.has(*row, metric));
+    if !whole.rows.iter().any(has_value) {
+        return Err(whole.unknown_metric(&metrics[0].name));
+    }
+    selection.keep(has_value, &format!("without {}", metrics[0].name));
+    Ok(metrics)
+}
+
+/// Returns the dimension along which a curve of two metrics runs: a load, or else the only setting
+/// that varies, if its values are numbers.
+fn swept_load<'a>(selection: &Selection<'a>, series: &[&'a Dimension]) -> Option<&'a Dimension> {
+    let rows = &selection.rows;
+    let further = selection.further(series);
+    if let [only] = further[..]
+        && rows.iter().all(|row| only.number(*row).is_some())
+    {
+        return Some(only);
+    }
+    let loads = further.into_iter().filter(|own| own.role == Role::Load);
+    loads.max_by_key(|load| load.values(rows).len())
+}
+
+fn point_value(reading: &Reading) -> PointValue {
+    let has = |flag| reading.flags.contains(&flag);
+    match reading.estimate {
+        _ if has(Flag::BeyondTimeout) => PointValue::BeyondTimeout,
+        Some(bound) if has(Flag::LowerBound) => PointValue::MoreThan(bound.value),
+        Some(estimate) if has(Flag::RunsWithErrors) => PointValue::WithErrors(estimate.into()),
+        estimate => estimate_in_plot(estimate),
+    }
+}
+
+fn check_log(input: &Sweep, [log_x, log_y]: [bool; 2]) -> Result<(), QueryError> {
+    let points = input
+        .quantities
+        .iter()
+        .flat_map(|panel| panel.points.iter().flatten());
+    let axis = if log_x && (input.bars || input.numbers.iter().any(|x| *x <= 0.0)) {
+        "x"
+    } else if log_y && points.filter_map(Point::estimate).any(|y| y.value <= 0.0) {
+        "y"
+    } else {
+        return Ok(());
+    };
+    Err(QueryError::Conflict(format!(
+        "--log {axis} needs numbers above 0 on that axis: select them with --where, or use a linear axis"
+    )))
+}

@@ -1,0 +1,126 @@
+//! The caption, the notes and the warnings on some of Telegraft's results.
+
+use std::collections::HashSet;
+
+use telegraft_formats::settings::Setting;
+
+use super::Results;
+use super::entry::Entry;
+use crate::groups::group::Group;
+use crate::groups::key::Key;
+use crate::input::run::Run;
+use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::report::document::Text;
+use crate::report::query::dataset::{Annotations, Row};
+use crate::report::wording::cells::{warning, why_not_in_words};
+use crate::report::wording::conditions::Conditions;
+use crate::report::wording::context::Context;
+use crate::report::wording::phrases::pluralize;
+use crate::report::wording::trials;
+
+/// What a report says at its top. A table or a plot that stands alone must repeat it.
+pub(crate) struct Review {
+    pub(crate) consistent: Option<bool>,
+    pub(crate) verdict: String,
+    /// Returns the warnings of a report.
+    pub(crate) warn: fn(&Context<'_>) -> Vec<Text>,
+}
+
+impl Results<'_> {
+    pub(super) fn annotations(&self, rows: &[Row]) -> Annotations {
+        let mut entries: Vec<&Entry<'_>> = rows.iter().map(|row| &self.entries[*row]).collect();
+        // Beside its probes, a search would count their runs a second time.
+        let has_runs = entries.iter().any(|entry| entry.search.is_none());
+        entries.retain(|entry| entry.search.is_none() == has_runs);
+        let groups = distinct(entries.iter().map(|entry| &*entry.group));
+        let runs = groups.iter().flat_map(|group| group.runs.iter().copied());
+        let (valid, invalid): (Vec<&Run>, Vec<&Run>) = runs.partition(|run| run.valid());
+
+        let mut notes = Vec::new();
+        let extent = if has_runs {
+            notes.extend(invalid_note(&invalid));
+            trials::in_caption(&groups)
+        } else {
+            let slos = entries
+                .iter()
+                .filter_map(|entry| Some(entry.search.as_ref()?.slo()));
+            let slos = distinct(slos).join(", or ");
+            Text::plain(format!(" Median of the searches. SLO: {slos}."))
+        };
+        if differ_in(&groups, |run| run.machine_and_build) {
+            notes.push(warning("The directories differ in machine or build."));
+        } else if has_runs && differ_in(&groups, |run| run.source) {
+            notes.push(Text::plain(
+                "The values come from several directories, so their trials are not paired.",
+            ));
+        }
+        let doubt = self
+            .review
+            .as_ref()
+            .filter(|review| review.consistent != Some(true));
+        notes.extend(doubt.map(|review| Text::plain(&review.verdict)));
+
+        let described = if valid.is_empty() { &invalid } else { &valid };
+        Annotations {
+            caption: Text::plain((common_subject(&groups) + &extent.terminal()).trim_start()),
+            conditions: Conditions::of(self.context.data, described).line(),
+            notes,
+            operation: (!self.split.by_op).then(|| operation(&groups)),
+            has_violation: doubt.is_some_and(|review| review.consistent == Some(false)),
+        }
+    }
+
+    /// Returns the warnings of a report that has only these rows. A search is meant to overload
+    /// some probes, so it has only those that met the SLO.
+    pub(super) fn warnings_on(&self, rows: &[Row]) -> Vec<String> {
+        let Some(review) = &self.review else {
+            return Vec::new();
+        };
+        let mut names = HashSet::new();
+        for Entry { group, search, .. } in rows.iter().map(|row| &self.entries[*row]) {
+            let has_rate = search.is_some() && group.runs.iter().any(|run| run.met_goal);
+            let runs = group.runs.iter().filter(|run| run.met_goal || !has_rate);
+            names.extend(runs.map(|run| &run.name));
+        }
+        let data = self.context.data;
+        let sentences = if names.len() == data.runs.len() {
+            (review.warn)(self.context)
+        } else {
+            (review.warn)(&Context::new(
+                &data.with_only(|run| names.contains(&run.name)),
+            ))
+        };
+        sentences.iter().map(Text::terminal).collect()
+    }
+}
+
+fn differ_in(groups: &[&Group<'_>], property: fn(&Run) -> usize) -> bool {
+    distinct(groups.iter().map(|group| property(group.runs[0]))).len() > 1
+}
+
+/// For example `All with chat, 3 replicas.`
+fn common_subject(groups: &[&Group<'_>]) -> String {
+    let common = [Key::Workload, Key::Of(Setting::Replicas)].map(|key| {
+        let phrases = distinct(groups.iter().map(|group| key.phrase(group)));
+        text_if(phrases.len() == 1, phrases.concat())
+    });
+    let common = join_filled(common, ", ");
+    text_if(!common.is_empty(), format!("All with {common}."))
+}
+
+fn operation(groups: &[&Group<'_>]) -> String {
+    match distinct(groups.iter().flat_map(|group| group.operations()))[..] {
+        [only] => format!("op={only}"),
+        _ => "all operations".to_owned(),
+    }
+}
+
+/// Counts the invalid runs by their reason. The flags say which values leave them out.
+fn invalid_note(invalid: &[&Run]) -> Option<Text> {
+    let reasons = invalid.iter().map(|run| why_not_in_words(run));
+    let counts: Vec<String> = grouped_by(reasons, String::clone)
+        .iter()
+        .map(|same| format!("{} ({})", pluralize(same.len(), "run"), same[0]))
+        .collect();
+    (!counts.is_empty()).then(|| warning(format!("Invalid: {}.", counts.join(", "))))
+}

@@ -1,0 +1,119 @@
+//! The settings of Telegraft's results, as the command line spells them.
+
+use telegraft_formats::results::{NOTHING, SettingValue};
+use telegraft_formats::settings::{Kind, Setting};
+
+use super::entry::Entry;
+use super::{DIRECTORY, OP, ROLE, Results};
+use crate::groups::group::Group;
+use crate::groups::key::Key;
+use crate::input::run::Run;
+use crate::input::system::delay_by;
+use crate::lists::distinct;
+use crate::report::query::dataset::{Dimension, Level, Role};
+
+impl Results<'_> {
+    /// Returns a group's value as `--where` and `--relative-to` take it.
+    pub(crate) fn spelled(group: &Group<'_>, setting: Setting) -> String {
+        let Some(value) = setting.of(group.config()) else {
+            return NOTHING.to_owned();
+        };
+        match (value, setting.definition().kind) {
+            (SettingValue::Number(ms), Kind::Delay(_) | Kind::Interval) => format!("{ms}ms"),
+            (SettingValue::Number(rate), Kind::Bandwidth) => format!("{rate}MB"),
+            (SettingValue::Number(share), _) if setting == Setting::Reads => format!("{share}%"),
+            (SettingValue::Number(number), _) => number.to_string(),
+            (SettingValue::Word(word), Kind::Timeout) => word.replace('–', "ms-").replace(' ', ""),
+            (SettingValue::Word(word), _) => word,
+        }
+    }
+
+    pub(super) fn all_dimensions(&self) -> Vec<Dimension> {
+        let mut all: Vec<Dimension> = Key::all().map(|key| self.setting(key)).collect();
+        all.extend([
+            self.property(OP, Role::Plain, |entry| {
+                Some(Level::word(entry.op.as_str()))
+            }),
+            self.property("slo", Role::Plain, |entry| {
+                Some(Level::word(&entry.search.as_ref()?.slo()))
+            }),
+            self.tiebreak(DIRECTORY, |run| self.context.data.source_of(run).to_owned()),
+            self.tiebreak("warmup", |run| format!("{}s", run.config().warmup_s)),
+            self.tiebreak("config-hash", |run| {
+                run.config().config_hash.clone() + delay_by(run.config()).unwrap_or_default()
+            }),
+        ]);
+        if self.split.by_role {
+            all.push(self.property(ROLE, Role::Plain, |entry| {
+                Some(Level::word(&entry.replicas.to_string()))
+            }));
+        }
+        all
+    }
+
+    fn setting(&self, key: Key) -> Dimension {
+        Dimension {
+            name: key.name().to_owned(),
+            key: key.column_key().to_owned(),
+            head: key.head().to_owned(),
+            role: match key {
+                Key::Workload | Key::Of(Setting::System) => Role::Subject,
+                Key::Of(Setting::Clients | Setting::Rate) => Role::Load,
+                Key::Of(_) => Role::Plain,
+            },
+            setting: key.setting(),
+            levels: self.entries.iter().map(|entry| entry.level(key)).collect(),
+        }
+    }
+
+    /// Returns a dimension that is no setting of `bench`.
+    fn property(
+        &self,
+        name: &str,
+        role: Role,
+        level: impl Fn(&Entry<'_>) -> Option<Level>,
+    ) -> Dimension {
+        Dimension {
+            name: name.to_owned(),
+            key: name.to_owned(),
+            head: name.to_owned(),
+            role,
+            setting: None,
+            levels: self.entries.iter().map(level).collect(),
+        }
+    }
+
+    fn tiebreak(&self, name: &str, word: impl Fn(&Run) -> String) -> Dimension {
+        self.property(name, Role::Tiebreak, |entry| {
+            let words = distinct(entry.group.runs.iter().copied().map(&word));
+            Some(Level::word(&words.join("+")))
+        })
+    }
+}
+
+impl Entry<'_> {
+    fn level(&self, key: Key) -> Option<Level> {
+        let line = self.group.config();
+        let setting = match key {
+            Key::Workload => return Some(Level::word(&line.workload)),
+            Key::Of(Setting::Rate) if self.search.is_some() => return None,
+            Key::Of(setting) => setting,
+        };
+        let value = key.value(&self.group)?;
+        let definition = setting.definition();
+        let spelled = Results::spelled(&self.group, setting);
+        Some(Level {
+            is_default: definition
+                .usual
+                .is_some_and(|usual| setting.shown(usual) == value),
+            value,
+            spelled,
+            phrase: if setting == Setting::MessageBytes {
+                setting.phrase(line)
+            } else {
+                setting.label(line)
+            },
+            rank: setting.rank(line),
+        })
+    }
+}

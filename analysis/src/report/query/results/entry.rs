@@ -1,0 +1,118 @@
+//! The rows of Telegraft's results.
+
+use std::ops::Deref;
+use std::rc::Rc;
+
+use super::{DIRECTORY, OP, ROLE};
+use crate::groups::group::Group;
+use crate::groups::metric::Replicas;
+use crate::groups::search::{Capacity, capacities};
+use crate::input::op::{ALL, Op};
+use crate::lists::{distinct, grouped_by};
+use crate::report::query::dataset::same_name;
+use crate::report::wording::context::Context;
+
+/// What gets rows of its own. By default, a row has all operations and replicas together, and pools
+/// equal configurations from several directories as a report does.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Split {
+    pub(super) by_op: bool,
+    pub(super) by_directory: bool,
+    pub(super) by_role: bool,
+}
+
+/// A configuration or a part of it, or a search. The group of a search has its probes.
+pub(super) struct Entry<'a> {
+    pub(super) group: GroupRef<'a>,
+    pub(super) op: &'a Op,
+    pub(super) replicas: Replicas,
+    pub(super) search: Option<Capacity<'a>>,
+}
+
+/// A group of the report, whose pooled values are cached, or another set of runs.
+#[derive(Clone)]
+pub(super) enum GroupRef<'a> {
+    Reported(&'a Group<'a>),
+    Own(Rc<Group<'a>>),
+}
+
+impl<'a> Deref for GroupRef<'a> {
+    type Target = Group<'a>;
+
+    fn deref(&self) -> &Group<'a> {
+        match self {
+            GroupRef::Reported(group) => group,
+            GroupRef::Own(group) => group,
+        }
+    }
+}
+
+impl<'a> From<Group<'a>> for GroupRef<'a> {
+    fn from(group: Group<'a>) -> Self {
+        GroupRef::Own(Rc::new(group))
+    }
+}
+
+impl Split {
+    /// Returns the split that a query needs if it names these dimensions.
+    pub(crate) fn by(names: &[&str]) -> Split {
+        let has = |dimension| names.iter().any(|name| same_name(name, dimension));
+        Split {
+            by_op: has(OP),
+            by_directory: has(DIRECTORY),
+            by_role: has(ROLE),
+        }
+    }
+
+    pub(super) fn entries<'a>(self, context: &'a Context<'a>) -> Vec<Entry<'a>> {
+        let mut entries = Vec::new();
+        for group in context.groups.iter().flat_map(|group| self.parts(group)) {
+            for op in self.operations(&group) {
+                entries.extend(self.roles().iter().map(|&replicas| Entry {
+                    group: group.clone(),
+                    op,
+                    replicas,
+                    search: None,
+                }));
+            }
+        }
+        let mut searches = capacities(context.data);
+        searches.retain(|search| !search.runs.is_empty());
+        entries.extend(searches.into_iter().map(|search| Entry {
+            group: Group::of(search.runs.clone()).into(),
+            op: ALL,
+            replicas: Replicas::All,
+            search: Some(search),
+        }));
+        entries
+    }
+
+    fn parts<'a>(self, group: &'a Group<'a>) -> Vec<GroupRef<'a>> {
+        let parts = grouped_by(group.runs.clone(), |run| {
+            self.by_directory.then_some(run.source)
+        });
+        if parts[0].len() == group.runs.len() {
+            return vec![GroupRef::Reported(group)];
+        }
+        parts
+            .into_iter()
+            .map(|runs| Group::of(runs).into())
+            .collect()
+    }
+
+    fn operations<'a>(self, group: &Group<'a>) -> Vec<&'a Op> {
+        if !self.by_op {
+            return vec![ALL];
+        }
+        let lines = group.runs.iter().copied().flat_map(|run| &run.rows);
+        distinct(lines.map(|line| &line.op).chain([ALL]))
+    }
+
+    fn roles(self) -> &'static [Replicas] {
+        if self.by_role {
+            &[Replicas::Leader, Replicas::Follower]
+        } else {
+            &[Replicas::All]
+        }
+    }
+}

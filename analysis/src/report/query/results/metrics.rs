@@ -1,0 +1,194 @@
+//! The metrics of Telegraft's results, and the marks on their values.
+
+use telegraft_formats::results::ELECTION;
+
+use super::entry::{Entry, GroupRef};
+use super::{MAX_RATE, Results};
+use crate::groups::group::Group;
+use crate::groups::metric::{Figure, Metric, Replicas, parse_percentile};
+use crate::groups::search::Capacity;
+use crate::input::data::Source;
+use crate::input::run::PER_MILLE;
+use crate::lists::present;
+use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_name};
+use crate::stats::Estimate;
+
+/// The metrics that `--list` has after the throughput and the response times.
+const FURTHER: [Metric; 11] = [
+    Metric::ErrorRate,
+    Metric::MessageBytesPerS,
+    Metric::Cpu(Replicas::All),
+    Metric::Memory(Replicas::All),
+    Metric::CpuPerOp,
+    Metric::FsyncsPerOp,
+    Metric::MessagesPerOp,
+    Metric::Outage,
+    Metric::CatchUp,
+    Metric::ElectionTime,
+    Metric::DeliveryLatency,
+];
+
+/// The metrics that a role has. Each row puts in its own role.
+const BY_ROLE: [Metric; 2] = [
+    Metric::Cpu(Replicas::Leader),
+    Metric::Memory(Replicas::Leader),
+];
+
+impl Results<'_> {
+    pub(super) fn listed_metrics(&self) -> Vec<MetricInfo> {
+        if self.split.by_role {
+            return BY_ROLE.map(|metric| self.describe(metric)).to_vec();
+        }
+        let max_rate = MetricInfo {
+            name: MAX_RATE.to_owned(),
+            key: "max_rate_per_s".to_owned(),
+            head: "highest rate".to_owned(),
+            unit: "ops/s",
+            is_default: true,
+            kind: MetricKind::Other,
+            of_runs: None,
+        };
+        [Metric::AchievedPerS, Metric::Mean]
+            .into_iter()
+            .chain(PER_MILLE.map(|at| Metric::Response(at.into())))
+            .chain(FURTHER)
+            .map(|metric| self.describe(metric))
+            .chain([max_rate])
+            .collect()
+    }
+
+    pub(super) fn find_metric(&self, name: &str) -> Option<MetricInfo> {
+        let is_among = |names: &[&str]| names.iter().any(|own| same_name(own, name));
+        let mut listed = self.listed_metrics().into_iter();
+        let found = listed.find(|metric| is_among(&[&metric.name, &metric.key, &metric.head]));
+        if found.is_some() || self.split.by_role {
+            return found;
+        }
+        if is_among(&["outage", "failover time"]) {
+            return Some(self.describe(Metric::Outage));
+        }
+        Some(self.describe(Metric::Response(parse_percentile(name)?)))
+    }
+
+    fn describe(&self, metric: Metric) -> MetricInfo {
+        let is_main = [Metric::AchievedPerS, Metric::P50, Metric::P99].contains(&metric);
+        let has_only_searches = self.context.data.sources.iter().all(Source::is_search);
+        MetricInfo {
+            name: metric.name(),
+            key: metric.key(),
+            head: metric.head(),
+            unit: metric.unit(),
+            is_default: self.split.by_role || is_main && !has_only_searches,
+            kind: match metric {
+                Metric::Mean | Metric::Response(_) => MetricKind::Latency,
+                _ => MetricKind::Other,
+            },
+            of_runs: Some(metric),
+        }
+    }
+}
+
+impl<'a> Entry<'a> {
+    pub(super) fn read(&self, metric: &MetricInfo) -> Option<Reading> {
+        match (&self.search, self.metric(metric)) {
+            (Some(search), None) => Some(self.read_search(search)),
+            (None, Some(metric)) => self.read_runs(metric),
+            _ => None,
+        }
+    }
+
+    /// Returns a metric of runs, for the replicas of this row.
+    pub(super) fn metric(&self, metric: &MetricInfo) -> Option<Metric> {
+        Some(match metric.of_runs? {
+            Metric::Cpu(_) => Metric::Cpu(self.replicas),
+            Metric::Memory(_) => Metric::Memory(self.replicas),
+            other => other,
+        })
+    }
+
+    /// Returns the runs that a metric comes from.
+    pub(super) fn counted(&self, metric: Metric) -> GroupRef<'a> {
+        let is_election = self.op.as_str() == ELECTION && metric.depends_on_op();
+        let metric = if is_election {
+            Metric::ElectionTime
+        } else {
+            metric
+        };
+        let wider = self.group.counting_for(metric);
+        wider.map_or_else(|| self.group.clone(), GroupRef::from)
+    }
+
+    fn failed_audit(&self) -> Option<Flag> {
+        let has_failed = self.group.runs.iter().any(|run| !run.audit_fine());
+        has_failed.then_some(Flag::FailedAudit)
+    }
+
+    fn read_search(&self, search: &Capacity<'_>) -> Reading {
+        Reading {
+            estimate: search.rate_per_s().map(|value| Estimate {
+                value,
+                interval: None,
+                trials: search.searches.len(),
+            }),
+            flags: present([
+                search.rate_per_s().is_none().then_some(Flag::NoRate),
+                self.failed_audit(),
+                search.cap().map(|_| Flag::LowerBound),
+                search.is_unstable().then_some(Flag::Unstable),
+            ]),
+        }
+    }
+
+    fn read_runs(&self, metric: Metric) -> Option<Reading> {
+        let group = self.counted(metric);
+        let measured = group.measure(self.op, metric);
+        // A configuration without a valid run keeps its row.
+        if measured.figure == Figure::Missing
+            && group
+                .runs
+                .iter()
+                .all(|run| metric.of(run, self.op).is_none())
+        {
+            return is_expected(metric, &group).then(Reading::default);
+        }
+        let lacks_histograms = matches!(metric, Metric::Response(_))
+            && group
+                .latencies(self.op, "")
+                .is_some_and(|pooled| pooled.left_out > 0);
+        let omits_failures = metric == Metric::Mean
+            && group
+                .figure(self.op, Metric::ErrorRate)
+                .known()
+                .is_some_and(|rate| rate.value > 0.0);
+        let is_of_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
+        let has_errors = is_of_load && group.valid_runs.len() > self.group.valid_runs.len();
+        Some(Reading {
+            estimate: measured.figure.known(),
+            flags: present([
+                (measured.figure == Figure::BeyondTimeout).then_some(Flag::BeyondTimeout),
+                measured.is_lower_bound.then_some(Flag::LowerBound),
+                measured.has_few_samples.then_some(Flag::FewSamples),
+                self.failed_audit(),
+                omits_failures.then_some(Flag::FailedOperations),
+                lacks_histograms.then_some(Flag::MissingHistograms),
+                (group.valid_runs.len() < group.runs.len()).then_some(Flag::InvalidRuns),
+                has_errors.then_some(Flag::RunsWithErrors),
+                (is_of_load && group.is_overloaded()).then_some(Flag::Overloaded),
+            ]),
+        })
+    }
+}
+
+/// Whether a configuration that lacks a metric gets a dash. Otherwise the metric belongs to another
+/// kind of experiment, and the configuration gets no row.
+fn is_expected(metric: Metric, group: &Group<'_>) -> bool {
+    match metric {
+        Metric::Cpu(_)
+        | Metric::Memory(_)
+        | Metric::CpuPerOp
+        | Metric::FsyncsPerOp
+        | Metric::MessagesPerOp => true,
+        Metric::CatchUp => group.has_faults(),
+        _ => false,
+    }
+}

@@ -1,0 +1,133 @@
+//! Telegraft's results table, with the names that `table` and `plot` take.
+
+mod annotations;
+mod dimensions;
+mod entry;
+mod metrics;
+
+pub(crate) use annotations::Review;
+use entry::Entry;
+pub(crate) use entry::Split;
+use telegraft_formats::settings::Setting;
+
+use super::dataset::{Annotations, Dataset, Dimension, MetricInfo, Reading, Row};
+use crate::groups::differences::are_comparable;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::difference;
+use crate::report::wording::context::Context;
+use crate::stats::Estimate;
+
+pub(crate) const OP: &str = "op";
+const DIRECTORY: &str = "directory";
+const ROLE: &str = "role";
+
+/// The metric of a search.
+pub(crate) const MAX_RATE: &str = "max-rate";
+
+pub(crate) struct Results<'a> {
+    context: &'a Context<'a>,
+    split: Split,
+    entries: Vec<Entry<'a>>,
+    review: Option<Review>,
+}
+
+#[allow(dead_code, reason = "the reports are about to use it")]
+impl<'a> Results<'a> {
+    /// Returns a row for each configuration and each search.
+    pub(crate) fn new(context: &'a Context<'a>) -> Self {
+        Results::split(context, Split::default())
+    }
+
+    pub(crate) fn split(context: &'a Context<'a>, split: Split) -> Self {
+        Results {
+            context,
+            split,
+            entries: split.entries(context),
+            review: None,
+        }
+    }
+
+    pub(crate) fn with_review(mut self, review: Review) -> Self {
+        self.review = Some(review);
+        self
+    }
+
+    /// Returns the rows of some groups of the context.
+    pub(crate) fn rows_of(&self, groups: &[&Group<'_>]) -> Vec<Row> {
+        let is_wanted = |row: &Row| groups.contains(&&*self.entries[*row].group);
+        (0..self.entries.len()).filter(is_wanted).collect()
+    }
+}
+
+impl Dataset for Results<'_> {
+    fn row_count(&self) -> usize {
+        self.entries.len()
+    }
+
+    fn dimensions(&self) -> Vec<Dimension> {
+        self.all_dimensions()
+    }
+
+    fn metrics(&self) -> Vec<MetricInfo> {
+        self.listed_metrics()
+    }
+
+    fn metric(&self, name: &str) -> Option<MetricInfo> {
+        self.find_metric(name)
+    }
+
+    fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
+        self.entries[row].read(metric)
+    }
+
+    fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate> {
+        let [own, base] = [row, baseline].map(|row| &self.entries[row]);
+        if let Some(metric) = own.metric(metric)
+            && own.op == base.op
+            && own.replicas == base.replicas
+        {
+            let found = difference(&own.counted(metric), &base.counted(metric), own.op, metric)?;
+            return Some(found.ratio);
+        }
+        let dividend = own.read(metric)?.estimate?;
+        let divisor = base.read(metric)?.estimate?;
+        (divisor.value > 0.0).then(|| Estimate {
+            value: dividend.value / divisor.value,
+            interval: None,
+            trials: dividend.trials.min(divisor.trials),
+        })
+    }
+
+    fn annotate(&self, rows: &[Row]) -> Annotations {
+        self.annotations(rows)
+    }
+
+    fn warnings(&self, rows: &[Row]) -> Vec<String> {
+        self.warnings_on(rows)
+    }
+
+    fn are_comparable(&self, row: Row, baseline: Row, changed: &Dimension) -> bool {
+        // Another workload or directory is expected to bring its own conditions.
+        let Some(setting) = changed.setting else {
+            return true;
+        };
+        let [own, base] = [row, baseline].map(|row| &self.entries[row]);
+        let mut changed = vec![setting];
+        if own.search.is_some() {
+            changed.push(Setting::Rate);
+        }
+        are_comparable(&own.group, &base.group, &changed)
+    }
+
+    fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {
+        let entry = &self.entries[row];
+        match entry.metric(metric) {
+            // A pooled percentile is no average of those of the trials.
+            None | Some(Metric::Response(_)) => Vec::new(),
+            Some(metric) => entry
+                .counted(metric)
+                .per_trial(|run| Some(metric.in_unit(metric.of(run, entry.op)?.known()?))),
+        }
+    }
+}

@@ -1,0 +1,65 @@
+//! Reads the input of `telegraft table` and `telegraft plot`, and passes it to their layouts.
+
+use super::Summary;
+use super::query::dataset::Dataset;
+use super::query::results::{OP, Results, Review, Split};
+use super::query::selection::Selection;
+use super::query::{Output, PlotLayout, Query, QueryError, TableLayout, plot, table};
+use super::sections::warnings;
+use super::user_table::{self, UserDataset};
+use super::wording::context::Context;
+use crate::input::data::Data;
+
+impl Query {
+    /// Lists the settings with their values, and the metrics.
+    pub fn list(&self) -> Result<Output, QueryError> {
+        self.select(self.split(&[OP.to_owned()]), |selection| {
+            Ok(Output {
+                bytes: selection.list().into_bytes(),
+                messages: Vec::new(),
+            })
+        })
+    }
+
+    /// Makes a table.
+    pub fn table(&self, layout: &TableLayout) -> Result<Output, QueryError> {
+        let split = self.split(&[&layout.rows[..], &layout.cols].concat());
+        self.select(split, |selection| table::write(selection, layout))
+    }
+
+    /// Draws a plot.
+    pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
+        let split = self.split(&[std::slice::from_ref(&layout.x), &layout.series].concat());
+        self.select(split, |selection| plot::sweep::draw(selection, layout))
+    }
+
+    /// Returns the rows that the filters and the settings of a layout need.
+    fn split(&self, in_layout: &[String]) -> Split {
+        let filters = self.filters.iter().chain(&self.relative_to);
+        let names = filters.map(|filter| &filter.setting).chain(in_layout);
+        Split::by(&names.map(String::as_str).collect::<Vec<_>>())
+    }
+
+    fn select(
+        &self,
+        split: Split,
+        arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
+    ) -> Result<Output, QueryError> {
+        if let Some(choices) = &self.choices {
+            let table = user_table::read(&self.paths, choices)?;
+            let dataset = UserDataset::new(&table);
+            return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
+        }
+        let data = Data::read(&self.paths)?.with_percentiles(&[]);
+        data.readable()?;
+        let context = Context::new(&data);
+        let summary = Summary::new(&context);
+        let review = Review {
+            consistent: summary.consistent,
+            verdict: summary.verdict,
+            warn: warnings::marked_sentences,
+        };
+        let dataset = Results::split(&context, split).with_review(review);
+        arrange(Selection::new(&dataset, &dataset.dimensions(), self)?)
+    }
+}
