@@ -1,8 +1,8 @@
 //! `telegraft plot`: a plot with the axes and series that the user chooses.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use telegraft_analysis::report::query::{PlotLayout, Size};
+use telegraft_analysis::report::query::{PlotFormat, PlotLayout, Size};
 
 use crate::exit::{Exit, Failure};
 use crate::help::heading;
@@ -22,8 +22,12 @@ Examples:
     telegraft plot results/a --x rtt --y p50,p99 --where replicas=3 \\
       --x-label 'Verzögerung (ms)' --y-label 'Latenz (ms)' --size 8.5x6cm
 
-Latency distributions and time series are in the report's plots/.
-`telegraft report DIR --png` writes them as PNG too.";
+  The latency CDF for each cluster size:
+    telegraft plot results/a --cdf --series replicas \\
+      --where workload=write-heavy --out cdf.png
+
+  A run over time, with its faults marked:
+    telegraft plot results/crash --x time --y throughput,p99 --out crash.png";
 
 const APPEARANCE: &str = "Appearance";
 
@@ -34,11 +38,21 @@ const APPEARANCE: &str = "Appearance";
 #[derive(Debug, clap::Args)]
 #[command(after_help = NAMES, after_long_help = format!("{NAMES}\n\n{EXAMPLES}"))]
 pub(crate) struct Args {
-    /// Setting or metric on the x axis.
+    /// Setting or metric on the x axis, or `time` for a run over time.
     ///
-    /// Numeric values are drawn as lines, and categories as bars. With a metric, each line follows a sweep of clients or rate.
-    #[arg(long, short, value_name = "NAME", required_unless_present = "list", help_heading = LAYOUT)]
+    /// Numeric values are drawn as lines, and categories as bars. With a metric, each line follows
+    /// a sweep of clients or rate.
+    ///
+    /// `time` shows throughput, p50 or p99 in the first valid trial of each configuration, and
+    /// marks its faults. --where trial=2 chooses another trial.
+    #[arg(long, short, value_name = "NAME", required_unless_present_any = ["list", "cdf"], help_heading = LAYOUT)]
     x: Option<String>,
+    /// Draw the latency CDF of each configuration, in place of --x and --y.
+    ///
+    /// Failed operations keep a curve below 100 %. With --op election, it shows election times. It
+    /// also works for your own request logs.
+    #[arg(long, conflicts_with_all = ["x", "y", "bars", "relative_to"], help_heading = LAYOUT)]
+    cdf: bool,
     /// Metrics on the y axis [default: throughput].
     ///
     /// Each metric gets a panel, up to 24. Latencies share one, up to six lines.
@@ -75,9 +89,12 @@ pub(crate) struct Args {
     /// With cm and in, the font size is always 8.6 pt. By default, long labels on the x axis widen the plot.
     #[arg(long, value_name = "WxH", help_heading = APPEARANCE)]
     size: Option<Size>,
-    /// File to write: .svg, .pdf or .png.
-    #[arg(long, value_name = "FILE", default_value = "plot.svg", help_heading = heading::OUTPUT)]
-    out: PathBuf,
+    /// File to write: .svg, .pdf or .png [default: plot.svg].
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    out: Option<PathBuf>,
+    /// Print the plot's points as JSON, in place of a picture.
+    #[arg(long, conflicts_with = "out", help_heading = heading::OUTPUT)]
+    json: bool,
     #[command(flatten)]
     query: QueryArgs,
 }
@@ -91,9 +108,16 @@ enum Log {
 }
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
+    let file = args.out.as_deref().unwrap_or(Path::new("plot.svg"));
+    let format = match extension(file) {
+        _ if args.json => PlotFormat::Json,
+        Some(format) => format,
+        None => return Err(Failure::usage("--out must end in .svg, .pdf or .png")),
+    };
     let is_log = |axis| args.log.contains(&axis) || args.log.contains(&Log::Xy);
     let layout = PlotLayout {
         x: args.x.clone().unwrap_or_default(),
+        cdf: args.cdf,
         y: args.y.clone(),
         series: args.series.clone(),
         bars: args.bars,
@@ -104,8 +128,8 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
         y_labels: args.y_label.clone(),
         legend: args.legend.clone(),
         size: args.size,
-        format: extension(&args.out)
-            .ok_or(Failure::usage("--out must end in .svg, .pdf or .png"))?,
+        format,
     };
-    args.query.run(Some(&args.out), |query| query.plot(&layout))
+    let out = (!args.json).then_some(file);
+    args.query.run(out, |query| query.plot(&layout))
 }

@@ -18,17 +18,23 @@ pub(crate) const LAYOUT: &str = "Layout";
 
 pub(crate) const NAMES: &str = "\
 Settings are spelled as in `telegraft bench`: replicas, clients, rate, rtt,
-message-bytes, batch and so on. There are also workload, system, op and
-directory. --list shows those of your results, with their values.
+message-bytes, batch and so on. There are also workload, system, op, trial,
+role (leader or follower) and directory. --list shows those of your results.
 
 Metrics:
   throughput          successful operations per second
   mean, p50, p99, max response time; any other percentile works too
   error-rate          operations that did not succeed, in percent
   data-rate           message bytes sent per second
+  cpu, memory         cores used and peak MB: the sum over all replicas, or
+                      by role the mean per replica
+  messages-per-op     Raft messages of all replicas per operation
   cpu-per-op          CPU time of all replicas per operation
   fsyncs-per-op       one replica's fsyncs per operation
   failover            time without a successful write after a fault
+  catch-up            time from a replica's restart until it is ready
+  election-time       median time from a leader crash until a new leader
+  delivery-latency    median time from a send until a member has the message
   max-rate            the highest rate that `telegraft find-max` found";
 
 #[derive(Debug, clap::Args)]

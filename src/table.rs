@@ -23,7 +23,14 @@ Examples:
       --relative-to replicas=1 --format csv
 
   Show the latency of each operation:
-    telegraft table results/a --rows op --metric mean,p50,p99.9 --no-ci";
+    telegraft table results/a --rows op --metric mean,p50,p99.9 --no-ci
+
+  Show what replicas cost, and the CPU of the leader and of a follower:
+    telegraft table results/a --rows replicas --metric messages-per-op,memory
+    telegraft table results/a --rows replicas --cols role --metric cpu
+
+  Show the outage after a crash, and the catch-up of the restarted replica:
+    telegraft table results/crash --metric failover,catch-up";
 
 const FORMATS: &str = "choose text, csv, markdown, latex or json";
 
@@ -55,6 +62,9 @@ pub(crate) struct Args {
     #[arg(long, help_heading = heading::OUTPUT)]
     #[arg(value_parser = |name: &str| name.parse::<TableFormat>().or(Err(FORMATS)))]
     format: Option<TableFormat>,
+    /// Short for --format json.
+    #[arg(long, conflicts_with = "format", help_heading = heading::OUTPUT)]
+    json: bool,
     #[command(flatten)]
     query: QueryArgs,
 }
@@ -63,6 +73,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let out = args.out.as_deref();
     let format = args
         .format
+        .or(args.json.then_some(TableFormat::Json))
         .or(out.map_or(Some(TableFormat::Text), extension));
     let name = out.and_then(|out| out.file_stem()).unwrap_or_default();
     let layout = TableLayout {

@@ -7,7 +7,8 @@ use std::path::Path;
 use telegraft_test_support::copy_results;
 use tempfile::TempDir;
 
-use crate::runs::{Ended, Running, file, telegraft};
+use crate::harness::slot;
+use crate::runs::{Ended, Running, file, suite_of_sends, telegraft};
 
 /// Returns a directory with results in `a`, and a user's table.
 fn workspace() -> TempDir {
@@ -75,6 +76,10 @@ async fn wrong_names_exit_with_2_and_list_the_valid_ones() {
         ("table a --where system=null --where replicas=3", "clients"),
         ("table a --op write", "send"),
         ("table a --relative-to workload=x", "write-heavy"),
+        ("table a --cols role --metric p99", "cpu, memory"),
+        ("plot a --x time --y mean", "p99"),
+        ("plot mine.csv --x time", "nodes"),
+        ("plot mine.csv --cdf", "each request"),
         ("plot a --x size", "p99"),
         ("plot a --x replicas --out p.jpg", ".png"),
         ("plot a --x replicas --size 1x1cm", "40 cm"),
@@ -127,4 +132,39 @@ async fn a_report_refreshes_its_pngs_and_keeps_custom_plots() {
     file(dir.path(), "mine.csv", "nodes,throughput\n1,900\n3,100\n");
     run(&dir, "report mine.csv").await.exits_with(0);
     assert!(read("by-replicas.png") != before.0 && custom.map(read) == before.1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cdf_agrees_with_the_samples() {
+    let _slot = slot().await;
+    let dir = TempDir::new().unwrap();
+    file(dir.path(), "suite.toml", &suite_of_sends(""));
+    let bench = "bench suite.toml -n 300 --clients 4 --trials 2 --warmup 50ms --samples --out r";
+    run(&dir, bench).await.exits_with(0);
+    let mut times_us: Vec<f64> = Vec::new();
+    for samples in fs::read_dir(dir.path().join("r/samples")).unwrap() {
+        let text = fs::read_to_string(samples.unwrap().path()).unwrap();
+        let mut rows = text.lines().map(|line| line.split(','));
+        let at = rows
+            .next()
+            .unwrap()
+            .position(|name| name == "response_us")
+            .unwrap();
+        times_us.extend(rows.map(|mut row| row.nth(at).unwrap().parse::<f64>().unwrap()));
+    }
+    assert_eq!(times_us.len(), 600);
+
+    let plot = run(&dir, "plot r --cdf --json").await.exits_with(0);
+    let plot: serde_json::Value = serde_json::from_str(&plot.stdout).unwrap();
+    let points = plot["points"].as_array().unwrap();
+    for point in points {
+        let us = (point["x"].as_f64().unwrap() * 1e3).round();
+        let within = times_us.iter().filter(|time| **time <= us).count();
+        let percent = 100.0 * within as f64 / 600.0;
+        assert!(
+            (point["y"].as_f64().unwrap() - percent).abs() < 1e-6,
+            "{point}: {percent}"
+        );
+    }
+    assert!(points.len() > 10 && points[points.len() - 1]["y"] == 100.0);
 }

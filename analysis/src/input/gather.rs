@@ -1,6 +1,6 @@
 //! Reads several result directories into one [`Data`].
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use telegraft_formats::results::{Problem, Row as _, RunRow};
@@ -18,6 +18,18 @@ impl Data {
     /// # Errors
     /// A path does not exist, or there are no results in it.
     pub(crate) fn read(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
+        Data::read_drawing(paths, drawn_runs::choose)
+    }
+
+    /// Like [`Data::read`], but every run keeps its single seconds.
+    pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
+        Data::read_drawing(paths, |runs| (0..runs.len()).collect())
+    }
+
+    fn read_drawing(
+        paths: &[PathBuf],
+        choose_drawn: fn(&[&Run]) -> HashSet<usize>,
+    ) -> Result<Data, AnalysisError> {
         let (directories, problems) = directories(paths)?;
         let mut data = Data {
             problems,
@@ -29,7 +41,7 @@ impl Data {
         }
         note_missing_rows(&mut opened);
         let all: Vec<&Run> = opened.iter().flat_map(|read| &read.runs).collect();
-        let drawn = drawn_runs::choose(&all);
+        let drawn = choose_drawn(&all);
         for (at, mut read) in opened.into_iter().enumerate() {
             let first = data.runs.len();
             let drawn = (0..read.runs.len()).filter(|run| drawn.contains(&(first + run)));

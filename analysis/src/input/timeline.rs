@@ -6,7 +6,7 @@ use telegraft_formats::results::{IntervalRow, LatencyUs, Tenths};
 
 use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
-use crate::input::op::Op;
+use crate::input::op::{ALL, Op, is_apart};
 
 /// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show them.
 const MAX_FINE_S: u32 = 60;
@@ -53,10 +53,26 @@ impl OpSecond {
     /// Returns the 99th percentile of the response times of all operations that were due. It is
     /// known if less than one in 100 did not succeed, as in [`LatencyUs::at`].
     pub(crate) fn p99(&self) -> LatencyUs {
+        self.unless_missed(self.p99_us, 100)
+    }
+
+    /// Like [`OpSecond::p99`], for the median.
+    pub(crate) fn p50(&self) -> LatencyUs {
+        self.unless_missed(self.p50_us, 2)
+    }
+
+    fn add_counts(&mut self, other: &OpSecond) {
+        self.ok = self.ok.saturating_add(other.ok);
+        self.answered = self.answered.saturating_add(other.answered);
+        self.missed = self.missed.saturating_add(other.missed);
+    }
+
+    /// Returns a percentile of the successes, unless `one_in` so many operations did not succeed.
+    fn unless_missed(&self, percentile_us: Option<u64>, one_in: u128) -> LatencyUs {
         let missed = u128::from(self.missed);
         let due = u128::from(self.ok) + missed;
-        match self.p99_us {
-            _ if missed > 0 && missed * 100 >= due => LatencyUs::BeyondTimeout,
+        match percentile_us {
+            _ if missed > 0 && missed * one_in >= due => LatencyUs::BeyondTimeout,
             Some(us) => LatencyUs::Known(us),
             None => LatencyUs::None,
         }
@@ -103,6 +119,41 @@ impl Timeline {
         Some(points.filter(whole).collect())
     }
 
+    /// Returns a timeline that has the operation [`ALL`]. Percentiles cannot be merged, so each
+    /// second has those of its slowest kind of operation.
+    pub(crate) fn all_operations(&self) -> Timeline {
+        if self.operations.contains_key(ALL) {
+            return self.clone();
+        }
+        let mut seconds: BTreeMap<u32, OpSecond> = BTreeMap::new();
+        let mut tenths: BTreeMap<u32, Tenths> = BTreeMap::new();
+        for (op, own) in self
+            .operations
+            .iter()
+            .filter(|(op, _)| !is_apart(op.as_str()))
+        {
+            for second in own {
+                let add = |sum: &mut OpSecond| {
+                    sum.add_counts(second);
+                    sum.p50_us = sum.p50_us.max(second.p50_us);
+                    sum.p99_us = sum.p99_us.max(second.p99_us);
+                };
+                seconds
+                    .entry(second.second)
+                    .and_modify(add)
+                    .or_insert(*second);
+            }
+            for (second, more) in self.tenths.get(op).into_iter().flatten() {
+                tenths.entry(*second).or_default().add(more);
+            }
+        }
+        Timeline {
+            operations: [(ALL.clone(), seconds.into_values().collect())].into(),
+            tenths: [(ALL.clone(), tenths)].into(),
+            replicas: BTreeMap::new(),
+        }
+    }
+
     /// Whether the tenths of all seconds are known.
     fn is_fine(&self) -> bool {
         let mut operations = self.operations.iter();
@@ -142,9 +193,7 @@ impl Timeline {
                     of_op
                         .entry(second.second)
                         .and_modify(|sum| {
-                            sum.ok = sum.ok.saturating_add(second.ok);
-                            sum.answered = sum.answered.saturating_add(second.answered);
-                            sum.missed = sum.missed.saturating_add(second.missed);
+                            sum.add_counts(second);
                             sum.p99_us = None;
                             sum.p50_us = None;
                         })

@@ -1,11 +1,13 @@
-//! Plots cumulative distributions: the share of the elections that had ended after each time.
+//! Plots cumulative distributions: the share of the operations or elections that had ended after
+//! each time.
 
-use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, Panel, Runs};
+use super::custom::{Custom, axis_name};
+use super::legend::{MOST_SERIES, of_series};
+use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, Runs};
 use super::scale::Scale;
 use super::style::looks;
-use super::text::{float, list};
-use super::{Colour, Heading, Plot};
+use super::text::{float, labelled, list, three_digits};
+use super::{Colour, Drawing, Heading, Plot};
 
 /// The height of the panel, in pixels.
 const HEIGHT: f64 = 270.0;
@@ -22,43 +24,108 @@ pub(crate) struct Series {
     pub(crate) limit_ms: f64,
 }
 
-/// Draws the plot. Only the first ten series are drawn.
-pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
-    let shown = &series[..series.len().min(MOST_SERIES)];
-    let looks = looks((0..shown.len()).map(Colour::Hue));
-    let legend = Legend::new(of_series(series.iter().map(|it| &*it.label), &looks));
-    let top = legend.height + HEAD + 4.0;
-    let canvas = legend.canvas(top + HEIGHT);
+/// The data for a plot of any distributions.
+pub(crate) struct Distributions {
+    /// The names of the horizontal and the vertical axis.
+    pub(crate) axes: [String; 2],
+    /// Only the first ten are drawn.
+    pub(crate) curves: Vec<Curve>,
+}
 
-    let lines: Vec<Runs> = shown.iter().map(|it| vec![steps(it)]).collect();
-    let x = Scale::log(lines.iter().flatten().flatten().map(|point| point.0));
-    // The scale ends at the next round number above 95, which is 100 %.
-    let y = Scale::linear([95.0].into_iter(), 5);
-    let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
-    let x_name = "time since leader kill (ms), log scale";
-    panel.axes(Some(x_name), "completed elections (%)");
-    panel.lines(&lines, &looks, |nth| &shown[nth].label, ["ms", "%"]);
-    let describe = |it: &Series| format!("{}: {} of {}", it.label, it.ended_ms.len(), it.count);
+pub(crate) struct Curve {
+    pub(crate) label: String,
+    /// Ascending times in milliseconds, each with the percentage that took at most so long.
+    pub(crate) points: Vec<(f64, f64)>,
+}
+
+/// Plots the times of elections.
+pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
+    let input = Distributions {
+        axes: ["time since leader kill (ms)", "completed elections (%)"].map(str::to_owned),
+        curves: series.iter().map(Series::curve).collect(),
+    };
+    let shown = &series[..series.len().min(MOST_SERIES)];
+    let describe = |one: &Series| format!("{}: {} of {}", one.label, one.ended_ms.len(), one.count);
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(
         "CDF of the election time after a leader kill. Completed: {}.",
         list(&described, MOST_SERIES)
     );
-    let has_unended = shown.iter().any(|it| it.ended_ms.len() < it.count);
-    let note = "A line that stays below 100 % ends at the time limit.";
-    let caption = Vec::from_iter(has_unended.then(|| note.to_owned()));
-    heading.plot(canvas, alt, &caption)
+    let mut caption = Vec::new();
+    if shown.iter().any(|one| one.ended_ms.len() < one.count) {
+        caption.push("A line that stays below 100 % ends at the time limit.".to_owned());
+    }
+    heading.plot_drawing(drawing(&input, &Custom::default()), alt, &caption)
 }
 
-/// Returns the corners of a series' line: it rises by one step for each election.
-fn steps(series: &Series) -> Vec<(f64, f64)> {
-    let percent = |ended: usize| 100.0 * float(ended) / float(series.count);
-    let step = |(nth, ms): (usize, &f64)| [(*ms, percent(nth)), (*ms, percent(nth + 1))];
-    let mut points: Vec<_> = series.ended_ms.iter().enumerate().flat_map(step).collect();
-    if series.ended_ms.len() < series.count {
-        points.push((series.limit_ms, percent(series.ended_ms.len())));
+pub(crate) fn draw_custom(heading: &Heading, input: &Distributions, custom: &Custom) -> Plot {
+    let ends: Vec<String> = input
+        .curves
+        .iter()
+        .filter_map(Curve::describe_end)
+        .collect();
+    let alt = format!("CDF of {}. {}.", input.axes[0], list(&ends, MOST_SERIES));
+    heading.plot_drawing(drawing(input, custom), alt, &[])
+}
+
+fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
+    let shown = &input.curves[..input.curves.len().min(MOST_SERIES)];
+    let looks = looks((0..shown.len()).map(Colour::Hue));
+    let labels = input.curves.iter().map(|curve| curve.label.as_str());
+    let header = custom.header(of_series(labels, &looks));
+    let top = header.height() + HEAD + 4.0;
+    let bottom = top + custom.panel_height(top + NAMED_FOOT, 1).unwrap_or(HEIGHT);
+    let canvas = header.canvas(bottom + NAMED_FOOT);
+
+    let lines: Vec<Runs> = shown.iter().map(|curve| vec![curve.corners()]).collect();
+    let times = lines.iter().flatten().flatten().map(|point| point.0);
+    let x = match custom.log {
+        Some([false, _]) => Scale::linear(times, 6),
+        _ => Scale::log(times),
+    };
+    // The scale ends at the next round number above 95, which is 100 %.
+    let y = Scale::linear([95.0].into_iter(), 5);
+    let frame = Frame::column(&[&y], top, bottom, 0.0, header.width);
+    let x_name = axis_name(&input.axes[0], &x, frame.right - frame.left);
+    let panel = Panel::new(&canvas, frame, x, y);
+    panel.axes(Some(&x_name), &input.axes[1]);
+    panel.lines(&lines, &looks, |nth| &shown[nth].label, ["ms", "%"]);
+    custom.finish(canvas)
+}
+
+impl Series {
+    fn curve(&self) -> Curve {
+        let percent = |ended: usize| 100.0 * float(ended) / float(self.count);
+        let times = self.ended_ms.iter().copied();
+        let mut points: Vec<_> = times.zip((1..).map(percent)).collect();
+        if self.ended_ms.len() < self.count {
+            points.push((self.limit_ms, percent(self.ended_ms.len())));
+        }
+        Curve {
+            label: self.label.clone(),
+            points,
+        }
     }
-    points
+}
+
+impl Curve {
+    /// Returns the corners of a line that rises by one step at each point.
+    fn corners(&self) -> Vec<(f64, f64)> {
+        let mut corners = Vec::new();
+        let mut before = 0.0;
+        for &(ms, percent) in &self.points {
+            corners.extend([(ms, before), (ms, percent)]);
+            before = percent;
+        }
+        corners.dedup();
+        corners
+    }
+
+    fn describe_end(&self) -> Option<String> {
+        let &(ms, percent) = self.points.last()?;
+        let end = format!("{} % within {} ms", three_digits(percent), three_digits(ms));
+        Some(labelled(&self.label, &end))
+    }
 }
 
 #[cfg(test)]
@@ -73,6 +140,9 @@ mod tests {
             count: 4,
             limit_ms: 1_000.0,
         };
-        assert_eq!(steps(&series), [(10.0, 0.0), (10.0, 25.0), (1_000.0, 25.0)]);
+        assert_eq!(
+            series.curve().corners(),
+            [(10.0, 0.0), (10.0, 25.0), (1_000.0, 25.0)]
+        );
     }
 }

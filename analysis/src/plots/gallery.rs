@@ -254,6 +254,7 @@ pub(super) fn timeline_input(seconds: u32) -> TimelinePlot {
                 let noise = noise(second.wrapping_mul(7).wrapping_add(seed));
                 let health = health(second);
                 timeline::Second {
+                    p50: Latency::Unknown,
                     at_s: f64::from(second),
                     ops_per_s: Some(ops * health * (0.94 + 0.12 * noise)),
                     p99: if health > 0.0 {

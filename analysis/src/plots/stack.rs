@@ -1,14 +1,14 @@
 //! Two panels below a legend that share the seconds of a run as their horizontal axis.
 
 use super::Mark;
-use super::canvas::Canvas;
+use super::canvas::{Canvas, WIDTH};
 use super::legend::Legend;
 use super::panel::{FOOT, Frame, HEAD, Panel};
 use super::scale::Scale;
 use super::time::Marks;
 
 /// The name of the horizontal axis.
-pub(super) const SECONDS: &str = "time since measurement start (s)";
+pub(crate) const SECONDS: &str = "time since measurement start (s)";
 
 /// The canvas and the layout of such a plot.
 pub(super) struct Stack<'a> {
@@ -32,7 +32,7 @@ impl<'a> Stack<'a> {
     ) -> Self {
         let x = Scale::seconds(end_s, 6);
         let across = |at_s: f64| sides.left + x.place(at_s) * (sides.right - sides.left);
-        let marks = Marks::new(marks, across, x.high());
+        let marks = Marks::new(marks, across, x.high(), WIDTH);
         let head = legend.height + HEAD + 4.0;
         let frame = |top: f64, height: f64| Frame {
             top,

@@ -368,6 +368,7 @@ fn lines_of_class(plot: &Plot, class: &str) -> Vec<Vec<[f64; 2]>> {
 fn no_line_of_a_timeline_moves_before_the_fault() {
     for at_s in [2.0, 2.3, 2.9] {
         let seconds = (0..6).map(|second| timeline::Second {
+            p50: Latency::Unknown,
             at_s: f64::from(second),
             ops_per_s: Some(if second == 2 { 10.0 } else { 100.0 }),
             p99: Latency::Ms(if second == 2 { 900.0 } else { 2.0 }),
@@ -621,7 +622,7 @@ proptest! {
         series in vec((label(), colour(), vec((amount(), option::of(amount()), latency()), 0..30), tenths()), 0..12),
         marks in marks(),
     ) {
-        let second = |(at_s, ops_per_s, p99)| timeline::Second { at_s, ops_per_s, p99 };
+        let second = |(at_s, ops_per_s, p99)| timeline::Second { at_s, ops_per_s, p50: p99, p99 };
         let series = series.into_iter().map(|(label, colour, seconds, tenths)| timeline::Series {
             label,
             colour,

@@ -1,6 +1,6 @@
 //! Shared parts of plots over time: buckets for long runs, and marks for events.
 
-use super::canvas::{Canvas, WIDTH, line};
+use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
 use super::panel::{Panel, Runs, runs};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
@@ -113,7 +113,12 @@ pub(super) struct Marks<'a> {
 impl<'a> Marks<'a> {
     /// Places the labels of all marks within the plotted time. Each label gets the first row with
     /// enough room.
-    pub(super) fn new(marks: &'a [Mark], at: impl Fn(f64) -> f64, end_s: f64) -> Self {
+    pub(super) fn new(
+        marks: &'a [Mark],
+        at: impl Fn(f64) -> f64,
+        end_s: f64,
+        plot_width: f64,
+    ) -> Self {
         let within = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
         let mut shown: Vec<&Mark> = marks.iter().filter(within).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
@@ -122,10 +127,10 @@ impl<'a> Marks<'a> {
         let mut free = [f64::NEG_INFINITY; MOST_ROWS];
         let mut labels = Vec::new();
         for mark in &shown {
-            let label = fit(&mark.label, 220.0);
+            let label = fit(&mark.label, (plot_width / 2.0 - 16.0).min(220.0));
             // The label is to the right of the symbol, or to its left near the right edge.
             let (x, wide) = (at(mark.at_s), width(&label) + 12.0);
-            let begins = if x + wide > WIDTH - 2.0 {
+            let begins = if x + wide > plot_width - 2.0 {
                 x - wide - 2.0
             } else {
                 x + 10.0

@@ -1,14 +1,21 @@
-//! Plots the throughput and p99 of a run over time, with its events.
+//! Plots the throughput and the latency of runs over time, with its events.
 
-use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{Frame, HEAD, Panel, Runs, runs, values};
+use super::custom::{Custom, axis_name};
+use super::legend::{MOST_SERIES, Symbol, of_series};
+use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, Runs, runs, values};
 use super::scale::Scale;
-use super::stack::Stack;
-use super::style::{Marker, Paint, looks};
+pub(crate) use super::stack::SECONDS;
+use super::style::{Look, Marker, Paint, looks};
 use super::text::{float, list, not_drawn, sane, three_digits};
 use super::time::{COARSE, FINE, Marks, describe_rates, extent, greatest, in_buckets, rate};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
 use crate::number::all_digits;
+
+/// The height of a panel, in pixels.
+const HEIGHT: f64 = 170.0;
+
+/// The room between two panels, for the ticks of one and the name of the next.
+const PANEL_GAP: f64 = FOOT + HEAD + 8.0;
 
 /// A segment may begin this long before a fault: the resolution of the throughput.
 const UNSEEN_S: f64 = 0.1;
@@ -39,50 +46,165 @@ pub(crate) struct Second {
     pub(crate) at_s: f64,
     /// Successful operations per second.
     pub(crate) ops_per_s: Option<f64>,
+    /// The median response time.
+    pub(crate) p50: Latency,
     /// The 99th percentile of response times.
     pub(crate) p99: Latency,
 }
 
-/// Draws the plot.
+/// What a panel shows.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Quantity {
+    Throughput,
+    P50,
+    P99,
+}
+
+/// The panels of a plot, from the top, and the names of their axes.
+pub(crate) struct Axes {
+    pub(crate) x: String,
+    pub(crate) panels: Vec<(Quantity, String)>,
+}
+
+/// The curves of a panel, one for each series.
+pub(crate) struct Curves {
+    pub(crate) lines: Vec<Runs>,
+    /// The times at which a percentile is beyond the timeout.
+    pub(crate) beyond_s: Vec<Vec<f64>>,
+    unit: &'static str,
+}
+
+impl TimelinePlot {
+    fn shown(&self) -> &[Series] {
+        &self.series[..self.series.len().min(MOST_SERIES)]
+    }
+
+    /// Returns how many seconds one point represents, and the end of the last point.
+    fn extent(&self) -> (f64, f64) {
+        let seconds = self.shown().iter().flat_map(|series| &series.seconds);
+        extent(seconds.map(|second| second.at_s))
+    }
+
+    pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
+        let (length, _) = self.extent();
+        let curve = |series| match quantity {
+            Quantity::Throughput => (throughput(series, length), Vec::new()),
+            Quantity::P50 => latency(series, length, |second| second.p50),
+            Quantity::P99 => latency(series, length, |second| second.p99),
+        };
+        let (lines, beyond_s): (Vec<Runs>, _) = self.shown().iter().map(curve).unzip();
+        Curves {
+            lines: split_at_faults(&lines, &self.marks),
+            beyond_s,
+            unit: if quantity == Quantity::Throughput {
+                "ops/s"
+            } else {
+                "ms"
+            },
+        }
+    }
+}
+
+impl Curves {
+    fn has_timeouts(&self) -> bool {
+        self.beyond_s.iter().any(|times| !times.is_empty())
+    }
+
+    fn draw(&self, panel: &Panel, series: &[Series], looks: &[Look]) {
+        // A panel with marks for timeouts is not empty.
+        if !self.has_timeouts() || values(&self.lines).next().is_some() {
+            panel.lines(
+                &self.lines,
+                looks,
+                |nth| &series[nth].label,
+                ["s", self.unit],
+            );
+        }
+        let mut taken = Vec::new();
+        for (times_s, look) in self.beyond_s.iter().zip(looks) {
+            draw_beyond_timeout(panel, times_s, look.line, &mut taken);
+        }
+    }
+}
+
+/// Plots the throughput above the p99.
 pub(crate) fn draw(input: &TimelinePlot) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
-    let seconds = shown.iter().flat_map(|series| &series.seconds);
-    let (length, end_s) = extent(seconds.map(|second| second.at_s));
-    let ops: Vec<Runs> = shown.iter().map(|it| throughput(it, length)).collect();
-    let (p99, beyond_s): (Vec<Runs>, Vec<_>) = shown.iter().map(|it| p99(it, length)).unzip();
-    let [ops, p99] = [ops, p99].map(|lines| split_at_faults(&lines, &input.marks));
-    let scales = [Scale::linear(values(&ops), 4), Scale::log(values(&p99))];
+    let axes = Axes {
+        x: SECONDS.to_owned(),
+        panels: vec![
+            (
+                Quantity::Throughput,
+                "throughput (successful ops/s)".to_owned(),
+            ),
+            (Quantity::P99, "p99 latency (ms)".to_owned()),
+        ],
+    };
+    draw_custom(input, &axes, &Custom::default())
+}
 
-    let looks = looks(shown.iter().map(|series| series.colour));
+pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) -> Plot {
+    let mut curves = Vec::new();
+    let mut scales = Vec::new();
+    for (quantity, _) in &axes.panels {
+        let own = input.curves(*quantity);
+        // The throughput is 0 during an outage, so its axis is always linear.
+        let is_log = *quantity != Quantity::Throughput && custom.log.is_none_or(|[_, y]| y);
+        scales.push(if is_log {
+            Scale::log(values(&own.lines))
+        } else {
+            Scale::linear(values(&own.lines), 4)
+        });
+        curves.push(own);
+    }
+    let looks = looks(input.shown().iter().map(|series| series.colour));
     let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
-    let beyond = beyond_s.iter().any(|times| !times.is_empty());
-    if beyond {
-        entries.push((Symbol::beyond_timeout(), "p99 >timeout".to_owned()));
+    let has_timeouts = curves.iter().any(Curves::has_timeouts);
+    if has_timeouts {
+        entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
     }
-    let sides = Frame::beside(&scales.each_ref(), 0.0, 0.0);
-    let legend = Legend::new(entries);
-    let stack = Stack::new(&legend, sides, [170.0, HEAD, 170.0], end_s, &input.marks);
-    let panels = stack.panels(scales);
-    let names = [
-        "throughput (successful ops/s)",
-        "p99 latency (ms), log scale",
-    ];
-    stack.axes(&panels, names);
-    let [upper, lower] = panels;
-    let label = |nth: usize| shown[nth].label.as_str();
-    upper.lines(&ops, &looks, label, ["s", "ops/s"]);
-    // A panel with marks for timeouts is not empty.
-    if !beyond || values(&p99).next().is_some() {
-        lower.lines(&p99, &looks, label, ["s", "ms"]);
+    let header = custom.header(entries);
+
+    let (length, end_s) = input.extent();
+    let x = Scale::seconds(end_s, 6);
+    let sides = Frame::column(
+        &scales.iter().collect::<Vec<_>>(),
+        0.0,
+        0.0,
+        0.0,
+        header.width,
+    );
+    let across = |at_s: f64| sides.left + x.place(at_s) * (sides.right - sides.left);
+    let marks = Marks::new(&input.marks, across, x.high(), header.width);
+    let head = header.height() + HEAD + 4.0;
+    let count = scales.len();
+    let taken = head + marks.height + float(count - 1) * PANEL_GAP + NAMED_FOOT;
+    let height = custom.panel_height(taken, count).unwrap_or(HEIGHT);
+    let canvas = header.canvas(taken + float(count) * height);
+
+    let mut panels = Vec::new();
+    for (nth, y) in scales.into_iter().enumerate() {
+        let top = head + marks.height + float(nth) * (height + PANEL_GAP);
+        let frame = Frame {
+            top,
+            bottom: top + height,
+            ..sides
+        };
+        let y_name = axis_name(&axes.panels[nth].1, &y, header.width - 4.0);
+        let x_name = (nth + 1 == count).then_some(axes.x.as_str());
+        let panel = Panel::new(&canvas, frame, x.clone(), y);
+        panel.axes_below(if nth == 0 { head } else { top }, x_name, &y_name);
+        panels.push(panel);
     }
-    let mut taken: Vec<f64> = Vec::new();
-    for (times_s, look) in beyond_s.iter().zip(&looks) {
-        draw_beyond_timeout(&lower, times_s, look.line, &mut taken);
+    marks.draw(&canvas, &panels.iter().collect::<Vec<_>>());
+    for (own, panel) in curves.iter().zip(&panels) {
+        own.draw(panel, input.shown(), &looks);
     }
 
-    let caption = caption(input, &stack.marks, length, beyond);
-    let alt = alt(shown, input.series.len(), &stack.marks);
-    input.heading.plot(stack.canvas, alt, &caption)
+    let caption = caption(input, &marks, length, has_timeouts);
+    let alt = alt(input.shown(), input.series.len(), &marks);
+    input
+        .heading
+        .plot_drawing(custom.finish(canvas), alt, &caption)
 }
 
 /// Leaves out each segment that crosses a fault, because it would rise or fall before the fault.
@@ -147,22 +269,21 @@ fn throughput(series: &Series, length: f64) -> Runs {
     rate(seconds, &series.tenths, length)
 }
 
-/// Returns the curve, and the ends of buckets in which p99 is beyond the timeout.
-fn p99(series: &Series, length: f64) -> (Runs, Vec<f64>) {
-    let values = |of: fn(&Second) -> Option<f64>| {
+/// Returns the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
+fn latency(series: &Series, length: f64, percentile: fn(&Second) -> Latency) -> (Runs, Vec<f64>) {
+    let buckets = |value: fn(Latency) -> Option<f64>| {
         let seconds = series.seconds.iter();
-        seconds.map(move |second| (second.at_s, of(second)))
+        let points = seconds.map(|second| (second.at_s, value(percentile(second))));
+        in_buckets(points, length, greatest)
     };
-    let p99 = in_buckets(values(|second| second.p99.ms()), length, greatest);
-    let beyond = values(|second| (second.p99 == Latency::BeyondTimeout).then_some(1.0));
-    let beyond_s: Vec<f64> = in_buckets(beyond, length, greatest)
+    let beyond_s: Vec<f64> = buckets(|latency| (latency == Latency::BeyondTimeout).then_some(1.0))
         .into_iter()
         .filter_map(|(at_s, any)| any.map(|_| at_s))
         .collect();
     // In a bucket with a timeout, the largest known value is not the worst one.
-    let p99 = p99.into_iter();
-    let p99 = p99.map(|(at_s, ms)| (at_s, ms.filter(|_| !beyond_s.contains(&at_s))));
-    (runs(p99, length * 1.5), beyond_s)
+    let mut known = buckets(Latency::ms);
+    known.retain(|(at_s, _)| !beyond_s.contains(at_s));
+    (runs(known.into_iter(), length * 1.5), beyond_s)
 }
 
 fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {

@@ -1,7 +1,7 @@
 //! Reads the input of `telegraft table` and `telegraft plot`, and passes it to their layouts.
 
 use super::Summary;
-use super::query::dataset::Dataset;
+use super::query::dataset::{Dataset, same_name};
 use super::query::results::{OP, Results, Review, Split};
 use super::query::selection::Selection;
 use super::query::{Output, PlotLayout, Query, QueryError, TableLayout, plot, table};
@@ -14,8 +14,13 @@ impl Query {
     /// Lists the settings with their values, and the metrics.
     pub fn list(&self) -> Result<Output, QueryError> {
         self.select(self.split(&[OP.to_owned()]), |selection| {
+            let mut list = selection.list();
+            if self.choices.is_none() {
+                list +=
+                    "\nFurther settings:\n  trial; role (leader, follower) for cpu and memory\n";
+            }
             Ok(Output {
-                bytes: selection.list().into_bytes(),
+                bytes: list.into_bytes(),
                 messages: Vec::new(),
             })
         })
@@ -30,6 +35,15 @@ impl Query {
     /// Draws a plot.
     pub fn plot(&self, layout: &PlotLayout) -> Result<Output, QueryError> {
         let split = self.split(&[std::slice::from_ref(&layout.x), &layout.series].concat());
+        if layout.cdf {
+            return self.select(split, |selection| plot::cdf::draw(selection, layout));
+        }
+        // In a user's file, `time` is a column like any other.
+        if self.choices.is_none() && same_name(&layout.x, plot::time::TIME) {
+            return self.select(split.over_time(), |selection| {
+                plot::time::draw(selection, layout)
+            });
+        }
         self.select(split, |selection| plot::sweep::draw(selection, layout))
     }
 
@@ -50,7 +64,12 @@ impl Query {
             let dataset = UserDataset::new(&table);
             return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
         }
-        let data = Data::read(&self.paths)?.with_percentiles(&[]);
+        let read = if split.is_over_time {
+            Data::read_with_seconds
+        } else {
+            Data::read
+        };
+        let data = read(&self.paths)?.with_percentiles(&[]);
         data.readable()?;
         let context = Context::new(&data);
         let summary = Summary::new(&context);

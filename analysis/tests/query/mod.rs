@@ -1,5 +1,9 @@
 //! `telegraft table` and `telegraft plot` show the report's values, and never merge configurations.
 
+mod labels;
+mod metrics;
+mod single_runs;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -7,7 +11,9 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::Value;
 use telegraft_analysis::report;
-use telegraft_analysis::report::query::{PlotLayout, Query, QueryError, TableFormat, TableLayout};
+use telegraft_analysis::report::query::{
+    PlotFormat, PlotLayout, Query, QueryError, TableFormat, TableLayout,
+};
 
 use crate::data;
 
@@ -21,6 +27,53 @@ pub(crate) fn query(path: &Path) -> Query {
         choices: path.is_file().then(Default::default),
         ..Query::default()
     }
+}
+
+fn filtered(path: &Path, filters: &str) -> Query {
+    let filters = filters.split_whitespace().map(|text| text.parse().unwrap());
+    Query {
+        filters: filters.collect(),
+        ..query(path)
+    }
+}
+
+fn axes(x: &str, y: &str) -> PlotLayout {
+    PlotLayout {
+        x: x.to_owned(),
+        y: words(y),
+        ..PlotLayout::default()
+    }
+}
+
+fn svg(query: &Query, layout: &PlotLayout) -> String {
+    String::from_utf8(query.plot(layout).unwrap().bytes).unwrap()
+}
+
+/// Returns the texts that are visible in a plot.
+fn texts(query: &Query, layout: &PlotLayout) -> Vec<String> {
+    let svg = svg(query, layout);
+    let document = roxmltree::Document::parse(&svg).unwrap();
+    let nodes = document
+        .descendants()
+        .filter(|node| node.has_tag_name("text"));
+    nodes
+        .filter_map(|node| node.text().map(str::to_owned))
+        .collect()
+}
+
+fn points(query: &Query, mut layout: PlotLayout) -> Vec<Value> {
+    layout.format = PlotFormat::Json;
+    let json: Value = serde_json::from_slice(&query.plot(&layout).unwrap().bytes).unwrap();
+    json["points"].as_array().unwrap().clone()
+}
+
+#[track_caller]
+fn assert_near(found: &Value, expected: f64) {
+    let is_near = |found: f64| (found - expected).abs() <= 0.002 * expected;
+    assert!(
+        found.as_f64().is_some_and(is_near),
+        "{found} is not {expected}"
+    );
 }
 
 fn committed(name: &str) -> PathBuf {

@@ -5,6 +5,8 @@ use telegraft_formats::settings::Setting;
 
 use super::Filter;
 use crate::groups::metric::Metric;
+use crate::input::op::Op;
+use crate::input::run::Run;
 use crate::lists::grouped_by;
 use crate::report::document::Text;
 use crate::stats::Estimate;
@@ -35,6 +37,25 @@ pub(crate) trait Dataset {
     fn trials(&self, _row: Row, _metric: &MetricInfo) -> Vec<f64> {
         Vec::new()
     }
+
+    /// Returns the latencies of a row's single operations, if they are known.
+    fn distribution(&self, _row: Row) -> Option<Distribution> {
+        None
+    }
+
+    /// Returns the first run of a row, and the row's operation.
+    fn run(&self, _row: Row) -> Option<(&Run, &Op)> {
+        None
+    }
+}
+
+/// The latencies of a row.
+pub(crate) struct Distribution {
+    /// Ascending latencies in milliseconds, each with the number of operations that took longer
+    /// than the previous one, and at most so long.
+    pub(crate) steps: Vec<(f64, u64)>,
+    /// The operations that did not succeed.
+    pub(crate) failed: u64,
 }
 
 /// A setting, or anything else that tells rows apart.

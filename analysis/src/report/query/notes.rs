@@ -42,11 +42,8 @@ impl Selection<'_> {
     /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
     pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
         let mut annotations = self.dataset.annotate(&self.rows_with_baselines());
-        if !metrics
-            .iter()
-            .filter_map(|metric| metric.of_runs)
-            .any(Metric::depends_on_op)
-        {
+        let is_by_op = |metric: &MetricInfo| metric.of_runs.is_some_and(Metric::depends_on_op);
+        if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
         }
         let scope = self.scope(annotations.operation.clone());

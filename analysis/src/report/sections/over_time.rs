@@ -3,30 +3,21 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{EventKind, LAST_WRITE};
 use telegraft_formats::systems::Promise;
 
 use super::results::failover::election_timeout;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
-use crate::plots::{self, Colour, MOST_LINES, Mark, MarkKind};
+use crate::plots::{self, Colour, MOST_LINES};
 use crate::report::document::{Figure, Text};
-use crate::report::wording::cells::{heading, latency_in_plot, marked};
+use crate::report::query::plot::seconds::{is_short, marks, series};
+use crate::report::wording::cells::{heading, marked};
 use crate::report::wording::colours;
 use crate::report::wording::context::Context;
 
 /// The maximum number of runs that are plotted over time. Each has two plots.
 const MAX_RUNS_OVER_TIME: usize = 6;
-/// A shorter run has too few seconds for a line.
-const LEAST_DURATION_S: f64 = 2.5;
-/// Checkpoints within so many seconds share a mark. Replicas write theirs at about the same time, and a
-/// label for each would leave no room for other events.
-const SAME_CHECKPOINT_S: f64 = 2.0;
-
-fn is_short(run: &Run) -> bool {
-    run.config().duration_s < LEAST_DURATION_S && !run.has_faults()
-}
 
 /// Selects the runs to plot: first one run with faults of each configuration, then one run of each
 /// workload.
@@ -51,35 +42,6 @@ fn over_time<'a>(context: &Context<'a>) -> Vec<&'a Run> {
     found
 }
 
-/// Returns the faults and leader changes of a run.
-fn marks(run: &Run) -> Vec<Mark> {
-    let mut marks = Vec::new();
-    let mut last_checkpoint_s = f64::NEG_INFINITY;
-    for event in &run.events {
-        let label = if event.event == EventKind::Checkpoint {
-            if !run.has_faults() || event.at_s < last_checkpoint_s + SAME_CHECKPOINT_S {
-                continue;
-            }
-            last_checkpoint_s = event.at_s;
-            event.event.to_string()
-        } else if event.event.as_str() == LAST_WRITE {
-            continue;
-        } else {
-            format!("{} {}", event.event, event.replica)
-        };
-        marks.push(Mark {
-            at_s: event.at_s,
-            label,
-            kind: if event.event == EventKind::Leader {
-                MarkKind::Leader
-            } else {
-                MarkKind::Fault
-            },
-        });
-    }
-    marks
-}
-
 /// Plots throughput and p99 over time, for the runs with faults or for those without.
 pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure> {
     let mut figures = Vec::new();
@@ -88,28 +50,7 @@ pub(super) fn timelines(context: &Context<'_>, with_faults: bool) -> Vec<Figure>
         let Some(timeline) = &run.timeline else {
             continue;
         };
-        let series = timeline
-            .operations
-            .iter()
-            .map(|(op, seconds)| plots::timeline::Series {
-                label: op.to_string(),
-                colour: colours::of_operation(op),
-                // Faults and short runs need a finer resolution than seconds.
-                tenths: match run.events.as_slice() {
-                    [] if !is_short(run) => Vec::new(),
-                    _ => timeline
-                        .tenths(op, run.config().duration_s)
-                        .unwrap_or_default(),
-                },
-                seconds: seconds
-                    .iter()
-                    .map(|second| plots::timeline::Second {
-                        at_s: f64::from(second.second),
-                        ops_per_s: second.ok_per_s(run.config().duration_s),
-                        p99: latency_in_plot(second.p99()),
-                    })
-                    .collect(),
-            });
+        let series = timeline.operations.keys().filter_map(|op| series(run, op));
         let input = plots::timeline::TimelinePlot {
             heading: heading(
                 format!("timeline-{}", run.name),

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use crate::lists::distinct;
+use crate::plots::MOST_SERIES;
 use crate::report::query::command::where_options;
 use crate::report::query::dataset::{
     Annotations, Dimension, MetricInfo, Role, Row, label, partition,
@@ -66,6 +67,17 @@ impl<'a> Lines<'a> {
             implied,
             subjects,
         }
+    }
+
+    /// Gives each row a line of its own.
+    pub(super) fn one_per_row(
+        selection: &mut Selection<'a>,
+        series: &[String],
+    ) -> Result<Self, QueryError> {
+        let series = selection.place(series)?;
+        let find_cut = |part: &Selection<'a>| Lines::new(part, &series, None).cut(MOST_SERIES);
+        require_one(&readable_parts(selection, &find_cut))?;
+        Ok(Lines::new(selection, &series, None))
     }
 
     /// Names the lines. If several further settings vary, a name has only those that differ from

@@ -4,20 +4,27 @@
 //! |---|---|
 //! | `lines.rs` | which rows form which line, and what to select if there are too many |
 //! | `sweep.rs` | metrics by a setting or by another metric |
+//! | `cdf.rs` | distributions of latencies |
+//! | `time.rs`, `seconds.rs` | single runs over time |
 //! | `picture.rs`, `size.rs` | the user's texts and size, and the file |
 
+pub(crate) mod cdf;
 mod lines;
 mod picture;
+pub(crate) mod seconds;
 mod size;
 pub(crate) mod sweep;
+pub(crate) mod time;
 
 pub use size::Size;
 
 /// The options of `telegraft plot`.
 #[derive(Clone, Debug, Default)]
 pub struct PlotLayout {
-    /// A setting or a metric.
+    /// A setting, a metric, or `time`.
     pub x: String,
+    /// Whether the plot shows the distributions of latencies, in place of `x` and `y`.
+    pub cdf: bool,
     /// The metrics; none for the main one.
     pub y: Vec<String>,
     /// The settings whose values get their own lines.
@@ -51,4 +58,6 @@ pub enum PlotFormat {
     Svg,
     Pdf,
     Png,
+    /// The points in place of a picture.
+    Json,
 }

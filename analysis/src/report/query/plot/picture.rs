@@ -1,5 +1,8 @@
 //! Applies the user's texts and size to any kind of plot, and writes its file.
 
+use serde::Serialize;
+use serde_json::Value;
+
 use super::{PlotFormat, PlotLayout, Size};
 use crate::lists::text_if;
 use crate::plots::{Custom, Heading, PNG_SCALE, Plot};
@@ -14,6 +17,44 @@ pub(super) struct Picture<'a> {
     layout: &'a PlotLayout,
     pub(super) custom: Custom,
     pub(super) messages: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct JsonPlot<'a> {
+    title: &'a str,
+    subtitle: &'a str,
+    points: &'a [JsonPoint<'a>],
+    notes: &'a [String],
+}
+
+/// A point of a plot, as `--json` prints it.
+#[derive(Serialize)]
+pub(super) struct JsonPoint<'a> {
+    /// The name of the y axis.
+    pub(super) panel: &'a str,
+    pub(super) series: &'a str,
+    /// A number, or the name of a bar.
+    pub(super) x: Value,
+    /// `None` if it is unknown or beyond the timeout.
+    pub(super) y: Option<f64>,
+    pub(super) y_95: Option<(f64, f64)>,
+}
+
+impl<'a> JsonPoint<'a> {
+    pub(super) fn new(
+        panel: &'a str,
+        series: &'a str,
+        x: impl Into<Value>,
+        y: Option<f64>,
+    ) -> Self {
+        JsonPoint {
+            panel,
+            series,
+            x: x.into(),
+            y,
+            y_95: None,
+        }
+    }
 }
 
 impl<'a> Picture<'a> {
@@ -45,7 +86,11 @@ impl<'a> Picture<'a> {
         }
     }
 
-    pub(super) fn write(mut self, draw: impl Fn(&Custom) -> Plot) -> Result<Output, QueryError> {
+    pub(super) fn write(
+        mut self,
+        points: &[JsonPoint<'_>],
+        draw: impl Fn(&Custom) -> Plot,
+    ) -> Result<Output, QueryError> {
         let mut plot = draw(&self.custom);
         if self.excess_percent(&plot).is_some() && self.layout.subtitle.is_none() {
             let scope = std::mem::take(&mut self.custom.subtitle);
@@ -65,6 +110,16 @@ impl<'a> Picture<'a> {
                 PlotFormat::Svg => plot.svg.into_bytes(),
                 PlotFormat::Pdf => plot.pdf,
                 PlotFormat::Png => plot.drawing.png(png_scale),
+                PlotFormat::Json => {
+                    let json = JsonPlot {
+                        title: &plot.title,
+                        subtitle: &self.custom.subtitle,
+                        points,
+                        notes: &self.messages,
+                    };
+                    (serde_json::to_string(&json).expect("a plot is valid JSON") + "\n")
+                        .into_bytes()
+                }
             },
             messages: self.messages,
         })

@@ -2,7 +2,7 @@
 
 use super::PlotLayout;
 use super::lines::{Cut, Lines, Part, readable_parts, require_one};
-use super::picture::{Picture, with_unit};
+use super::picture::{JsonPoint, Picture, with_unit};
 use crate::lists::join_filled;
 use crate::number::sig3;
 use crate::plots::sweep::{self, Point, PointValue, Quantity, Sweep};
@@ -54,7 +54,28 @@ pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Outp
             whole_cm(needed)
         ));
     }
-    picture.write(|custom| sweep::draw_custom(&input, custom))
+    picture.write(&json_points(&input), |custom| {
+        sweep::draw_custom(&input, custom)
+    })
+}
+
+fn json_points(input: &Sweep) -> Vec<JsonPoint<'_>> {
+    let mut all = Vec::new();
+    for panel in &input.quantities {
+        for ((series, _), points) in input.series.iter().zip(&panel.points) {
+            all.extend(points.iter().map(|point| JsonPoint {
+                panel: &panel.axis,
+                series,
+                x: match input.numbers.get(point.place) {
+                    Some(number) => (*number).into(),
+                    None => input.places[point.place].as_str().into(),
+                },
+                y: point.estimate().map(|estimate| estimate.value),
+                y_95: point.estimate().and_then(|estimate| estimate.interval),
+            }));
+        }
+    }
+    all
 }
 
 fn whole_cm(pixels: f64) -> f64 {

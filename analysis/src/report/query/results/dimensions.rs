@@ -4,7 +4,7 @@ use telegraft_formats::results::{NOTHING, SettingValue};
 use telegraft_formats::settings::{Kind, Setting};
 
 use super::entry::Entry;
-use super::{DIRECTORY, OP, ROLE, Results};
+use super::{DIRECTORY, OP, ROLE, Results, TRIAL};
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::run::Run;
@@ -47,6 +47,9 @@ impl Results<'_> {
             all.push(self.property(ROLE, Role::Plain, |entry| {
                 Some(Level::word(&entry.replicas.to_string()))
             }));
+        }
+        if self.split.by_trial {
+            all.push(self.property(TRIAL, Role::Plain, |entry| entry.trial()));
         }
         all
     }
@@ -92,6 +95,17 @@ impl Results<'_> {
 }
 
 impl Entry<'_> {
+    fn trial(&self) -> Option<Level> {
+        let trial = self.group.config().trial;
+        self.search.is_none().then(|| Level {
+            value: SettingValue::Number(trial.into()),
+            spelled: trial.to_string(),
+            phrase: format!("trial {trial}"),
+            rank: trial.into(),
+            is_default: false,
+        })
+    }
+
     fn level(&self, key: Key) -> Option<Level> {
         let line = self.group.config();
         let setting = match key {

@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::rc::Rc;
 
-use super::{DIRECTORY, OP, ROLE};
+use super::{DIRECTORY, OP, ROLE, TRIAL};
 use crate::groups::group::Group;
 use crate::groups::metric::Replicas;
 use crate::groups::search::{Capacity, capacities};
@@ -19,6 +19,9 @@ pub(crate) struct Split {
     pub(super) by_op: bool,
     pub(super) by_directory: bool,
     pub(super) by_role: bool,
+    pub(super) by_trial: bool,
+    /// Whether each row is a single run, which needs its seconds.
+    pub(crate) is_over_time: bool,
 }
 
 /// A configuration or a part of it, or a search. The group of a search has its probes.
@@ -61,7 +64,14 @@ impl Split {
             by_op: has(OP),
             by_directory: has(DIRECTORY),
             by_role: has(ROLE),
+            by_trial: has(TRIAL),
+            is_over_time: false,
         }
+    }
+
+    pub(crate) fn over_time(mut self) -> Split {
+        self.is_over_time = true;
+        self
     }
 
     pub(super) fn entries<'a>(self, context: &'a Context<'a>) -> Vec<Entry<'a>> {
@@ -88,9 +98,20 @@ impl Split {
     }
 
     fn parts<'a>(self, group: &'a Group<'a>) -> Vec<GroupRef<'a>> {
-        let parts = grouped_by(group.runs.clone(), |run| {
-            self.by_directory.then_some(run.source)
+        let by_directory = self.by_directory || self.by_trial;
+        let mut parts = grouped_by(group.runs.clone(), |run| {
+            (
+                by_directory.then_some(run.source),
+                self.by_trial.then_some(run.config().trial),
+            )
         });
+        if self.is_over_time {
+            for runs in &mut parts {
+                // As in a report, the first valid trial stands for the others.
+                runs.sort_by_key(|run| !run.valid());
+                runs.truncate(1);
+            }
+        }
         if parts[0].len() == group.runs.len() {
             return vec![GroupRef::Reported(group)];
         }

@@ -10,17 +10,21 @@ use entry::Entry;
 pub(crate) use entry::Split;
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{Annotations, Dataset, Dimension, MetricInfo, Reading, Row};
+use super::dataset::{Annotations, Dataset, Dimension, Distribution, MetricInfo, Reading, Row};
 use crate::groups::differences::are_comparable;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::input::op::Op;
+use crate::input::run::Run;
+use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
 use crate::stats::Estimate;
 
 pub(crate) const OP: &str = "op";
 const DIRECTORY: &str = "directory";
 const ROLE: &str = "role";
+pub(super) const TRIAL: &str = "trial";
 
 /// The metric of a search.
 pub(crate) const MAX_RATE: &str = "max-rate";
@@ -118,6 +122,27 @@ impl Dataset for Results<'_> {
             changed.push(Setting::Rate);
         }
         are_comparable(&own.group, &base.group, &changed)
+    }
+
+    fn distribution(&self, row: Row) -> Option<Distribution> {
+        let entry = &self.entries[row];
+        if entry.search.is_some() {
+            return None;
+        }
+        let pooled = entry.counted(Metric::P50).latencies(entry.op, "")?;
+        let buckets = pooled.latencies.buckets();
+        Some(Distribution {
+            steps: buckets.map(|(us, count)| (ms(us), count)).collect(),
+            failed: pooled.missed,
+        })
+    }
+
+    fn run(&self, row: Row) -> Option<(&Run, &Op)> {
+        let entry = &self.entries[row];
+        entry
+            .search
+            .is_none()
+            .then(|| (entry.group.runs[0], entry.op))
     }
 
     fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {

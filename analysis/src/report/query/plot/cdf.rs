@@ -1,0 +1,117 @@
+//! Plots the cumulative distribution of each configuration's latencies.
+
+use std::collections::HashMap;
+
+use telegraft_formats::results::ELECTION;
+
+use super::PlotLayout;
+use super::lines::Lines;
+use super::picture::{JsonPoint, Picture};
+use crate::input::run::sum;
+use crate::plots::cumulative::{self, Curve, Distributions};
+use crate::report::query::dataset::{Distribution, Row};
+use crate::report::query::selection::Selection;
+use crate::report::query::{Output, QueryError};
+
+/// A curve is never further below the distribution than this, in percent. That is less than a
+/// pixel, and bounds the number of its points.
+const RESOLUTION_PERCENT: f64 = 0.1;
+
+pub(crate) fn draw(
+    mut selection: Selection<'_>,
+    layout: &PlotLayout,
+) -> Result<Output, QueryError> {
+    if layout.log.is_some_and(|[_, y]| y) {
+        return Err(QueryError::Conflict(
+            "--cdf takes only --log x or --log none".to_owned(),
+        ));
+    }
+    let dataset = selection.dataset;
+    let mut points: HashMap<Row, _> = selection
+        .rows
+        .iter()
+        .filter_map(|row| Some((*row, curve_points(&dataset.distribution(*row)?))))
+        .collect();
+    points.retain(|_, points| !points.is_empty());
+    if points.is_empty() {
+        return Err(QueryError::Conflict(
+            "--cdf needs the latencies of successful operations: valid runs with their histograms (latency/), or a log with a row for each request".to_owned(),
+        ));
+    }
+    selection.keep(|row| points.contains_key(row), "without valid latencies");
+    let lines = Lines::one_per_row(&mut selection, &layout.series)?;
+
+    let is_election = |row: &Row| {
+        dataset
+            .run(*row)
+            .is_some_and(|(_, op)| op.as_str() == ELECTION)
+    };
+    let [x_name, y_name] = if selection.rows.iter().all(is_election) {
+        ["election time (ms)", "completed elections (%)"]
+    } else {
+        ["latency (ms)", "completed operations (%)"]
+    };
+    let curves = lines
+        .rows
+        .iter()
+        .zip(lines.names())
+        .map(|(line, label)| Curve {
+            label,
+            points: points[&line[0]].clone(),
+        });
+    let mut input = Distributions {
+        axes: [layout.x_name(x_name), y_name.to_owned()],
+        curves: curves.collect(),
+    };
+    layout.rename_series(input.curves.iter_mut().map(|curve| &mut curve.label))?;
+    layout.rename_y([&mut input.axes[1]])?;
+
+    // The median comes from the same latencies, so its marks apply.
+    let annotations = lines.annotate(&selection, dataset.metric("p50").as_slice());
+    let mut picture = Picture::new(layout, &selection, annotations);
+    let mut ends = input.curves.iter().filter_map(|curve| curve.points.last());
+    if ends.any(|(_, percent)| *percent < 100.0) {
+        picture
+            .messages
+            .push("Failed operations keep a curve below 100 %.".to_owned());
+    }
+    let heading = layout.heading(&format!("CDF of {x_name}"));
+    picture.write(&json_points(&input), |custom| {
+        cumulative::draw_custom(&heading, &input, custom)
+    })
+}
+
+/// Returns some of the latencies, each with the exact percentage of all operations that took at
+/// most so long. The shortest and the longest latency are among them.
+fn curve_points(distribution: &Distribution) -> Vec<(f64, f64)> {
+    let succeeded = sum(distribution.steps.iter().map(|(_, count)| *count));
+    let total = succeeded.saturating_add(distribution.failed) as f64;
+    let mut points: Vec<(f64, f64)> = Vec::new();
+    let mut completed = 0_u64;
+    for &(ms, count) in &distribution.steps {
+        completed = completed.saturating_add(count);
+        let percent = 100.0 * completed as f64 / total;
+        let has_risen = points
+            .last()
+            .is_none_or(|(_, last)| percent - last >= RESOLUTION_PERCENT);
+        if has_risen || completed == succeeded {
+            points.push((ms, percent));
+        }
+    }
+    points
+}
+
+fn json_points(input: &Distributions) -> Vec<JsonPoint<'_>> {
+    let mut all = Vec::new();
+    for curve in &input.curves {
+        for &(ms, percent) in &curve.points {
+            all.push(JsonPoint::new(
+                &input.axes[1],
+                &curve.label,
+                ms,
+                Some(percent),
+            ));
+        }
+    }
+    all
+}

@@ -1,0 +1,78 @@
+//! Converts the seconds and the events of a run for a plot over time.
+
+use telegraft_formats::results::{EventKind, LAST_WRITE};
+
+use crate::input::op::{ALL, Op};
+use crate::input::run::Run;
+use crate::plots::timeline::{Second, Series};
+use crate::plots::{Mark, MarkKind};
+use crate::report::wording::cells::latency_in_plot;
+use crate::report::wording::colours;
+
+/// A shorter run has too few seconds for a line.
+const LEAST_DURATION_S: f64 = 2.5;
+/// Checkpoints within so many seconds share a mark. Replicas write theirs at about the same time,
+/// and a label for each would leave no room for other events.
+const SAME_CHECKPOINT_S: f64 = 2.0;
+
+pub(crate) fn is_short(run: &Run) -> bool {
+    run.config().duration_s < LEAST_DURATION_S && !run.has_faults()
+}
+
+/// Returns the line of an operation; `None` if its seconds are unknown.
+pub(crate) fn series(run: &Run, op: &Op) -> Option<Series> {
+    let timeline = run.timeline.as_ref()?;
+    let timeline = if op == ALL {
+        &timeline.all_operations()
+    } else {
+        timeline
+    };
+    let duration_s = run.config().duration_s;
+    let seconds = timeline.operations.get(op)?.iter().map(|second| Second {
+        at_s: f64::from(second.second),
+        ops_per_s: second.ok_per_s(duration_s),
+        p50: latency_in_plot(second.p50()),
+        p99: latency_in_plot(second.p99()),
+    });
+    // Faults and short runs need a finer resolution than seconds.
+    let is_coarse = run.events.is_empty() && !is_short(run);
+    Some(Series {
+        label: op.to_string(),
+        colour: colours::of_operation(op),
+        seconds: seconds.collect(),
+        tenths: if is_coarse {
+            Vec::new()
+        } else {
+            timeline.tenths(op, duration_s).unwrap_or_default()
+        },
+    })
+}
+
+/// Returns the faults and leader changes of a run.
+pub(crate) fn marks(run: &Run) -> Vec<Mark> {
+    let mut marks = Vec::new();
+    let mut last_checkpoint_s = f64::NEG_INFINITY;
+    for event in &run.events {
+        let label = if event.event == EventKind::Checkpoint {
+            if !run.has_faults() || event.at_s < last_checkpoint_s + SAME_CHECKPOINT_S {
+                continue;
+            }
+            last_checkpoint_s = event.at_s;
+            event.event.to_string()
+        } else if event.event.as_str() == LAST_WRITE {
+            continue;
+        } else {
+            format!("{} {}", event.event, event.replica)
+        };
+        marks.push(Mark {
+            at_s: event.at_s,
+            label,
+            kind: if event.event == EventKind::Leader {
+                MarkKind::Leader
+            } else {
+                MarkKind::Fault
+            },
+        });
+    }
+    marks
+}

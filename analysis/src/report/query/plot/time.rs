@@ -1,0 +1,206 @@
+//! Plots one trial of each configuration over time, with its faults.
+
+use telegraft_formats::results::EventRow;
+use telegraft_formats::workload::FaultTarget;
+
+use super::lines::Lines;
+use super::picture::{JsonPoint, Picture, with_unit};
+use super::{PlotLayout, seconds};
+use crate::groups::metric::Metric;
+use crate::input::op::ALL;
+use crate::input::run::Run;
+use crate::lists::{distinct, grouped_by, grouped_by_fit, join_filled, text_if};
+use crate::plots::timeline::{self, Axes, Quantity, SECONDS, Series, TimelinePlot};
+use crate::plots::{Colour, Mark, MarkKind};
+use crate::report::query::dataset::{Dataset, MetricInfo, Row};
+use crate::report::query::results::TRIAL;
+use crate::report::query::selection::Selection;
+use crate::report::query::{Filter, Output, QueryError, table};
+
+/// The value of `--x` for this plot.
+pub(crate) const TIME: &str = "time";
+
+/// Equal faults of different runs share a mark if they are at most so many seconds apart.
+const SAME_FAULT_S: f64 = 0.2;
+
+pub(crate) fn draw(
+    mut selection: Selection<'_>,
+    layout: &PlotLayout,
+) -> Result<Output, QueryError> {
+    if layout.bars || layout.log.is_some_and(|[x, _]| x) || selection.baselines.is_some() {
+        return Err(QueryError::Conflict(
+            "--x time cannot have --bars, --log x or --relative-to".to_owned(),
+        ));
+    }
+    let dataset = selection.dataset;
+    let (quantities, metrics): (Vec<_>, Vec<_>) = panels(dataset, &layout.y)?.into_iter().unzip();
+    selection.keep(
+        |row| line(dataset, *row).is_some(),
+        "without rows in intervals.csv",
+    );
+    if selection.rows.is_empty() {
+        return Err(QueryError::Conflict(
+            "--x time needs intervals.csv, which has no rows for this selection".to_owned(),
+        ));
+    }
+    let lines = Lines::one_per_row(&mut selection, &layout.series)?;
+    let rows = lines.rows.concat();
+    let (runs, mut series): (Vec<_>, Vec<_>) =
+        rows.iter().filter_map(|row| line(dataset, *row)).unzip();
+    let mut names = lines.names();
+    layout.rename_series(&mut names)?;
+    // All lines get the same resolution, so that none looks noisier than it is.
+    let is_fine = series.iter().all(|line| !line.tenths.is_empty());
+    for (nth, line) in series.iter_mut().enumerate() {
+        line.label.clone_from(&names[nth]);
+        line.colour = Colour::Hue(nth);
+        if !is_fine && !runs[nth].has_faults() {
+            line.tenths.clear();
+        }
+    }
+    let input = TimelinePlot {
+        heading: layout.heading(&format!("{} over time", table::title(&metrics, &[]))),
+        marks: marks(&runs, &names),
+        series,
+    };
+
+    let mut drawn = rows.iter().filter_map(|row| dataset.run(*row));
+    let is_mixed = drawn.any(|(run, op)| op == ALL && run.operations().count() > 1);
+    let y_names = metrics.iter().map(|metric| y_name(metric, is_mixed));
+    let mut axes = Axes {
+        x: layout.x_name(SECONDS),
+        panels: quantities.into_iter().zip(y_names).collect(),
+    };
+    layout.rename_y(axes.panels.iter_mut().map(|(_, name)| name))?;
+
+    if selection.dimension(TRIAL).is_err() {
+        let trials = distinct(runs.iter().map(|run| run.config().trial.to_string()));
+        selection.filters.push(Filter {
+            setting: TRIAL.to_owned(),
+            values: trials.join(","),
+        });
+    }
+    // Invalid runs are drawn too, so the marks of pooled latencies do not apply.
+    let annotations = lines.annotate(&selection, &[]);
+    let mut picture = Picture::new(layout, &selection, annotations);
+    if runs.iter().any(|run| !run.valid()) {
+        picture
+            .custom
+            .warning
+            .get_or_insert("Warning: includes an invalid run.".to_owned());
+    }
+    picture.write(&json_points(&input, &axes), |custom| {
+        timeline::draw_custom(&input, &axes, custom)
+    })
+}
+
+fn panels(
+    dataset: &dyn Dataset,
+    names: &[String],
+) -> Result<Vec<(Quantity, MetricInfo)>, QueryError> {
+    let default = [Metric::AchievedPerS.name()];
+    let names = if names.is_empty() { &default } else { names };
+    let mut panels: Vec<(Quantity, MetricInfo)> = Vec::new();
+    for name in names {
+        let Some((quantity, metric)) = panel(dataset, name) else {
+            return Err(QueryError::Conflict(format!(
+                "--x time shows throughput, p50 and p99, but not {name:?}"
+            )));
+        };
+        panels.retain(|(earlier, _)| *earlier != quantity);
+        panels.push((quantity, metric));
+    }
+    Ok(panels)
+}
+
+fn panel(dataset: &dyn Dataset, name: &str) -> Option<(Quantity, MetricInfo)> {
+    let metric = dataset.metric(name)?;
+    let quantity = match metric.of_runs? {
+        Metric::AchievedPerS => Quantity::Throughput,
+        Metric::P50 => Quantity::P50,
+        Metric::P99 => Quantity::P99,
+        _ => return None,
+    };
+    Some((quantity, metric))
+}
+
+fn line(dataset: &dyn Dataset, row: Row) -> Option<(&Run, Series)> {
+    let (run, op) = dataset.run(row)?;
+    let series = seconds::series(run, op)?;
+    (!series.seconds.is_empty()).then_some((run, series))
+}
+
+/// `intervals.csv` has percentiles only for each kind of operation, and not for a mix.
+fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
+    let is_latency = metric.of_runs != Some(Metric::AchievedPerS);
+    let head = metric.head.clone() + &text_if(is_mixed && is_latency, " of the slowest op type");
+    with_unit(&head, metric.unit)
+}
+
+/// Marks all events of a single run. Of several runs, marks only the faults, and names the lines
+/// that have a fault unless all do.
+fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
+    if grouped_by(runs, |run| &run.name).len() == 1 {
+        return seconds::marks(runs[0]);
+    }
+    let mut faults = Vec::new();
+    for (nth, run) in runs.iter().enumerate() {
+        let own = run.events.iter().filter(|event| event.event.is_fault());
+        faults.extend(own.map(|event| (nth, event)));
+    }
+    let mut marks = Vec::new();
+    for same in grouped_by_fit(faults, |same, (_, event)| is_same_fault(same[0].1, event)) {
+        let (_, event) = same[0];
+        let role = target(event).map(|role| role.to_string());
+        let mut label = join_filled([event.event.to_string(), role.unwrap_or_default()], " ");
+        let lines = distinct(same.iter().map(|(nth, _)| *nth));
+        if lines.len() < runs.len() {
+            label += &format!(
+                ": {}",
+                join_filled(lines.iter().map(|nth| names[*nth].clone()), "; ")
+            );
+        }
+        marks.push(Mark {
+            at_s: event.at_s,
+            label,
+            kind: MarkKind::Fault,
+        });
+    }
+    marks
+}
+
+fn target(event: &EventRow) -> Option<FaultTarget> {
+    event.detail.parse().ok()
+}
+
+fn is_same_fault(one: &EventRow, other: &EventRow) -> bool {
+    one.event == other.event
+        && target(one) == target(other)
+        && (one.at_s - other.at_s).abs() <= SAME_FAULT_S
+}
+
+fn json_points<'a>(input: &'a TimelinePlot, axes: &'a Axes) -> Vec<JsonPoint<'a>> {
+    let mut all = Vec::new();
+    for (quantity, panel) in &axes.panels {
+        let curves = input.curves(*quantity);
+        for (nth, series) in input.series.iter().enumerate() {
+            let known = curves.lines[nth]
+                .iter()
+                .flatten()
+                .map(|(at_s, y)| (*at_s, Some(*y)));
+            let beyond = curves.beyond_s[nth].iter().map(|at_s| (*at_s, None));
+            let mut points: Vec<_> = known.chain(beyond).collect();
+            points.sort_by(|one, other| one.0.total_cmp(&other.0));
+            for (at_s, y) in points {
+                // Sums of tenths have rounding errors.
+                all.push(JsonPoint::new(
+                    panel,
+                    &series.label,
+                    (at_s * 10.0).round() / 10.0,
+                    y,
+                ));
+            }
+        }
+    }
+    all
+}

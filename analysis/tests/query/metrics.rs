@@ -1,0 +1,177 @@
+//! Known answers for the metrics, and the marks on their values.
+
+use std::fs;
+
+use serde_json::Value;
+use telegraft_formats::results::RunRow;
+use telegraft_test_support::copy_results;
+use tempfile::TempDir;
+
+use super::{assert_near, axes, committed, filtered, query, report_tables, table, texts};
+use crate::data;
+use crate::fixtures::sweep;
+
+const CRASH: &str = "telegraft-3-kill-leader-t1";
+
+fn has_flag(row: &Value, flag: &str) -> bool {
+    row["flags"].as_str().unwrap().contains(flag)
+}
+
+/// Returns the fixture `well`, in which a file has only these `rows`. They belong to [`CRASH`], and
+/// leave all other columns empty.
+fn well_with(file: &str, columns: &str, rows: &[&str]) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    copy_results(&data("well"), dir.path());
+    let path = dir.path().join(file);
+    let old = fs::read_to_string(&path).unwrap();
+    let mut header: Vec<&str> = ["schema_version", "run_id"]
+        .into_iter()
+        .chain(columns.split(','))
+        .collect();
+    let mut others: Vec<&str> = old.lines().next().unwrap().split(',').collect();
+    others.retain(|name| !header.contains(name));
+    let empty = ",".repeat(others.len());
+    header.extend(others);
+    let lines: Vec<String> = rows
+        .iter()
+        .map(|row| format!("1,{CRASH},{row}{empty}\n"))
+        .collect();
+    fs::write(path, header.join(",") + "\n" + &lines.concat()).unwrap();
+    dir
+}
+
+#[test]
+fn only_throughput_and_error_rate_include_runs_with_errors() {
+    let dir = tempfile::tempdir().unwrap();
+    let variant = |row: &mut RunRow| match row.trial {
+        2 => {
+            row.failed = 100;
+            row.verdict = "invalid:errors".into();
+            row.response_mean_us = Some(50_000.0);
+        }
+        3 => row.verdict = "invalid:generator-saturated".into(),
+        _ => {}
+    };
+    sweep(dir.path(), 3, &[Box::new(variant)]);
+    let query = filtered(dir.path(), "op=send");
+    let row = &table(&query, "", "", "throughput error-rate p90")[0];
+    // The first two trials last 0.4 s each.
+    let succeeded = 1_023.0 + 1_116.0;
+    assert_near(&row["ops_per_s"], succeeded / 0.8);
+    assert_near(&row["errors_percent"], 100.0 * 100.0 / (succeeded + 100.0));
+    assert!(row["p90_ms"].as_f64().unwrap() < 2.0);
+    assert!(has_flag(
+        row,
+        "errors_percent: invalid runs with errors included"
+    ));
+    assert!(!has_flag(row, "p90_ms: invalid runs with errors included"));
+    assert!(
+        texts(&query, &axes("replicas", ""))
+            .concat()
+            .contains("runs with errors")
+    );
+}
+
+#[test]
+fn a_ratio_that_reports_refuse_is_marked() {
+    let mut query = filtered(&committed("peers"), "system=telegraft,etcd,nats");
+    query.relative_to = "system=telegraft".parse().ok();
+    let mut rows = table(&query, "", "", "throughput");
+    rows.retain(|row| row["ops_per_s_ratio"].is_number());
+    assert!(rows.iter().any(|row| row["ids"] == "off"));
+    for row in rows {
+        assert_eq!(
+            has_flag(&row, "the baseline differs"),
+            row["ids"] == "off",
+            "{row}"
+        );
+    }
+}
+
+#[test]
+fn election_time_and_delivery_latency_equal_the_report() {
+    for (name, metric, key, reported_key) in [
+        ("elections", "election-time", "election_p50_ms", "p50_ms"),
+        ("delivery", "delivery-latency", "seen_p50_ms", "seen_p50_ms"),
+    ] {
+        let mut own = table(&query(&committed(name)), "", "", metric);
+        let mut reported = report_tables(&committed(name))[name]["rows"]
+            .as_array()
+            .unwrap()
+            .clone();
+        // Positive numbers have the order of their bits.
+        own.sort_by_key(|row| row[key].as_f64().map(f64::to_bits));
+        reported.sort_by_key(|row| row[reported_key].as_f64().map(f64::to_bits));
+        assert_eq!(own.len(), reported.len());
+        for (own, reported) in own.iter().zip(&reported) {
+            match reported[reported_key].as_f64() {
+                Some(ms) => assert_near(&own[key], ms),
+                None => assert!(has_flag(own, "beyond the timeout"), "{own}"),
+            }
+        }
+    }
+}
+
+#[test]
+fn resources_are_sums_over_the_cluster_and_means_by_role() {
+    let dir = well_with(
+        "cluster.csv",
+        "second,replica,role,cpu_cores,anon_bytes,raft_messages_per_s",
+        &[
+            "0,1,leader,0.8,40000000,200",
+            "0,2,follower,0.2,10000000,100",
+            "0,3,follower,0.3,20000000,100",
+            "1,1,unreachable,,,",
+            "1,2,leader,0.6,30000000,100",
+            "1,3,follower,0.1,16000000,100",
+        ],
+    );
+    let query = filtered(dir.path(), "workload=kill-leader trial=1");
+    let cluster = &table(&query, "", "", "cpu memory messages-per-op throughput")[0];
+    assert_near(&cluster["cpu_cores"], 1.0);
+    assert_near(&cluster["memory_mb"], 90.0);
+    let roles = &table(&query, "", "role", "cpu memory")[0];
+    assert_near(&roles["role_leader_cpu_cores"], 0.7);
+    assert_near(&roles["role_follower_cpu_cores"], 0.2);
+    assert_near(&roles["role_leader_memory_mb"], 35.0);
+    assert_near(&roles["role_follower_memory_mb"], 15.0);
+}
+
+#[test]
+fn what_was_not_measured_on_every_replica_is_a_dash() {
+    let dir = well_with(
+        "cluster.csv",
+        "second,replica,role,anon_bytes",
+        &["0,1,leader,500"],
+    );
+    let rows = table(
+        &query(dir.path()),
+        "",
+        "",
+        "memory messages-per-op catch-up",
+    );
+    assert_eq!(rows.len(), table(&query(dir.path()), "", "", "").len());
+    for row in rows {
+        for key in ["memory_mb", "messages_per_op", "catch_up_ms"] {
+            assert_eq!(row.get(key), Some(&Value::Null), "{row}");
+        }
+    }
+}
+
+#[test]
+fn catch_up_lasts_from_a_replicas_start_until_it_is_ready() {
+    let events = [
+        "2.0,start,1",
+        "2.1,start,2",
+        "2.2,ready,2",
+        "2.75,ready,1",
+        "6.0,start,3",
+    ];
+    // The run ends after 10 s, before replica 3 is ready.
+    for (count, ms, is_bound) in [(4, 750.0, false), (5, 4_000.0, true)] {
+        let dir = well_with("events.csv", "at_s,event,replica", &events[..count]);
+        let row = &table(&query(dir.path()), "", "", "catch-up")[0];
+        assert_near(&row["catch_up_ms"], ms);
+        assert_eq!(has_flag(row, "lower bound"), is_bound);
+    }
+}
