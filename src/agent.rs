@@ -54,12 +54,11 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
 pub(crate) struct HostArgs {
     /// Run the replicas on other machines: h1,h2,h3 for ssh, or a TOML file.
     ///
-    /// Telegraft copies its binary there, and uses TLS. It also copies the program of --system-file, which needs --insecure. It
-    /// needs no root. A file can specify a host for the load generator, other addresses, and srun or kubectl instead of ssh:
-    /// see docs/hosts.md.
+    /// Telegraft copies its binary there, and uses TLS. --system-file needs --insecure. See
+    /// docs/hosts.md.
     #[arg(long, value_name = "NAMES|FILE")]
     hosts: Option<String>,
-    /// Disable TLS on the hosts. Anyone who can reach them can then use the cluster.
+    /// Disable TLS on the hosts. Anyone can then use the cluster.
     #[arg(long, requires = "hosts")]
     insecure: bool,
 }

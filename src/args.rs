@@ -26,7 +26,7 @@ use crate::options::{self, ArrivalOptions, ClientNetworkOptions, RequestOptions,
 pub(crate) struct PercentileArgs {
     /// Percentiles to show, such as 50,95,99.9.
     ///
-    /// They replace the defaults in the summary and the latency tables, in all formats. The list adds no runs.
+    /// The list adds no runs.
     #[arg(long, value_name = "P,…", value_delimiter = ',', help_heading = heading::OUTPUT)]
     pub(crate) percentiles: Vec<Percentile>,
 }
@@ -81,7 +81,7 @@ pub(crate) struct LoadArgs {
     arrival: ArrivalOptions,
     /// Write each operation to samples/RUN.csv.
     ///
-    /// Each row has the scheduled time, operation, replica, outcome and latencies; see docs/files.md.
+    /// See docs/files.md.
     #[arg(long, help_heading = heading::OUTPUT)]
     samples: bool,
     #[command(flatten)]
@@ -97,13 +97,11 @@ pub(crate) struct LoadArgs {
     replay: Option<PathBuf>,
     /// Columns of the replayed file, such as time=created,room=room_id.
     ///
-    /// MEANING is time, date, offset, user, room, operation, size or text. Common column names are detected automatically. An
+    /// MEANING is time, date, offset, user, room, operation, size or text. An
     /// empty name, as in size=, ignores a column.
     #[arg(long, value_name = "MEANING=NAME,…")]
     columns: Option<Columns>,
-    /// Order of day, month and year in the replayed file: dmy, mdy or ymd.
-    ///
-    /// Needed only if the dates are ambiguous.
+    /// Order of ambiguous dates in the replayed file: dmy, mdy or ymd.
     #[arg(long, value_name = "ORDER", value_parser = date_order)]
     date_order: Option<DateOrder>,
     /// Replay only the busiest window of this length, such as 10m.

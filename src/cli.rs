@@ -1,11 +1,13 @@
 //! The command line and its subcommands.
 
-use clap::{Parser, Subcommand};
+use std::ffi::OsString;
+
+use clap::{CommandFactory as _, Parser, Subcommand};
 
 use crate::exit::{Exit, Failure};
 use crate::{
-    admin, agent, bench, certs, check, cluster, companion, compare, completions, find_max, help,
-    load, man, node, null, plot, recover, report, stress, table,
+    admin, agent, aliases, bench, certs, check, cluster, companion, compare, completions, find_max,
+    help, hints, load, man, node, null, plot, recover, report, stress, table,
 };
 
 /// A benchmark and load-generation toolkit with a Raft chat cluster.
@@ -14,6 +16,7 @@ use crate::{
 #[derive(Debug, Parser)]
 #[command(name = "telegraft", version, max_term_width = help::COLUMNS)]
 #[command(
+    mut_subcommands = aliases::add,
     after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
     after_long_help = format!(
         "{EXAMPLES}\n\n{}\n\n{}\n\n{}\n{REGRESSED}\n\n{ENVIRONMENT}",
@@ -80,6 +83,15 @@ enum Command {
 }
 
 impl Cli {
+    /// Parses the arguments, of which the first is the program's name.
+    pub(crate) fn read(mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
+        aliases::expand_json(&Cli::command(), &mut arguments);
+        Cli::try_parse_from(&arguments).map_err(|mut error| {
+            hints::add(&mut error, arguments.get(1).map(OsString::as_os_str));
+            error
+        })
+    }
+
     /// Runs the subcommand.
     pub(crate) fn run(self) -> Result<Exit, Failure> {
         match self.command {

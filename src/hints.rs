@@ -45,8 +45,65 @@ fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
         ]),
         ("bench" | "load", "--slo-p95") => Some(slo("p95")),
         ("bench" | "load", "--slo-p99") => Some(slo("p99")),
-        _ => None,
+        _ => tips_for_foreign_option(command, option),
     }
+}
+
+/// For an option of another tool, names our counterparts that `command` has.
+fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
+    const RTT: (&str, &str) = ("rtt", "10ms adds a round trip between replicas");
+    const CLIENT_RTT: (&str, &str) = ("client-rtt", "10ms adds a round trip for clients");
+    let counterparts: &[(&str, &str)] = match option {
+        "--vus" | "--users" | "--connections" | "--concurrency" | "--threads" => {
+            &[("clients", "64 sets the number of concurrent clients")]
+        }
+        "--requests" | "--iterations" => &[("operations", "10000 measures that many operations")],
+        "--rps" | "--qps" => &[("rate", "1000 offers that many operations per second")],
+        "--delay" => &[RTT, CLIENT_RTT],
+        "--latency" => &[
+            RTT,
+            CLIENT_RTT,
+            ("percentiles", "50,99 chooses the latencies to show"),
+        ],
+        "--drop" | "--packet-loss" => &[("loss", "5% drops that share of Raft's messages")],
+        "--partition" => &[
+            (
+                "fault",
+                "at=2s,action=partition,to=leader,for=3s isolates the leader",
+            ),
+            ("faults", "partition injects only network partitions"),
+        ],
+        "--kill" | "--crash" => &[
+            (
+                "fault",
+                "at=2s,action=kill,to=leader,for=3s crashes the leader",
+            ),
+            ("faults", "kill injects only crashes"),
+        ],
+        "--ramp" | "--stage" | "--stages" => &[
+            (
+                "rate",
+                "1000 offers a constant rate; for a ramp, put `rate`, `to` and `for` under `[[arrival.stages]]` in a workload file",
+            ),
+            (
+                "start-rate",
+                "1000 sets the rate at which the search begins",
+            ),
+        ],
+        _ => return None,
+    };
+    let program = Cli::command();
+    let command = program.find_subcommand(command)?;
+    let tips: Vec<String> = counterparts
+        .iter()
+        .filter(|(name, _)| {
+            command
+                .get_arguments()
+                .any(|arg| arg.get_long() == Some(name))
+        })
+        .map(|(name, usage)| format!("--{name} {usage}"))
+        .collect();
+    (!tips.is_empty()).then_some(tips)
 }
 
 /// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or `1,000,000`.
@@ -170,6 +227,27 @@ mod tests {
         }
         assert!(refusal(&["bench", "--slo-p95", "5ms"]).contains("response_p95 = "));
         assert!(!refusal(&["report", "--target"]).contains("telegraft load"));
+    }
+
+    #[test]
+    fn an_option_of_another_tool_leads_to_a_valid_one_of_ours() {
+        for [command, foreign, ours] in [
+            ["bench", "--vus", "--clients"],
+            ["bench", "--delay", "--rtt"],
+            ["bench", "--latency", "--rtt"],
+            ["bench", "--partition", "--fault"],
+            ["bench", "--ramp", "--rate"],
+            ["stress", "--partition", "--faults"],
+        ] {
+            let text = refusal(&[command, foreign]);
+            let (_, tip) = text.split_once("tip: ").expect(&text);
+            assert!(tip.starts_with(&format!("{ours} ")), "{text}");
+            let line = ["telegraft", command]
+                .into_iter()
+                .chain(tip.split(' ').take(2));
+            assert!(Cli::try_parse_from(line).is_ok(), "{text}");
+        }
+        assert!(!refusal(&["load", "--delay"]).contains(" --rtt"));
     }
 
     #[test]

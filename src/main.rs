@@ -27,6 +27,7 @@ mod stress;
 mod table;
 
 // What the subcommands share.
+mod aliases;
 mod args;
 mod cli;
 mod conditions;
@@ -45,15 +46,11 @@ mod user_table;
 
 use std::process::ExitCode;
 
-use clap::Parser;
 use cli::Cli;
 use telegraft_cluster::say;
 
 fn main() -> ExitCode {
-    let cli = Cli::try_parse().unwrap_or_else(|mut error| {
-        hints::add(&mut error, std::env::args_os().nth(1).as_deref());
-        error.exit()
-    });
+    let cli = Cli::read(std::env::args_os().collect()).unwrap_or_else(|error| error.exit());
     match cli.run() {
         Ok(exit) => exit.into(),
         Err(failure) => {

@@ -19,7 +19,7 @@ pub(crate) struct ReportArgs {
     /// Print the main tables and all findings instead of a summary.
     #[arg(long)]
     pub(crate) details: bool,
-    /// Output format.
+    /// Output format; --json is short for --format json.
     ///
     /// JSON always contains the full report; see docs/json.md.
     #[arg(long, value_enum, default_value_t)]
