@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use telegraft_analysis::report::precision_reached;
 use telegraft_formats::results::ResultsError;
-use telegraft_formats::suite::Overrides;
+use telegraft_formats::suite::{Overrides, parse_fault};
 use telegraft_formats::systems::System;
-use telegraft_formats::workload::counted;
+use telegraft_formats::workload::{Fault, counted};
 use telegraft_generator::driver::Programs;
 use telegraft_loadgen::jobs::JobError;
 use telegraft_loadgen::jobs::bench::{self, Job, SuiteTotals};
@@ -26,97 +26,50 @@ use crate::output::{self, OutputArgs};
 use crate::publish::{self, ReportArgs};
 use crate::{runtime, tracing_setup};
 
-/// The ids of the arguments that `-h` shows.
-const USUAL: &str = "suite replicas trials quick system_file duration operations clients rate reads http-client samples percentiles out";
-
-const USUAL_EXAMPLES: &str = "\
-Examples:
-  telegraft bench write-heavy --replicas 1,3,5 --reads 10%,50%,90%
-  telegraft bench send-only -n 10000 --clients 8 --samples
-  telegraft bench exam --system-file my-raft.toml";
+/// The ids of the options that `-h` shows, and with which `--help` begins.
+const COMMON: [&str; 15] = [
+    "replicas",
+    "clients",
+    "duration",
+    "operations",
+    "trials",
+    "rate",
+    "reads",
+    "rtt",
+    "loss",
+    "fault",
+    "system_file",
+    "quick",
+    "explain",
+    "samples",
+    "out",
+];
 
 const EXAMPLES: &str = "\
 Examples:
-  Run the default suite, in about 3 minutes:
-    telegraft bench
+  telegraft bench write-heavy --replicas 1,3,5 --clients 1,8,64 --trials 3
+  telegraft bench chat --fault at=2s,action=kill,to=follower,for=3s
+  telegraft bench exam --system-file my-raft.toml --out results/my-raft";
 
-  List what the suite `full` runs, and how long it takes:
-    telegraft bench full --explain
-
-  Compare 3 and 5 replicas under one workload:
-    telegraft bench --workload write-heavy --replicas 3,5
-
-  Measure the cost of replication without CPU contention between replicas:
-    telegraft bench write-heavy --replicas 1,3,5 --cpus 0.1 --trials 3
-
-  Sweep the number of clients:
-    telegraft bench --workload send-only --replicas 3 --clients 1,8,64
-
-  Compare HTTP with a shared WebSocket:
-    telegraft bench send-only --transport http,websocket --clients 64,1024
-
-  Emulate several data centres and slower disks:
-    telegraft bench --network region --sync-time 5ms
-
-  Run the replicas on three machines that ssh can reach:
-    telegraft bench --hosts h1,h2,h3
-
-  Measure the overhead of TLS:
-    telegraft bench write-heavy --replicas 3 --tls off,on
-
-  Compare this build with an earlier one, and fail if it is slower:
-    telegraft bench write-heavy --warmup 200ms --duration 1s --precision 5% \\
-      --baseline-bin old --out results/new
-    telegraft compare results/new --by build --fail-on-regression 5%
-
-  Compare Telegraft with etcd and NATS, if these are installed:
-    telegraft bench peers
-
-  Measure and test your own program for a paper, first as a draft:
-    telegraft bench exam --system-file my-raft.toml --quick --out results/draft
-    telegraft bench exam --system-file my-raft.toml --out results/my-raft
-
-  Compare your own program with Telegraft:
-    telegraft bench write-heavy --system-file my-raft.toml --systems telegraft
-
-  Record the operations of one run, and replay them on other clusters:
-    telegraft bench chat --record day.csv
-    telegraft bench --replay day.csv --replicas 1,3,5
-
-  Replay the busiest ten minutes of a chat export:
-    telegraft bench --replay export.csv --busiest 10m
-
-  Stop a suite with Ctrl-C, and run the rest later:
-    telegraft bench --out results/mine
-    telegraft bench --resume results/mine
-
-  Also repeat the runs that could not be audited:
-    telegraft bench --resume results/mine --repeat-unaudited";
+const MORE_EXAMPLES: &str = "
+  telegraft bench write-heavy --loss 0%,1%,5% --rtt 10ms --trials 3
+  telegraft bench send-only -n 10000 --clients 8 --samples
+  telegraft bench --replay export.csv --busiest 10m";
 
 /// Start clusters, benchmark them, and write a report.
 ///
-/// A suite lists systems, cluster sizes, workloads and trials. For each combination, telegraft starts a new cluster, locally or
-/// on --hosts, runs the workload, and checks that every replica has every acknowledged message (the audit). Then it prints a
-/// summary and writes the report into the result directory.
-///
-/// Options with ",…" take a list of values to sweep. With several lists, every combination runs.
-///
-/// A suite's `also` tables add further runs. They are skipped if you choose your own with --systems, --replicas, --workload,
-/// --replay or a list. With --system-file, they run your program instead of Telegraft.
-///
-/// Most built-in suites run closed loops in many short trials. With --duration or --warmup, all
-/// workloads get a few trials of that length.
+/// Options with ",…" take a list, and every combination runs on a new cluster. `telegraft table` and
+/// `telegraft plot` then show more, such as CPU, memory, message counts and latency CDFs.
 #[derive(Debug, clap::Args)]
 #[command(
     mut_args = options::for_bench,
-    mut_args = |arg| help::short_only_if_in(USUAL, arg),
-    after_help = format!("{USUAL_EXAMPLES}\n\n{}\n\n{}", help::suite_names(), help::workload_names()),
-    after_long_help = format!(
-        "{EXAMPLES}\n\n{}\n\n{}\n\n{}",
-        help::suites(),
-        help::workloads(),
-        help::EXIT_CODES,
-    )
+    mut_args = |arg| help::common_first(&COMMON, arg),
+    mut_args = help::compact,
+    help_template = help::EXAMPLES_FIRST,
+    before_help = EXAMPLES,
+    before_long_help = format!("{EXAMPLES}{MORE_EXAMPLES}"),
+    after_help = format!("{}\n\n{}", help::suite_names(), help::workload_names()),
+    after_long_help = format!("{}\n\n{}\n\n{}", help::suites(), help::workloads(), help::EXIT_CODES)
 )]
 pub(crate) struct Args {
     /// Suite or workload: a name or a TOML file.
@@ -124,7 +77,7 @@ pub(crate) struct Args {
     suite: String,
     #[command(flatten)]
     runs: SuiteArgs,
-    /// List the runs and how long they take, without running them.
+    /// Only list the runs and how long they take.
     #[arg(long, help_heading = heading::RUNS, conflicts_with = "ReportArgs")]
     explain: bool,
     /// Resume an interrupted benchmark from its result directory.
@@ -139,8 +92,6 @@ pub(crate) struct Args {
     )]
     resume: Option<PathBuf>,
     /// With --resume, also repeat the runs that could not be audited.
-    ///
-    /// The report still names the earlier attempts. A run that found a violation, or that was only slow, is never repeated.
     #[arg(long, requires = "resume", help_heading = heading::RUNS)]
     repeat_unaudited: bool,
     #[command(flatten)]
@@ -174,28 +125,37 @@ pub(crate) struct Args {
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = heading::RUNS)]
 struct SuiteArgs {
-    /// Systems to measure.
-    #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = args::all_systems())]
-    systems: Option<Vec<System>>,
+    // The help orders its headings by their first options, so a common option comes first.
     /// Cluster sizes, such as 1,3,5.
     #[arg(long, value_name = "N,…", value_delimiter = ',', value_parser = args::replicas)]
     replicas: Option<Vec<usize>>,
+    /// Systems to measure.
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = args::all_systems())]
+    systems: Option<Vec<System>>,
     /// Names of workloads, or TOML files.
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     workload: Option<Vec<String>>,
+    /// Inject a fault, as at=2s,action=kill,to=leader.
+    ///
+    /// Repeat the option for more faults. They replace the workload's own.
+    /// at      the time after the warm-up
+    /// action  kill, pause, restart, partition, replace, or add (no `to`)
+    /// to      leader or follower
+    /// for     how long a kill, pause or partition lasts (default: the rest)
+    #[arg(long, value_name = "KEY=VALUE,…", value_parser = parse_fault, verbatim_doc_comment)]
+    fault: Vec<Fault>,
     /// Number of trials per configuration.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     trials: Option<u32>,
     /// Add trials until the ratios are this precise, such as 5%.
     ///
-    /// After the planned trials, and at least 10, trials are added until the 95 % confidence intervals of the ratios are within
-    /// ± this much, for at most 200 rounds. The ratios compare throughput, or p50 latency in open loops. A configuration
-    /// without a comparison uses its own throughput or p50.
+    /// This bounds the 95 % CIs of throughput, or of p50 latency in open loops, with at least 10
+    /// trials and at most 200 rounds.
     #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with = "record")]
     precision: Option<Percent>,
     /// Make a draft: 1 trial per configuration.
     ///
-    /// A run has at most 5 elections, and a stress run lasts at most 30 s. The report and the paper say that they are drafts.
+    /// A run has at most 5 elections, and a stress run lasts at most 30 s.
     #[arg(long, conflicts_with = "precision")]
     quick: bool,
 }
@@ -207,13 +167,13 @@ struct ProgramArgs {
     /// Measure your own program, described in TOML.
     ///
     /// Repeat the option for several programs. Other systems run only if --systems names them. --resume needs the option
-    /// again. docs/your-system.md describes the file and the three HTTP routes.
+    /// again. docs/your-system.md describes the file.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["mailbox", "tls"])]
     #[arg(help_heading = heading::RUNS)]
     system_file: Vec<PathBuf>,
     /// Also benchmark this other telegraft binary, in interleaved trials.
     ///
-    /// The current binary generates the load for both. --resume needs the option again. docs/compare.md has a recipe for CI.
+    /// --resume needs the option again. docs/compare.md has a recipe for CI.
     #[arg(long, value_name = "FILE")]
     baseline_bin: Option<PathBuf>,
     /// Path of the etcd binary [default: from PATH].
@@ -368,6 +328,7 @@ impl Args {
             trials: self.runs.trials,
             ..self.load.overrides()
         };
+        overrides.set_faults(self.runs.fault);
         self.cluster.set_in(&mut overrides);
         self.tuning.set_in(&mut overrides);
         self.elections.set_in(&mut overrides);

@@ -3,7 +3,7 @@
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use telegraft_cluster::testbed::conditions::Conditions;
 use telegraft_formats::settings::sites::{WORLD, WORLD_SOURCE};
-use telegraft_formats::settings::{Setting, Value};
+use telegraft_formats::settings::{Added, Setting, Value};
 use telegraft_formats::suite;
 use telegraft_formats::suite::{Distance, Overrides};
 use telegraft_formats::workload::units::duration_text;
@@ -37,7 +37,7 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
     let distances = Distance::ALL.map(|distance| {
         let place = match distance {
             Distance::Rack => "One rack",
-            Distance::Region => "Several data centres of one region",
+            Distance::Region => "Data centres of one region",
             Distance::Continent => "Several regions of one continent",
         };
         let network = distance.network();
@@ -63,6 +63,15 @@ impl<const HAS_PLACES: bool> ConditionArgs<HAS_PLACES> {
             None => {}
         }
         self.parts.set_in(overrides);
+    }
+}
+
+impl ConditionArgs<false> {
+    /// Returns the conditions that [`Conditions`] has no field for.
+    pub(crate) fn added(&self) -> Added {
+        let mut overrides = Overrides::default();
+        self.set_in(&mut overrides);
+        overrides.sweep.added()
     }
 }
 

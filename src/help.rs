@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use clap::Arg;
 use telegraft_formats::suite::{BuiltIn, built_in_suites, built_in_workloads};
 
 /// The widest terminal that help is written for. Texts that are not wrapped must fit, too.
@@ -9,6 +10,7 @@ pub(crate) const COLUMNS: usize = 80;
 
 /// The headings that options are grouped under.
 pub(crate) mod heading {
+    pub(crate) const COMMON: &str = "Common options";
     pub(crate) const RUNS: &str = "What to run";
     pub(crate) const LOAD: &str = "Load";
     pub(crate) const CLUSTER: &str = "Cluster";
@@ -27,10 +29,32 @@ Exit codes:
   99   a workload missed its SLO
   105  interrupted; the results so far are kept";
 
-/// Leaves an argument to `--help`, unless its id is one of the words of `ids`.
-pub(crate) fn short_only_if_in(ids: &str, arg: clap::Arg) -> clap::Arg {
-    let is_usual = ids.split(' ').any(|id| arg.get_id() == id);
-    arg.hide_short_help(!is_usual)
+/// The layout of a help that is too long to have its examples at the end.
+pub(crate) const EXAMPLES_FIRST: &str =
+    "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}{all-args}{after-help}";
+
+/// Lists the `common` options under one heading in this order, and leaves the others to `--help`.
+pub(crate) fn common_first(common: &[&str], arg: Arg) -> Arg {
+    match common.iter().position(|id| arg.get_id() == id) {
+        Some(position) => arg.help_heading(heading::COMMON).display_order(position),
+        None if arg.is_positional() => arg,
+        None => arg.hide_short_help(true),
+    }
+}
+
+/// Makes the long help of an option one paragraph, followed by a line for each of its values.
+pub(crate) fn compact(arg: Arg) -> Arg {
+    let Some(help) = arg.get_long_help().or(arg.get_help()) else {
+        return arg;
+    };
+    let mut text = help.to_string().replace("\n\n", " ");
+    for value in arg.get_possible_values() {
+        if let Some(meaning) = value.get_help() {
+            text += &format!("\n- {}: {meaning}", value.get_name());
+        }
+    }
+    let takes_values = arg.get_action().takes_values();
+    arg.long_help(text).hide_possible_values(takes_values)
 }
 
 /// Lists the built-in suites with their descriptions.

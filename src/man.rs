@@ -67,6 +67,9 @@ fn render(man: &Man, command: &Command, page: &mut Vec<u8>) -> io::Result<()> {
     if command.has_subcommands() {
         man.render_subcommands_section(page)?;
     }
+    if let Some(examples) = command.get_before_long_help() {
+        sections(&examples.to_string()).to_writer(page)?;
+    }
     man.render_options_section(page)?;
     let more = command
         .get_after_long_help()

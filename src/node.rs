@@ -168,6 +168,9 @@ pub(crate) struct Args {
     /// Add a round trip to the connections to one address. It is for a launcher that puts replicas at different sites.
     #[arg(long, hide = true, value_name = "ADDRESS=TIME", value_parser = round_trip)]
     rtt_to: Vec<(String, Duration)>,
+    /// Seed for --loss, instead of a random one. It is for a launcher that repeats its runs.
+    #[arg(long, hide = true, value_name = "N")]
+    loss_seed: Option<u64>,
     /// End with the process that started this one, which holds a pipe to its standard input.
     #[arg(long, hide = true)]
     exit_with_parent: bool,
@@ -195,7 +198,9 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
         Some(runtime.block_on(join(&args))?)
     };
     let (retention, joins) = (args.retention.into(), joined.is_some());
+    let loss = args.conditions.added().loss().unwrap_or(0.0);
     let start = StartOptions::default()
+        .loss(loss, args.loss_seed.unwrap_or(env.seed))
         .batch(args.batch)
         .mailbox_size(args.mailbox_size)
         .leads_first(args.lead_first)

@@ -128,7 +128,7 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
         return arg;
     }
     arg.value_name(match row.kind {
-        _ if setting == Setting::Reads => "SHARE,…",
+        _ if setting.is_share() => "SHARE,…",
         Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
         Kind::Size(_) | Kind::Bandwidth => "BYTES,…",

@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 use telegraft_formats::results::stress::{Situation, StressVerdict};
 use telegraft_formats::results::{
-    ClusterRow, ElectionRow, Environment, EventRow, FailureRow, GeneratorRow, IntervalRow,
+    ClusterLine, ElectionRow, Environment, EventRow, FailureRow, GeneratorRow, IntervalRow,
     LaterEnvironment, ProbeRow, Row, RunLine, RunRow, StageRow,
 };
 use telegraft_formats::workload::trace::Recording;
@@ -34,6 +34,16 @@ struct Field {
 /// The first table below a heading of the page.
 fn documented(heading: &str) -> Vec<Field> {
     documented_in("docs/files.md", heading)
+}
+
+/// The columns of a CSV file. Most tables leave out the first two, which are those of `runs.csv`.
+fn documented_columns(file: &str) -> Vec<Field> {
+    let own = documented(&format!("### `{file}`"));
+    if [RunRow::FILE, ProbeRow::FILE].contains(&file) {
+        return own;
+    }
+    let shared = documented("### `runs.csv`").into_iter().take(2);
+    shared.chain(own).collect()
 }
 
 fn documented_in(page: &str, heading: &str) -> Vec<Field> {
@@ -64,7 +74,7 @@ fn names(fields: &[Field]) -> Vec<&str> {
 /// Checks the section of a CSV file: its columns are those of `T`, and the values in `samples` have their
 /// types.
 fn check_columns<T: Row>(samples: &[&str]) {
-    let fields = documented(&format!("### `{}`", T::FILE));
+    let fields = documented_columns(T::FILE);
     assert_eq!(names(&fields), T::columns(), "{}", T::FILE);
     let types: BTreeMap<&str, &str> = fields
         .iter()
@@ -110,14 +120,14 @@ fn the_page_has_the_columns_of_the_csv_files() {
     let search = "analysis/tests/data/search";
     check_columns::<RunLine>(&[peers, search]);
     check_columns::<IntervalRow>(&[peers]);
-    check_columns::<ClusterRow>(&[peers]);
+    check_columns::<ClusterLine>(&[peers]);
     check_columns::<StageRow>(&[peers]);
     check_columns::<EventRow>(&[peers]);
-    let elections = documented("### `elections.csv`");
+    let elections = documented_columns("elections.csv");
     assert_eq!(names(&elections), ElectionRow::columns());
-    let generators = documented("### `generators.csv`");
+    let generators = documented_columns("generators.csv");
     assert_eq!(names(&generators), GeneratorRow::columns());
-    let failures = documented("### `failures.csv`");
+    let failures = documented_columns("failures.csv");
     assert_eq!(names(&failures), FailureRow::columns());
     check_columns::<ProbeRow>(&[search]);
 

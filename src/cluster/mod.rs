@@ -166,7 +166,11 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     let extras = Extras {
         certs: args.certs.clone(),
         origins: page.iter().flat_map(Page::origins).chain(allowed).collect(),
-        arguments: added.node_arguments(),
+        arguments: [
+            added.node_arguments(),
+            args.conditions.added().node_arguments(),
+        ]
+        .concat(),
         ..Extras::default()
     };
     let arguments = extras.arguments.clone();

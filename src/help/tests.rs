@@ -85,7 +85,8 @@ fn examples(text: &str) -> Vec<Vec<String>> {
 fn every_command_has_examples_that_are_valid() {
     for command in commands() {
         let text = command
-            .get_after_long_help()
+            .get_before_long_help()
+            .or_else(|| command.get_after_long_help())
             .or_else(|| command.get_after_help());
         let text = text.map(ToString::to_string).unwrap_or_default();
         let examples = examples(&text);

@@ -4,12 +4,12 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use telegraft_cluster::testbed::conditions::{Conditions, Network};
-use telegraft_formats::results::LatencyUs;
+use telegraft_formats::results::{AuditResult, ClusterLine, LatencyUs, ReplicaRole};
 use tempfile::TempDir;
 
 use crate::chat::Chat;
 use crate::harness::{BINARY, Cluster, slot};
-use crate::runs::{Results, Running, assert_sound, file, known, path_in, telegraft};
+use crate::runs::{Results, Running, assert_sound, file, known, path_in, run, telegraft};
 
 const SENDS: &str = r#"
 message_bytes = 64
@@ -160,4 +160,72 @@ round_trips = { a = { b = "10ms", c = "40ms" }, b = { c = "60ms" } }
         report.contains("For a client in a, median send latency is"),
         "{report}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_audit_passes_when_a_fifth_of_the_messages_is_lost() {
+    let _slot = slot().await;
+    let dir = TempDir::new().expect("a directory");
+    let sends = file(
+        dir.path(),
+        "sends.toml",
+        &format!("overload = true\n{SENDS}"),
+    );
+    let out = path_in(dir.path(), "out");
+    let mut command = telegraft(&["bench", &sends, "--out", &out, "--loss", "20%"]);
+    // Frequent heartbeats repair a loss soon, so that a short run has many messages.
+    command.args([
+        "--heartbeat",
+        "10ms",
+        "-c",
+        "1",
+        "--warmup",
+        "0s",
+        "-d",
+        "3s",
+    ]);
+    Running::start(&mut command).ended().await.exits_with(0);
+    let results = Results::open(&out);
+    let row = results.only();
+    assert!(row.audit == AuditResult::Ok && row.ok > 0, "{row:?}");
+
+    let mut requests = 0.0;
+    let mut responses = 0.0;
+    let read = results.dir.for_each(|_, line: ClusterLine| {
+        let sent = line.raft_messages_per_s().unwrap_or(0.0);
+        if line.role == ReplicaRole::Leader {
+            requests += sent;
+        } else {
+            responses += sent;
+        }
+    });
+    assert_eq!(read.expect("cluster.csv exists"), []);
+    // Four of five requests arrive. On a busy machine, one response may cover several.
+    assert!(
+        (0.2..0.92).contains(&(responses / requests)),
+        "{responses} of {requests}"
+    );
+
+    let table = run(&["table", &out, "--rows", "loss", "--format", "csv"]).await;
+    let csv = table.exits_with(0).stdout;
+    assert!(
+        csv.starts_with("loss_percent,") && csv.contains("\n20,"),
+        "{csv}"
+    );
+}
+
+#[tokio::test]
+async fn a_slow_replica_without_a_slow_disk_gets_a_warning() {
+    for (option, warns) in [("--rtt=50ms", true), ("--slow-sync-time=50ms", false)] {
+        let ended = run(&[
+            "bench",
+            "send-only",
+            "--explain",
+            "--slow-replica=2",
+            option,
+        ])
+        .await;
+        let text = ended.exits_with(0).stderr;
+        assert_eq!(text.contains("without a slow disk"), warns, "{text}");
+    }
 }

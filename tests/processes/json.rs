@@ -162,8 +162,8 @@ fn the_reference_has_the_keys_of_the_documents_and_no_others() {
     let dir = tempfile::tempdir().expect("a directory");
     let rows = std::fs::read_to_string(sample("well/runs.csv")).expect("a sample");
     let (header, rows) = rows.split_once('\n').expect("a header");
-    let rows = rows.replace('\n', ",0.5,1000,reqwest\n");
-    let table = format!("{header},reads,operation_count,http_client\n{rows}");
+    let rows = rows.replace('\n', ",0.5,1000,reqwest,0.05\n");
+    let table = format!("{header},reads,operation_count,http_client,loss\n{rows}");
     std::fs::write(dir.path().join("runs.csv"), table).expect("it is writable");
     let text = export::json(&[dir.path().to_owned()]).expect("it has runs");
     let document: Value = serde_json::from_str(&text).expect("it is JSON");

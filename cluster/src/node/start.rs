@@ -196,6 +196,7 @@ pub(super) async fn start_as(
         identity,
         data_dir: settings.data_dir.clone(),
         timing: options.timing,
+        loss: options.loss,
         given_addresses,
         named_addresses: Mutex::default(),
         url,

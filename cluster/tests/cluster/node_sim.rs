@@ -5,6 +5,7 @@ mod disk_space;
 mod distance;
 mod full_links;
 mod member_status;
+mod messages;
 mod operation;
 mod overload;
 mod readiness;

@@ -2,6 +2,9 @@
 //!
 //! The trials of a configuration that count are judged together. A trial that does not count never misses a goal, but a check
 //! must not pass because such a trial was left out.
+//!
+//! An SLO cannot be evaluated if a histogram is unreadable. Nor can it if the valid trials meet it,
+//! all trials together miss it, and the invalid ones are the majority or had failed operations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

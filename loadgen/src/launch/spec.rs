@@ -44,6 +44,8 @@ pub(crate) struct Spec {
     pub(crate) segment_bytes: Option<u64>,
     pub(crate) retention: Retention,
     pub(crate) added: Added,
+    /// The seed that decides which messages `--loss` drops.
+    pub(crate) loss_seed: u64,
 }
 
 impl Spec {
@@ -87,12 +89,16 @@ impl Spec {
             "a job with TLS makes certificates"
         );
         let places = Places::of(&self.added, self.replicas).expect("the suite has checked them");
+        let mut arguments = self.added.node_arguments();
+        if self.added.loss().is_some() {
+            arguments.push(format!("--loss-seed={}", self.loss_seed));
+        }
         Extras {
             elects_early: self.elects_early,
             byte_proxies: self.byte_proxies,
             uneven: places.map(|places| places.uneven()).unwrap_or_default(),
             certs: certs.filter(|_| self.tls == Tls::On),
-            arguments: self.added.node_arguments(),
+            arguments,
             ..Extras::default()
         }
     }

@@ -27,6 +27,7 @@ pub(super) struct Metrics {
     pub(super) anon_bytes: Option<u64>,
     pub(super) log_bytes: Option<f64>,
     pub(super) syncs: Option<f64>,
+    pub(super) raft_messages: Option<f64>,
     /// The last entry in the newest checkpoint.
     pub(super) checkpoint: Option<f64>,
     /// How long it took to write, in seconds.
@@ -53,6 +54,7 @@ impl Metrics {
                 }
                 "telegraft_log_written_bytes_total" => found.log_bytes = value,
                 "telegraft_log_syncs_total" => found.syncs = value,
+                "telegraft_raft_messages_sent_total" => found.raft_messages = value,
                 "telegraft_checkpoint_index" => found.checkpoint = value,
                 "telegraft_checkpoint_seconds" => found.checkpoint_s = value,
                 "telegraft_overloaded_total" => {
@@ -94,6 +96,7 @@ impl Metrics {
         less(self.cpu_s, before.cpu_s)
             || less(self.log_bytes, before.log_bytes)
             || less(self.syncs, before.syncs)
+            || less(self.raft_messages, before.raft_messages)
             || stages.any(|(now, before)| less(count(now), count(before)))
     }
 }

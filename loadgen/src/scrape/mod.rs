@@ -25,7 +25,7 @@ use std::time::Duration;
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::client::distance::limit_at;
 use telegraft_cluster::http::MAX_MEMBERS;
-use telegraft_formats::results::{ClusterRow, EventRow, RefusalRow, SCHEMA_VERSION, StageRow};
+use telegraft_formats::results::{ClusterLine, EventRow, RefusalRow, SCHEMA_VERSION, StageRow};
 use telegraft_formats::workload::Targets;
 use telegraft_generator::driver::telegraft::routes::{Routes, RoutesError};
 use tokio::sync::watch;
@@ -64,7 +64,7 @@ pub struct Scraper {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Scraped {
     /// One row for each replica and second.
-    pub cluster: Vec<ClusterRow>,
+    pub cluster: Vec<ClusterLine>,
     /// The times of the replicas' stages between the first and the last scrape.
     pub stages: Vec<StageRow>,
     /// The refused requests of each replica, by their reason.
@@ -209,7 +209,7 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
 struct ScrapedRows {
     run_id: String,
     /// Each row with the position of its replica.
-    rows: Vec<(usize, ClusterRow)>,
+    rows: Vec<(usize, ClusterLine)>,
     /// The last round and its number.
     last: Option<(u32, Round)>,
     /// The replicas' ids. Until a replica answers, its id is assumed to be its position, from 1.
@@ -259,7 +259,7 @@ impl ScrapedRows {
                 let earlier = begun.and_then(|(_, round)| round.get(place)?.as_ref());
                 let row = match scrape {
                     Some(scrape) => scrape.row(&self.run_id, second, highest.unwrap_or(0), earlier),
-                    None => unreachable(&self.run_id, second),
+                    None => ClusterLine::new(unreachable(&self.run_id, second), None),
                 };
                 if let (Some(now), Some(earlier), Some(_)) = (scrape, earlier, row.refusals_per_s) {
                     for (reason, more) in now.metrics.refusals_since(&earlier.metrics) {
@@ -275,9 +275,9 @@ impl ScrapedRows {
 
     /// Returns all rows, each with its replica's id.
     fn finish(self) -> Scraped {
-        let rows = self.rows.into_iter().map(|(place, row)| ClusterRow {
-            replica: self.ids[place],
-            ..row
+        let rows = self.rows.into_iter().map(|(place, mut row)| {
+            row.replica = self.ids[place];
+            row
         });
         let cluster = rows.collect();
         let refusal = |((place, reason), requests): ((usize, String), u64)| RefusalRow {

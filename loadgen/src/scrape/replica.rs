@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use telegraft_cluster::http::NodeStatus;
-use telegraft_formats::results::{ClusterRow, ReplicaRole, SCHEMA_VERSION};
+use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole, SCHEMA_VERSION};
 use tokio::time::{Instant, sleep};
 
 use super::metrics::Metrics;
@@ -67,7 +67,7 @@ impl Scrape {
         second: u32,
         highest: u64,
         earlier: Option<&Scrape>,
-    ) -> ClusterRow {
+    ) -> ClusterLine {
         let status = &self.status;
         let mut row = ClusterRow {
             replica: status.id,
@@ -81,12 +81,12 @@ impl Scrape {
             ..unreachable(run_id, second)
         };
         let Some(earlier) = earlier else {
-            return row;
+            return ClusterLine::new(row, None);
         };
         let (now, before) = (&self.metrics, &earlier.metrics);
         let seconds = self.at.duration_since(earlier.at).as_secs_f64();
         if seconds <= 0.0 || now.are_of_new_process(before) {
-            return row;
+            return ClusterLine::new(row, None);
         }
         let rate = |now: Option<f64>, before: Option<f64>| Some((now? - before?) / seconds);
         row.cpu_cores = rate(now.cpu_s, before.cpu_s).map(|cores| rounded(cores, 1e3));
@@ -118,7 +118,8 @@ impl Scrape {
         row.heartbeat_p99_us = heartbeat
             .and_then(|delay| delay.quantile(0.99))
             .map(microseconds);
-        row
+        let messages = rate(now.raft_messages, before.raft_messages);
+        ClusterLine::new(row, messages.map(|rate| rounded(rate, 1e1)))
     }
 }
 

@@ -164,7 +164,8 @@ impl Running {
     }
 
     async fn rows(self) -> Vec<ClusterRow> {
-        self.scraped_all().await.cluster
+        let lines = self.scraped_all().await.cluster;
+        lines.iter().map(|line| ClusterRow::clone(line)).collect()
     }
 }
 

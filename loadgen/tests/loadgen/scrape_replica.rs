@@ -12,7 +12,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::{self, Advertise, Mailbox, Settings};
 use telegraft_cluster::raft::Configuration;
 use telegraft_cluster::testbed::sim::SimDisk;
-use telegraft_formats::results::ClusterRow;
+use telegraft_formats::results::ClusterLine;
 use telegraft_loadgen::scrape::Scraper;
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
@@ -92,7 +92,7 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     let scraped = timeout(TIMEOUT, scraping).await.unwrap().unwrap();
     let rows = scraped.cluster;
 
-    let filled = |row: &&ClusterRow| {
+    let filled = |row: &&ClusterLine| {
         let percentiles = [
             row.queue_p50_us,
             row.queue_p99_us,

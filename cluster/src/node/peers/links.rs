@@ -20,6 +20,7 @@ use tokio::time::timeout;
 
 use super::handshake::Connection;
 use super::local::Local;
+use super::loss::LinkLoss;
 use super::outbox::{Outbox, Outgoing, outbox};
 use super::wire::{Frame, ReadError, WireError, read_more};
 use super::{directories, member_status};
@@ -29,6 +30,7 @@ use crate::log::USE_LATER;
 use crate::node::mailboxes::applier::Ask;
 use crate::node::mailboxes::consensus::Input;
 use crate::node::settings::timing::LONGEST_PROMISE;
+use crate::node::shared::metrics::Metrics;
 use crate::raft::{Body, NodeId};
 pub(crate) use connect::accept;
 use heartbeat::LastHeartbeat;
@@ -50,6 +52,7 @@ pub(crate) fn dial(local: &Arc<Local>, peer: NodeId, address: String) -> (Outbox
         frames,
         is_unknown: false,
         rng: StdRng::seed_from_u64(seed),
+        loss: local.loss.on_link(context.id, peer),
     };
     let task = context.env.spawner.spawn(Box::pin(link.run()));
     (outbox, task)
@@ -76,6 +79,7 @@ struct Link {
     /// Whether the peer has refused the last connection, and so may not know that this replica is a member.
     is_unknown: bool,
     rng: StdRng,
+    loss: LinkLoss,
 }
 
 impl Link {
@@ -88,6 +92,7 @@ impl Link {
     async fn send_frames(&mut self, connection: Connection) -> io::Result<()> {
         let mut stream = connection.stream;
         let mut buffer = Vec::new();
+        let metrics = &self.local.context.metrics;
         let shortest = self.local.timing.election_timeout().shortest();
         let announcement = Frame::Timeout(shortest);
         if shortest < LONGEST_PROMISE && announcement.is_understood(connection.newest_kind) {
@@ -118,7 +123,7 @@ impl Link {
             };
             let mut next = Some(first);
             while let Some(frame) = next {
-                frame.encode(&mut buffer);
+                transmit(&frame, &mut self.loss, metrics, &mut buffer);
                 if buffer.len() >= WRITE_BYTES {
                     break;
                 }
@@ -136,6 +141,18 @@ impl Link {
             buffer.shrink_to(2 * WRITE_BYTES);
         }
     }
+}
+
+/// Appends a frame to a connection's buffer, unless it is lost. A lost message counts as sent.
+fn transmit(frame: &Frame, loss: &mut LinkLoss, metrics: &Metrics, buffer: &mut Vec<u8>) {
+    // ⚠ Only Raft's messages may be lost. Other frames rely on the connection to deliver them.
+    if matches!(frame, Frame::Raft(_)) {
+        metrics.raft_messages_sent.inc();
+        if loss.drops_next() {
+            return metrics.drop_frame("loss");
+        }
+    }
+    frame.encode(buffer);
 }
 
 /// Gives a write up after [`IO_TIMEOUT`].

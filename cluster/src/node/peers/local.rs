@@ -6,6 +6,7 @@ use std::sync::Mutex;
 
 use tokio::sync::{Notify, mpsc};
 
+use super::loss::Loss;
 use super::wire::Transfer;
 use crate::log::{Identity, KnownPeers, StaleCopy};
 use crate::node::mailboxes::applier::Ask;
@@ -20,6 +21,7 @@ pub(crate) struct Local {
     pub(crate) identity: Identity,
     pub(crate) data_dir: PathBuf,
     pub(crate) timing: Timing,
+    pub(crate) loss: Loss,
     /// The replicas' addresses from the options. A link tries the address in the log first.
     pub(crate) given_addresses: BTreeMap<NodeId, String>,
     /// The addresses that each peer has named as its own.

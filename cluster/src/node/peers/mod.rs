@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `links` | the actors of the connections to and from each peer; `local` is what they share |
 //! | `outbox` | the mailbox of a link |
+//! | `loss` | emulated loss of messages |
 //! | `wire` | what replicas send each other, and how it is encoded |
 //! | `handshake`, `addresses` | how two replicas check each other, and where they look for each other |
 //! | `directories` | how replicas notice a peer that has lost its data directory |
@@ -15,6 +16,7 @@ mod directories;
 mod handshake;
 pub(super) mod links;
 pub(super) mod local;
+pub(super) mod loss;
 mod member_status;
 pub(super) mod outbox;
 pub(super) mod transfers;

@@ -8,6 +8,7 @@ pub(super) mod timing;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use super::peers::loss::Loss;
 use crate::chat::SessionLimits;
 use crate::log::Durability;
 use crate::raft::{Configuration, NodeId};
@@ -105,6 +106,7 @@ pub struct StartOptions {
     pub(super) leads_first: bool,
     pub(super) bounds: Bounds,
     pub(super) timing: Timing,
+    pub(super) loss: Loss,
 }
 
 impl StartOptions {
@@ -135,6 +137,13 @@ impl StartOptions {
     #[doc(hidden)]
     pub fn open_bytes(mut self, bytes: usize) -> Self {
         self.bounds.open_bytes = bytes.min(MAX_OPEN_BYTES);
+        self
+    }
+
+    /// Drops this share of the Raft messages that the replica sends, from 0 to 1.
+    #[doc(hidden)]
+    pub fn loss(mut self, share: f64, seed: u64) -> Self {
+        self.loss = Loss { share, seed };
         self
     }
 

@@ -81,9 +81,11 @@ pub(crate) struct Metrics {
     sync: Histogram,
     log_bytes: Counter,
     log_syncs: Counter,
+    /// Raft messages that this replica has sent: requests, responses and heartbeats.
+    pub(crate) raft_messages_sent: Counter,
     /// Refused connections and frames of peers.
     pub(crate) peer_rejects: Family<Reason, Counter>,
-    /// Frames to or from peers that were dropped at a bound.
+    /// Frames to or from peers that were dropped at a bound, or by emulated loss.
     pub(crate) frames_dropped: Family<Reason, Counter>,
     /// Client requests that were refused at a bound.
     pub(crate) overloaded: Family<Reason, Counter>,
@@ -149,13 +151,14 @@ impl Metrics {
                 Counter::default(),
             ),
             log_syncs: all.empty("log_syncs", "fdatasyncs of the log"),
+            raft_messages_sent: all.empty("raft_messages_sent", "Raft messages sent to peers"),
             peer_rejects: all.empty(
                 "peer_rejects",
                 "Connections and frames from peers that were refused",
             ),
             frames_dropped: all.empty(
                 "frames_dropped",
-                "Frames to or from peers dropped at a bound",
+                "Frames to or from peers dropped at a bound, or by --loss",
             ),
             overloaded: all.empty("overloaded", "Client requests refused at a bound"),
             elections: all.empty("elections", "Elections that this replica began"),

@@ -1,5 +1,11 @@
 //! Reads a table of round trips as pages, spreadsheets and programs write it: perhaps a caption, then a line of sites, and
 //! then a line for each site with its name and its round trips. `list.rs` splits tables with one pair on each line.
+//!
+//! A list may also have spaces between its cells, and notes after `#`. Further columns of numbers
+//! need a header with one round trip, such as `rtt_ms` or `avg`. Numbers may have an exponent or a
+//! decimal comma; `1,234` is refused unless another number shows the decimal mark. An empty cell,
+//! `-`, `n/a` and `NaN` are missing values. Rows may end early in a lower triangle, and in a table
+//! with tabs and an empty diagonal.
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;

@@ -13,7 +13,9 @@ use super::environment::Environment;
 use super::error::{Problem, ResultsError};
 use super::hlog::{Hlog, HlogInterval, HlogRest, HlogWriter};
 use super::lock::DirectoryLock;
-use super::rows::{ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow};
+use super::rows::{
+    ClusterLine, ClusterRow, EventRow, IntervalRow, ProbeRow, RunLine, RunRow, StageRow,
+};
 use super::table::{self, Row, Rows};
 use super::{SCHEMA_VERSION, is_mac_companion, read, utc};
 
@@ -138,25 +140,7 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn append_run(&self, rows: &[RunRow]) -> Result<(), ResultsError> {
-        let (columns, fields) = (RunLine::columns(), RunRow::columns().len());
-        let append = |width: usize| {
-            let lines = rows.iter().map(|row| (row, vec![""; width - fields]));
-            table::append_to(
-                &self.path,
-                RunRow::FILE,
-                &columns[..width],
-                &Vec::from_iter(lines),
-            )
-        };
-        match append(columns.len()) {
-            // An earlier version may have begun the file, without the last columns.
-            Err(ResultsError::Unreadable(_))
-                if (fields..columns.len()).any(|it| append(it).is_ok()) =>
-            {
-                Ok(())
-            }
-            appended => appended,
-        }
+        table::append_padded(&self.path, RunLine::columns(), rows)
     }
 
     /// Appends the rows of one run to `intervals.csv`.
@@ -172,7 +156,13 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be written.
     pub fn append_cluster(&self, rows: &[ClusterRow]) -> Result<(), ResultsError> {
-        table::append(&self.path, rows)
+        table::append_padded(&self.path, ClusterLine::columns(), rows)
+    }
+
+    /// Like [`append_cluster`](Self::append_cluster), with all columns.
+    #[doc(hidden)]
+    pub fn append_cluster_lines(&self, lines: &[ClusterLine]) -> Result<(), ResultsError> {
+        table::append(&self.path, lines)
     }
 
     /// Appends the rows of one run to `stages.csv`.

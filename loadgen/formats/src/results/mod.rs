@@ -70,9 +70,9 @@ pub use percentile::{NoPercentile, Percentile};
 pub use read::for_each_row;
 pub use resume::Recorded;
 pub use rows::{
-    ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, GeneratorRow, IntervalRow,
-    LAST_WRITE, LatencyUs, Measurement, Measures, ProbeRow, RefusalRow, RunLine, RunRow,
-    SAME_BUILD, Shard, StageRow, Tenths,
+    ClusterLine, ClusterRow, ELECTION, ElectionRow, EventRow, FIRST_WRITE, GeneratorRow,
+    IntervalRow, LAST_WRITE, LatencyUs, Measurement, Measures, ProbeRow, RefusalRow, RunLine,
+    RunRow, SAME_BUILD, Shard, StageRow, Tenths,
 };
 #[doc(hidden)]
 pub use rows::{FailureKind, FailureRow};

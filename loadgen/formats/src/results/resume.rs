@@ -14,7 +14,7 @@ use super::directory::{ResultDir, sync_directory};
 use super::error::{Problem, Reason, ResultsError};
 use super::keywords::{Operation, RunVerdict};
 use super::rows::{
-    ClusterRow, ElectionRow, EventRow, GeneratorRow, IntervalRow, RefusalRow, RunLine, RunRow,
+    ClusterLine, ElectionRow, EventRow, GeneratorRow, IntervalRow, RefusalRow, RunLine, RunRow,
     StageRow,
 };
 use super::table::Row;
@@ -74,7 +74,7 @@ impl Recorded {
         };
         reader.read(|row: &RunLine| &row.run_id);
         reader.read(|row: &IntervalRow| &row.run_id);
-        reader.read(|row: &ClusterRow| &row.run_id);
+        reader.read(|row: &ClusterLine| &row.run_id);
         reader.read(|row: &StageRow| &row.run_id);
         reader.read(|row: &RefusalRow| &row.run_id);
         reader.read(|row: &EventRow| &row.run_id);

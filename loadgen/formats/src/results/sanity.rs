@@ -2,6 +2,11 @@
 //!
 //! A spreadsheet with a decimal comma takes the point in `52.875` for a separator of thousands, and saves `52875`. Such a number
 //! is at least ten times too large, and the other columns of its row usually show that.
+//!
+//! The reader also leaves out a row with descending percentiles, a formula's error or a long cell
+//! that is cut off. A report then ignores the whole file if it is `elections.csv`, `events.csv`,
+//! `stages.csv` or `find-max.csv`, because the rest would be a biased sample. A likely bound can
+//! refuse a true number that was saved without its `.0`, such as an `at_s` of 1200.
 
 use super::table::Row;
 use crate::csv_reader::{Cause, CsvError, RawRow};

@@ -1,4 +1,7 @@
 //! Finds the answer of `telegraft find-max` again in its probes, which are all that `find-max.csv` has.
+//!
+//! A new search begins with each probe whose rate is not between the highest rate that has met the
+//! SLO and the lowest that has missed it. The answer is the median of the searches' results.
 
 use std::fs;
 use std::path::Path;

@@ -143,8 +143,31 @@ pub(super) fn append<T: Row>(directory: &Path, rows: &[T]) -> Result<(), Results
     append_to(directory, T::FILE, T::columns(), rows)
 }
 
+/// Appends rows that have only the first of the file's `columns`, and leaves the others empty.
+pub(super) fn append_padded<T: Row>(
+    directory: &Path,
+    columns: &[&str],
+    rows: &[T],
+) -> Result<(), ResultsError> {
+    let fields = T::columns().len();
+    let append = |width: usize| {
+        let padding = vec![""; width - fields];
+        let lines: Vec<_> = rows.iter().map(|row| (row, &padding)).collect();
+        append_to(directory, T::FILE, &columns[..width], &lines)
+    };
+    match append(columns.len()) {
+        // An earlier version may have begun the file, without the last columns.
+        Err(ResultsError::Unreadable(_))
+            if (fields..columns.len()).any(|width| append(width).is_ok()) =>
+        {
+            Ok(())
+        }
+        appended => appended,
+    }
+}
+
 /// Does the same as [`append`], for a file with these columns.
-pub(super) fn append_to(
+fn append_to(
     directory: &Path,
     name: &'static str,
     columns: &[&str],

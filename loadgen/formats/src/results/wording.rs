@@ -41,7 +41,7 @@ impl Setting {
                 rate as f64 / 1e6
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
-            Value::Rate(share) if self == Setting::Reads => (share * 1e14).round() / 1e12,
+            Value::Rate(share) if self.is_share() => (share * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
@@ -163,6 +163,7 @@ impl Setting {
     fn with_unit(self, value: &SettingValue) -> String {
         match (self.definition().kind, value) {
             (Kind::Delay(_), SettingValue::Number(0.0)) => NO_CONDITION.to_owned(),
+            (_, SettingValue::Number(0.0)) if self.is_condition() => NO_CONDITION.to_owned(),
             (Kind::Delay(_) | Kind::Interval, SettingValue::Number(_)) => format!("{value} ms"),
             (Kind::Count(_, PERCENT), SettingValue::Number(_)) => format!("{value}{PERCENT}"),
             (Kind::Bandwidth, SettingValue::Number(_)) => format!("{value} MB/s"),
@@ -223,6 +224,7 @@ impl Setting {
             _ if amount == NO_CONDITION && self.is_condition() => {
                 format!("no {}", self.names().title)
             }
+            Setting::Loss => format!("{amount} message loss"),
             _ => format!("{} {amount}", self.names().title),
         }
     }

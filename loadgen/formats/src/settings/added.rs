@@ -66,6 +66,15 @@ impl Added {
         }
     }
 
+    /// Returns the share of Raft messages that are dropped, from 0 to 1; none without loss.
+    #[doc(hidden)]
+    pub fn loss(&self) -> Option<f64> {
+        match self.value(Setting::Loss)? {
+            Value::Rate(share) if share > 0.0 => Some(share),
+            _ => None,
+        }
+    }
+
     /// Returns the number of operations to measure; none if the run measures a time.
     #[doc(hidden)]
     pub fn operations(&self) -> Option<u64> {

@@ -163,6 +163,11 @@ impl Setting {
         matches!(topic, Topic::Conditions | Topic::ClientNetwork)
     }
 
+    /// Whether the setting's value is a share, which reports show in percent.
+    pub fn is_share(self) -> bool {
+        matches!(self.definition().kind, Kind::Count(_, PERCENT))
+    }
+
     /// Whether the setting's value is an added delay of the network or the disk.
     pub fn is_delay(self) -> bool {
         matches!(self.definition().kind, Kind::Delay(_))

@@ -1,4 +1,8 @@
 //! Sites and the round trips between them, and how the values of settings spell both.
+//!
+//! Options take a site's name as published or with `_`, but a placement of one site needs the
+//! latter. A name of over 32 letters, such as `Asia Pacific (Tokyo) ap-northeast-1`, becomes its
+//! code. A client's round trip may take 1 s.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Mutex, PoisonError};

@@ -90,6 +90,8 @@ pub enum Setting {
     Operations,
     /// The library that makes the HTTP requests of the load.
     HttpClient,
+    /// The share of Raft messages that are lost.
+    Loss,
 }
 
 impl Setting {
@@ -119,9 +121,7 @@ impl Setting {
                 usual: Some(Value::Count(64)),
                 sweeps: true,
                 help: "Number of clients.\n\n\
-                       In a closed loop, each client waits for a response before it sends its next request. \
-                       In an open loop, requests are scheduled independently of the responses, and \
-                       this is a fixed number of connections. Without it, an open loop takes as many as it needs.",
+                       Each waits for a response before its next request. In an open loop, this fixes the number of connections.",
                 about: "The number of clients",
                 names: names("clients", "number of clients", "clients", "clients"),
                 ..row(
@@ -133,7 +133,7 @@ impl Setting {
             Setting::Rate => Definition {
                 sweeps: true,
                 help: "Arrival rate in ops/s (open loop).\n\n\
-                       Requests are scheduled independently of the responses, so a slow cluster gets as many as a fast one.",
+                       Requests are scheduled independently of the responses.",
                 about: "The arrival rate of open loops",
                 label: "arrival",
                 names: names("rate_per_s", "offered rate", "offered (ops/s)", "rate"),
@@ -173,7 +173,7 @@ impl Setting {
             Setting::Bandwidth => Definition {
                 usual: Some(Value::Word(NO_CONDITION)),
                 reaches: stores,
-                help: "Bandwidth limit per connection between replicas, in bytes/s, such as 10MB",
+                help: "Bytes/s of each connection between replicas, such as 10MB",
                 about: "The bandwidth limit per connection between replicas",
                 label: "bandwidth limit",
                 names: names(
@@ -272,7 +272,7 @@ impl Setting {
             },
             Setting::Batch => Definition {
                 usual: Some(Value::Count(MAX_BATCH)),
-                help: "Maximum messages that a replica's actor handles per batch [default: 1024].\n\n\
+                help: "Maximum batch size of a replica's actors [default: 1024].\n\n\
                        With 1, each send gets its own fsync on every replica.",
                 about: "The maximum batch size of an actor",
                 ..tuning_row("batch", "batch", Kind::Count(1..=MAX_BATCH, " messages"))
@@ -318,8 +318,7 @@ impl Setting {
                 sweeps: true,
                 reaches: stores,
                 help: "Kill the leader N times after the load of each run, and time each election.\n\n\
-                       Before each kill, all replicas are up and have caught up. It needs 3 replicas or more, of \
-                       Telegraft or of a system file.",
+                       It needs 3 replicas or more, of Telegraft or a system file.",
                 about: "How often the leader is killed after the load",
                 ..row(
                     "elections",
@@ -365,7 +364,7 @@ impl Setting {
             },
             Setting::SlowReplica => Definition {
                 usual: Some(Value::Count(2)),
-                help: "Replica that has --slow-sync-time [default: 2]",
+                help: "Replica with the slow disk of --slow-sync-time [default: 2]",
                 about: "The replica with the slow disk",
                 ..place_row("slow_replica", "slow replica", Kind::Count(REPLICAS, ""))
             },
@@ -373,8 +372,7 @@ impl Setting {
                 usual: Some(Value::Word(ALL_CPUS)),
                 sweeps: true,
                 help: "CPU limit per replica, such as 0.1 [default: all].\n\n\
-                       A low limit emulates one machine per replica, because the replicas no longer compete \
-                       for CPU. Disk and network are not limited.",
+                       A low limit emulates one machine per replica. Disk and network are not limited.",
                 about: "The CPU limit per replica",
                 names: names("cpus", "CPU limit", "cpus", "cpus"),
                 ..row("cpus", Topic::Replicas, Kind::Cpus)
@@ -406,6 +404,18 @@ impl Setting {
                 names: names("http_client", "HTTP client", "HTTP client", "client"),
                 ..row("http_client", Topic::Requests, HTTP_CLIENTS)
             },
+            Setting::Loss => Definition {
+                usual: Some(Value::Rate(0.0)),
+                sweeps: true,
+                reaches: System::runs_own_replicas,
+                is_node_option: true,
+                help: "Share of Raft messages to drop, such as 5%.\n\n\
+                       This is message loss: TCP would turn lost packets into delay instead.",
+                about: "The share of Raft messages that are dropped",
+                label: "message loss",
+                names: names("loss_percent", "message loss", "message loss (%)", "loss %"),
+                ..row("loss", Topic::Conditions, LOSSES)
+            },
         }
     }
 }
@@ -413,12 +423,15 @@ impl Setting {
 /// A run that measures a time has 0. An open loop computes all due times before it begins, which takes seconds at the upper bound.
 const OPERATION_COUNTS: Kind = Kind::Count(0..=100_000_000, " operations");
 
+/// Beyond this bound, fewer than a quarter of the requests get a response.
+const LOSSES: Kind = Kind::Count(0..=50, PERCENT);
+
 // The words that settings take, each with its help. The first word is the default, unless the row names another.
 
 const CONSISTENCIES: Kind = Kind::Words(&[
     (
         "linearizable",
-        "A read sees every write that was acknowledged before it began",
+        "Sees every write acknowledged before the read began",
     ),
     (
         "lease",
@@ -427,7 +440,7 @@ const CONSISTENCIES: Kind = Kind::Words(&[
     ),
     (
         "local",
-        "A read sees the replica's local state, which may be stale",
+        "Sees the replica's local state, which may be stale",
     ),
 ]);
 
@@ -441,7 +454,7 @@ const DURABILITIES: Kind = Kind::Words(&[
     ("fsync", "Writes survive a power failure"),
     (
         "none",
-        "No fsync: writes survive a process crash, but not a power failure",
+        "Writes survive a process crash, but not a power failure",
     ),
 ]);
 
@@ -458,6 +471,7 @@ const TRANSPORTS: Kind = Kind::Words(&[
     ),
 ]);
 
+/// reqwest runs without proxies, redirects and its own retries, and connects at its first requests.
 const HTTP_CLIENTS: Kind = Kind::Words(&[
     ("hyper", "Bare connections, with the lowest overhead"),
     ("reqwest", "As in most applications; no TLS or WebSockets"),
@@ -480,7 +494,7 @@ const ID_MODES: Kind = Kind::Words(&[
     ("on", "A send is retried after an error, and stored once"),
     (
         "off",
-        "NATS is faster, and a send whose outcome is unknown is not retried",
+        "Faster, but a send whose outcome is unknown is not retried",
     ),
 ]);
 

@@ -27,7 +27,9 @@ pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 pub(crate) const PERCENT: &str = " %";
 /// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other programs may match [`Kind`] and
 /// [`Value`] in full, so neither can gain a variant for it.
-pub(crate) const SHARE: Kind = Kind::Count(0..=100, PERCENT);
+pub(crate) const SHARE: Kind = Kind::Count(ANY_SHARE, PERCENT);
+/// The bounds of [`SHARE`], in percent. A share with other bounds has no value `default`.
+const ANY_SHARE: RangeInclusive<usize> = 0..=100;
 
 /// The unit and the bounds of a setting.
 #[derive(Clone, Debug)]
@@ -132,13 +134,10 @@ impl Kind {
     /// The text is not a value of this kind, or no cluster could work with it.
     pub fn parse(&self, text: &str) -> Result<Value, Refusal> {
         match self {
-            Kind::Count(_, PERCENT) if text == DEFAULT => Ok(Value::Word(DEFAULT)),
-            Kind::Count(_, PERCENT) => {
-                let share = parse_share(text).filter(|share| (0.0..=1.0).contains(share));
-                let most = "100%: write a share as 90% or 0.9".to_owned();
-                let wrong = || Refusal::Bounds(format!("{text:?}"), "0%".to_owned(), most);
-                share.map(|it| Value::Rate(it.abs())).ok_or_else(wrong)
+            Kind::Count(bounds, PERCENT) if *bounds == ANY_SHARE && text == DEFAULT => {
+                Ok(Value::Word(DEFAULT))
             }
+            Kind::Count(bounds, PERCENT) => share(text, *bounds.end()).map(Value::Rate),
             Kind::Count(bounds, _) if bounds.contains(&0) => {
                 Ok(Value::Count(saturated(parse_count(text)?)))
             }
@@ -222,6 +221,19 @@ pub fn within<T: PartialOrd>(
     }
     let [value, least, most] = [&value, bounds.start(), bounds.end()].map(text);
     Err(Refusal::Bounds(value, least, most))
+}
+
+/// Parses a percentage or a fraction, and returns the fraction.
+fn share(text: &str, max_percent: usize) -> Result<f64, Refusal> {
+    match parse_share(text) {
+        // `abs` turns -0 into 0.
+        Some(share) if (0.0..=max_percent as f64 / 100.0).contains(&share) => Ok(share.abs()),
+        _ => Err(Refusal::Bounds(
+            format!("{text:?}"),
+            "0%".to_owned(),
+            format!("{max_percent}%: write a share as 10% or 0.1"),
+        )),
+    }
 }
 
 fn saturated(number: u64) -> usize {

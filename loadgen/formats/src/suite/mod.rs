@@ -51,6 +51,7 @@ pub use job_options::{JobOptions, percentiles_of};
 pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};
 pub use outline::outline;
 pub use precision::{MOST_ROUNDS, precision_of};
+pub use read::faults::parse_fault;
 pub use run_settings::{RunSettings, take_turns};
 pub use short::Short;
 pub use stages::needed_for_stages;
@@ -68,7 +69,7 @@ pub use crate::released::{
 use crate::settings::Setting;
 use crate::systems::System;
 use crate::workload::trace::Columns;
-use crate::workload::{Targets, Transport, Workload, names};
+use crate::workload::{Fault, Targets, Transport, Workload, names};
 
 /// Settings that replace those in the files. `None` keeps what the file says.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -121,6 +122,13 @@ pub struct Overrides {
 }
 
 impl Overrides {
+    /// Replaces the faults of every workload, unless `faults` is empty.
+    #[doc(hidden)]
+    pub fn set_faults(&mut self, mut faults: Vec<Fault>) {
+        faults.sort_by_key(|fault| fault.at);
+        self.sweep.faults = faults;
+    }
+
     /// Whether a user's own program is among the systems. These then replace the systems of the suite's parts too.
     fn has_own_program(&self) -> bool {
         self.systems.iter().flatten().any(|it| it.file().is_some())
@@ -135,6 +143,7 @@ impl Overrides {
             ("--replicas", self.replicas.is_some()),
             ("--workload", self.workloads.is_some()),
             ("--replay", self.trace.is_some()),
+            ("--fault", !self.sweep.faults.is_empty()),
         ];
         let given = options.into_iter().filter(|(_, is_given)| *is_given);
         // Where `Overrides` has no field, a list of one stands for a single value.

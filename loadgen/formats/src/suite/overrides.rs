@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
+use super::read::faults::check_together;
 use super::read::{MAX_ERRORS, RECORDED_BYTES};
 use super::{Overrides, Suite, SuiteError};
 use crate::settings::{self, Setting, Value};
 use crate::workload::bounds::{
-    BUSIEST, MAX_DURATION, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
+    BUSIEST, MAX_DURATION, MAX_FAULTS, MAX_SEED, MIN_DURATION, REPLICAS, SPEED, TRIALS,
 };
 use crate::workload::names::check_plain;
 use crate::workload::trace::{Columns, Selection};
 use crate::workload::units::duration_text;
 use crate::workload::{
-    AS_NEEDED, Arrival, Operations, Sizes, Spacing, Stage, Targets, Transport, Workload, names,
+    AS_NEEDED, Arrival, Fault, Operations, Sizes, Spacing, Stage, Targets, Transport, Workload,
+    names,
 };
 
 /// Checks the values, and that they do not contradict each other.
@@ -40,6 +42,14 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
         let checked = setting.definition().kind.check(value);
         checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
     }
+    let faults = &overrides.sweep.faults;
+    within(
+        "the number of faults",
+        Some(faults.len()),
+        0..=MAX_FAULTS,
+        usize::to_string,
+    )?;
+    check_together(faults).map_err(|why| SuiteError::Override(format!("--fault: {why}")))?;
     let systems = overrides.systems.as_ref();
     let names: Option<Vec<&str>> = systems.map(|all| all.iter().map(|it| it.name()).collect());
     distinct("systems", names.as_deref())?;
@@ -115,6 +125,14 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
     if let Some(file) = &overrides.trace {
         suite.workloads = vec![trace(file)?];
     }
+    let has_faults = suite
+        .workloads
+        .iter()
+        .any(|workload| !workload.faults.is_empty());
+    if has_faults && !overrides.sweep.faults.is_empty() {
+        // The description may name the faults that are replaced.
+        suite.description.clear();
+    }
     let everywhere = suite.also.iter().flat_map(|part| &part.workloads);
     check_replay_options(suite.workloads.iter().chain(everywhere), overrides)?;
     override_workloads(&mut suite.workloads, overrides)?;
@@ -183,6 +201,9 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
         set(&mut workload.consistency, &overrides.consistency);
         set(&mut workload.targets, &overrides.targets);
         set(&mut workload.transport, &overrides.transport);
+        if !overrides.sweep.faults.is_empty() {
+            replace_faults(workload, &overrides.sweep.faults);
+        }
         if let Some(rate) = overrides.rate {
             open_loop(workload, rate)?;
         }
@@ -212,6 +233,16 @@ fn override_workloads(workloads: &mut [Workload], overrides: &Overrides) -> Resu
         }
     }
     Ok(())
+}
+
+fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
+    if workload.faults.is_empty() {
+        // As in a file, the default limit of errors applies only without faults.
+        workload.max_errors.take_if(|limit| *limit == MAX_ERRORS);
+    } else {
+        workload.description.clear();
+    }
+    workload.faults = faults.to_vec();
 }
 
 /// Makes the workload an open loop with a constant rate.

@@ -86,6 +86,8 @@ impl Short {
         let set_up = people.users * people.rooms_per_user + people.rooms * people.prefill;
         never_pauses
             && workload.faults.is_empty()
+            // A lost message can stall all clients until the next heartbeat.
+            && configuration.added.loss().is_none()
             && delays * MIN_WAVES <= self.duration
             && set_up <= MAX_SET_UP_WRITES
     }

@@ -10,8 +10,8 @@ use super::{JobOptions, Overrides, places};
 use crate::settings::sites::WORLD;
 use crate::settings::{Added, CPUS, Kind, PERCENT, Setting, Topic, Value};
 use crate::systems::System;
-use crate::workload::Tls;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
+use crate::workload::{Fault, Tls};
 
 /// A list of values for each swept setting. A suite runs every combination of these values, which replace what the
 /// suite or its workloads set.
@@ -20,6 +20,8 @@ pub struct Sweep {
     lists: BTreeMap<Setting, Vec<Value>>,
     /// Only for `released.rs`, whose `load` has no other place for what its `resolved_text` must write again.
     pub(crate) carried: JobOptions,
+    /// The faults of [`Overrides::set_faults`], because that type cannot gain a field.
+    pub(super) faults: Vec<Fault>,
 }
 
 /// One point of a sweep: it has one value of each swept setting.
@@ -210,10 +212,13 @@ pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
 /// Reads one value of a setting.
 pub(super) fn value(setting: Setting, item: &Item<'_>) -> Result<Value, Invalid> {
     Ok(match setting.definition().kind {
-        kind @ Kind::Count(_, PERCENT) => match item.as_text() {
-            Some(text) => kind.parse(text).map_err(|why| item.invalid_value(why))?,
-            None => Value::Rate(item.share()?),
-        },
+        kind @ Kind::Count(_, PERCENT) => {
+            let parsed = match item.as_text() {
+                Some(text) => kind.parse(text),
+                None => kind.parse(&item.share()?.to_string()),
+            };
+            parsed.map_err(|why| item.invalid_value(why))?
+        }
         Kind::Count(bounds, note) => Value::Count(item.count(bounds, note)?),
         Kind::Size(bounds) => Value::Bytes(item.bytes(bounds, " bytes")?),
         Kind::Rate => Value::Rate(item.number(MIN_RATE..=MAX_RATE, " ops/s")?),

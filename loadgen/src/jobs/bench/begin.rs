@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use telegraft_cluster::say;
 use telegraft_formats::settings::Setting;
-use telegraft_formats::suite::{self, OpenedSuite, Suite, SuiteError};
+use telegraft_formats::suite::{self, OpenedSuite, RunSettings, Suite, SuiteError};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::engine::Stop;
 
@@ -59,7 +59,9 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
         }
     }
     adapt_to_hosts(job, suite);
-    warn_of_timing(suite)?;
+    let configurations = suite.resolve()?;
+    warn_of_timing(&configurations);
+    warn_of_missing_slow_disk(&configurations);
     Ok(opened)
 }
 
@@ -78,9 +80,9 @@ fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
 
 /// Warns once about each doubtful round trip, election timeout and heartbeat. Runs with elections experiment with the timeout
 /// and the heartbeat, so they get no warning about these.
-fn warn_of_timing(suite: &Suite) -> Result<(), SuiteError> {
+fn warn_of_timing(configurations: &[RunSettings]) {
     let mut warnings = BTreeSet::new();
-    for each in suite.resolve()? {
+    for each in configurations {
         let added = &each.added;
         let mut round_trip = each.conditions.cluster.network.round_trip;
         if let Some(places) = each.places() {
@@ -98,7 +100,21 @@ fn warn_of_timing(suite: &Suite) -> Result<(), SuiteError> {
     for warning in warnings {
         say!("warning: {warning}");
     }
-    Ok(())
+}
+
+/// Warns if a slow replica is chosen, but nothing makes it slow.
+fn warn_of_missing_slow_disk(configurations: &[RunSettings]) {
+    let is_given = |setting| {
+        configurations
+            .iter()
+            .any(|each| each.added.text(setting).is_some())
+    };
+    if is_given(Setting::SlowReplica) && !is_given(Setting::SlowSyncTime) {
+        say!(
+            "warning: --slow-replica has no effect without a slow disk, such as --slow-sync-time 50ms. \
+             --rtt delays every link; for one distant replica, see --network world and --placement"
+        );
+    }
 }
 
 /// Names the workloads of the suite that a system cannot run, and why.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use telegraft_cluster::client::distance::margin;
 use telegraft_cluster::local::LocalError;
 use telegraft_cluster::raft::NodeId;
-use telegraft_formats::results::{ClusterRow, OrOther, ReplicaRole};
+use telegraft_formats::results::{ClusterLine, OrOther, ReplicaRole};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::{self, ATTEMPT_LIMIT};
@@ -57,8 +57,8 @@ pub(super) async fn move_to(
 }
 
 /// Returns a note if another replica than `id` led in the measured time, or is the `last` leader.
-pub(super) fn has_left(id: NodeId, rows: &[ClusterRow], last: Option<NodeId>) -> Option<String> {
-    let leads = |row: &&ClusterRow| row.role == OrOther::Known(ReplicaRole::Leader);
+pub(super) fn has_left(id: NodeId, rows: &[ClusterLine], last: Option<NodeId>) -> Option<String> {
+    let leads = |row: &&ClusterLine| row.role == OrOther::Known(ReplicaRole::Leader);
     let leaders = rows.iter().filter(leads).map(|row| row.replica);
     let other = leaders.chain(last).find(|it| *it != id)?;
     Some(format!(

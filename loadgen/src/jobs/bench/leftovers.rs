@@ -1,4 +1,7 @@
 //! The replicas' data that killed runs of a suite have left behind.
+//!
+//! A log that `failures.csv` cites as `data/…` is in `before-resume/<n>/data/…` after a resume,
+//! unless its run reused an earlier run's cluster.
 
 use std::collections::BTreeSet;
 use std::fs::{self, DirEntry};

@@ -1,13 +1,13 @@
 //! The job `bench`: makes all runs of a suite.
 //!
-//! 1. `begin.rs` for a new suite, or `resume.rs` for an interrupted one, returns an `Agenda`. Both resolve the suite into runs
+//! 1. `begin.rs` for a new suite, or `resume.rs` for an interrupted one, returns a `PreparedSuite`. Both resolve the suite into runs
 //!    (`plan.rs`), refuse what cannot work (`checks.rs`), and get the machines and programs (`programs.rs`).
 //! 2. `prepared.rs` has the loop that makes the runs. With `--precision`, `rounds.rs` calls it once for each round.
 //! 3. `runner.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps in between. `reuse.rs` lets
 //!    several runs share the cluster of a program that warms up slowly.
 //! 4. `judge.rs` judges the whole suite by its result files. `failures.rs` records the runs that left none.
 //!
-//! The `Plan` has all runs of the suite. An `Agenda` is that plan with its result directory, machines and programs. A `RunList`
+//! The `Plan` has all runs of the suite. A `PreparedSuite` is that plan with its result directory, machines and programs. A `RunList`
 //! names the runs of one pass of the loop, and is all that a generator's host needs beside the suite.
 //!
 //! Suites, settings and result files are in `loadgen/formats/` (`telegraft_formats`). The clients are in `loadgen/generator/`

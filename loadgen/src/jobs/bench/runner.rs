@@ -242,6 +242,7 @@ impl Runner {
             is_overloaded: settings.workload.overload,
             byte_proxies: planned.uses_proxies,
             added: settings.added.clone(),
+            loss_seed: planned.seed,
             ..Spec::default()
         };
         let delay = link_delay(planned);

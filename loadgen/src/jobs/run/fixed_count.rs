@@ -3,6 +3,13 @@
 //! An open loop knows its due times, so it becomes a run of the right length. A closed loop stops at its last answer, and its
 //! rate is the count divided by the time until then. Operations from the warm-up would take a part of that time, so the warm-up is
 //! a load of its own, which ends with its last answer.
+//!
+//! The clients reconnect after the warm-up. Without a warm-up, the cluster gets no other load after
+//! the set-up; otherwise `load` says how many messages its pilot run and warm-up added. Shards
+//! divide the count as they do the clients. If an operation fails after 6 s without any success,
+//! the run ends and is invalid. If only an `[[also]]` table sets a count, the suite's duration
+//! limits its runs. The report warns of fewer than three operations for each client, and of less
+//! than 2 s with a CPU limit.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The summary of a run for the terminal.
 
-use telegraft_formats::results::cause::{why_invalid, why_late};
+use telegraft_formats::results::cause::{Cause, why_invalid, why_late};
 use telegraft_formats::results::{LatencyUs, RunLine, Word as _};
 use telegraft_formats::workload::Workload;
 use telegraft_generator::audit;
@@ -87,18 +87,21 @@ fn caveat(
         _ => ("is invalid", format!(" It measured {}.", numbers(measured))),
     };
     let (because, advice) = match why_invalid(line) {
+        // A sweep of rates overloads on purpose. Only the report sees all runs, so it advises.
+        Some(cause @ (Cause::Overload(_) | Cause::Backlog(..))) => (format!("; {cause}"), ""),
         Some(cause) => (
             format!("; {cause}"),
             cause.advice((&workload.arrival).into()),
         ),
         None => (String::new(), flaw.advice(workload)),
     };
-    Some(format!(
+    let note = format!(
         "⚠ {} {what} ({}): {}{because}.{measured} {advice}",
         line.run_id,
         flaw.verdict().reason().unwrap_or_default(),
         judgement.reason,
-    ))
+    );
+    Some(note.trim_end().to_owned())
 }
 
 /// Warns that the generator of a closed loop was late. Such a run counts: a generator that is not busy is late when the machine stops, and

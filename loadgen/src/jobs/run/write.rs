@@ -22,7 +22,7 @@ pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(
     results.append_if_any(&facts.elections)?;
     results.append_if_any(&derived.generators)?;
     results.append_intervals(&measured.collected.rows)?;
-    results.append_cluster(&facts.scraped.cluster)?;
+    results.append_cluster_lines(&facts.scraped.cluster)?;
     results.append_stages(&facts.scraped.stages)?;
     results.append_if_any(&facts.scraped.refusals)?;
     results.append_events(&derived.events)?;

@@ -21,7 +21,7 @@ impl Results<'_> {
         match (value, setting.definition().kind) {
             (SettingValue::Number(ms), Kind::Delay(_) | Kind::Interval) => format!("{ms}ms"),
             (SettingValue::Number(rate), Kind::Bandwidth) => format!("{rate}MB"),
-            (SettingValue::Number(share), _) if setting == Setting::Reads => format!("{share}%"),
+            (SettingValue::Number(share), _) if setting.is_share() => format!("{share}%"),
             (SettingValue::Number(number), _) => number.to_string(),
             (SettingValue::Word(word), Kind::Timeout) => word.replace('–', "ms-").replace(' ', ""),
             (SettingValue::Word(word), _) => word,

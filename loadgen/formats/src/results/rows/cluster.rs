@@ -1,6 +1,12 @@
 //! `cluster.csv`.
 
-use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::ops::{Deref, DerefMut};
+use std::sync::LazyLock;
+
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::results::keywords::{OrOther, ReplicaRole};
 use crate::results::sanity::{MANY_CORES, SanityCheck};
@@ -87,5 +93,83 @@ impl Row for ClusterRow {
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
         vec![SanityCheck::Likely("cpu_cores", MANY_CORES)]
+    }
+}
+
+/// A whole line of `cluster.csv`: a [`ClusterRow`], and the later columns that it has no fields for.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct ClusterLine {
+    row: ClusterRow,
+    raft_messages_per_s: Option<f64>,
+}
+
+impl ClusterLine {
+    /// Returns the line of a replica that sent Raft messages at this rate.
+    pub fn new(row: ClusterRow, raft_messages_per_s: Option<f64>) -> Self {
+        ClusterLine {
+            row,
+            raft_messages_per_s,
+        }
+    }
+
+    /// Returns the Raft messages that the replica sent per second, including lost ones.
+    pub fn raft_messages_per_s(&self) -> Option<f64> {
+        self.raft_messages_per_s
+    }
+}
+
+impl Deref for ClusterLine {
+    type Target = ClusterRow;
+
+    fn deref(&self) -> &ClusterRow {
+        &self.row
+    }
+}
+
+impl DerefMut for ClusterLine {
+    fn deref_mut(&mut self) -> &mut ClusterRow {
+        &mut self.row
+    }
+}
+
+impl Row for ClusterLine {
+    const FILE: &'static str = ClusterRow::FILE;
+    const ADDED_FROM: Option<&'static str> = ClusterRow::ADDED_FROM;
+
+    fn columns() -> &'static [&'static str] {
+        static COLUMNS: LazyLock<Vec<&str>> =
+            LazyLock::new(|| [ClusterRow::columns(), &["raft_messages_per_s"]].concat());
+        &COLUMNS
+    }
+
+    fn check(&self) -> Result<(), BadValue> {
+        self.row.check()?;
+        check_finite("raft_messages_per_s", self.raft_messages_per_s)
+    }
+
+    fn sanity_checks(&self) -> Vec<SanityCheck> {
+        self.row.sanity_checks()
+    }
+}
+
+impl<'de> Deserialize<'de> for ClusterLine {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(ClusterLineVisitor)
+    }
+}
+
+/// Reads the cells of a line in the order of its columns.
+struct ClusterLineVisitor;
+
+impl<'de> Visitor<'de> for ClusterLineVisitor {
+    type Value = ClusterLine;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the cells of a line")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut cells: A) -> Result<ClusterLine, A::Error> {
+        let row = ClusterRow::deserialize(SeqAccessDeserializer::new(&mut cells))?;
+        Ok(ClusterLine::new(row, cells.next_element()?.flatten()))
     }
 }

@@ -45,6 +45,7 @@ pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Measured(Measurement::FlushesPerOp),
     Column::Measured(Measurement::GapBeforeFaultMs),
     Column::Measured(Measurement::NewLeaderMs),
+    Column::Setting(Setting::Loss),
 ];
 
 impl Column {

@@ -43,6 +43,7 @@ pub enum Measurement {
     /// The longest time without a successful write before the first fault, in milliseconds.
     GapBeforeFaultMs,
     /// The longest time from a fault of the leader until another replica said that it leads, in milliseconds.
+    /// The pause between two polls is 10 ms plus 2 % of that time.
     NewLeaderMs,
 }
 

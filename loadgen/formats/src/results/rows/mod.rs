@@ -17,7 +17,7 @@ mod shard;
 mod stage;
 mod tenths;
 
-pub use cluster::ClusterRow;
+pub use cluster::{ClusterLine, ClusterRow};
 pub use election::{ELECTION, ElectionRow, FIRST_WRITE};
 pub use event::{EventRow, LAST_WRITE};
 pub use failure::{FailureKind, FailureRow};

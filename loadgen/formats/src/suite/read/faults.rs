@@ -1,8 +1,12 @@
-//! `[[faults]]`: what happens to the cluster under load.
+//! `[[faults]]` and `--fault`: what happens to the cluster under load.
 
 use std::time::Duration;
 
-use crate::suite::document::{Invalid, Item};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::suite::SuiteError;
+use crate::suite::document::{Invalid, Item, Table};
 use crate::workload::bounds::{MAX_DURATION, MAX_FAULTS, MIN_DURATION};
 use crate::workload::{Fault, FaultAction, FaultTarget};
 
@@ -11,18 +15,54 @@ pub(super) fn faults(item: &Item<'_>) -> Result<Vec<Fault>, Invalid> {
     let items = item.list(MAX_FAULTS, EXAMPLE)?;
     let faults: Result<Vec<Fault>, Invalid> = items.iter().map(fault).collect();
     let mut faults = faults?;
-    let has = |is_such: fn(FaultAction) -> bool| faults.iter().any(|fault| is_such(fault.action));
-    if has(FaultAction::changes_members) && has(|action| action == FaultAction::Partition) {
-        return Err(item.invalid(
-            "a partition needs proxies between the replicas, and a new replica gets none: use two workloads",
-        ));
-    }
+    check_together(&faults).map_err(|why| item.invalid(why))?;
     faults.sort_by_key(|fault| fault.at);
     Ok(faults)
 }
 
+/// Checks that one run can have all these faults.
+pub(in crate::suite) fn check_together(faults: &[Fault]) -> Result<(), &'static str> {
+    let has = |is_such: fn(FaultAction) -> bool| faults.iter().any(|fault| is_such(fault.action));
+    if has(FaultAction::changes_members) && has(|action| action == FaultAction::Partition) {
+        return Err(
+            "a partition needs proxies between the replicas, and a new replica gets none: use two workloads",
+        );
+    }
+    Ok(())
+}
+
+/// Parses the value of `--fault`: the keys of a `[[faults]]` table, as `at=2s,action=add`.
+///
+/// # Errors
+/// The text is not a list of keys and values, or a file could not have this fault.
+#[doc(hidden)]
+pub fn parse_fault(text: &str) -> Result<Fault, SuiteError> {
+    let mut keys = DeTable::new();
+    for pair in text.split(',') {
+        let Some((key, value)) = pair.split_once('=') else {
+            return Err(SuiteError::Override(format!(
+                "{pair:?} is not KEY=VALUE: write a fault as at=2s,action=kill,to=leader,for=3s"
+            )));
+        };
+        let key = key.trim();
+        // Error messages show values in quotes, as files have them, and users may copy that.
+        let value = DeValue::String(value.trim().trim_matches('"').into());
+        let earlier = keys.insert(Spanned::new(0..0, key.into()), Spanned::new(0..0, value));
+        if earlier.is_some() {
+            return Err(SuiteError::Override(format!(
+                "{key:?} is given twice: repeat --fault for another fault"
+            )));
+        }
+    }
+    let document = Spanned::new(0..0, keys);
+    from_table(&Table::root(&document)).map_err(|error| SuiteError::Override(error.message))
+}
+
 fn fault(item: &Item<'_>) -> Result<Fault, Invalid> {
-    let table = item.table("tables, such as [[faults]] with at, action and to")?;
+    from_table(&item.table("tables, such as [[faults]] with at, action and to")?)
+}
+
+fn from_table(table: &Table<'_>) -> Result<Fault, Invalid> {
     if let Some(kill) = table.get("kill") {
         return Err(kill.invalid(
             "a fault has no key `kill`: write action = \"kill\" and \

@@ -1,7 +1,7 @@
 //! Reading of workloads. Each table of a workload's file has its own module here.
 
 mod arrival;
-mod faults;
+pub(super) mod faults;
 mod operations;
 pub(super) mod population;
 mod slo;

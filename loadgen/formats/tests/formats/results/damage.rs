@@ -78,9 +78,9 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
         ),
         (
             // Empty fields at the end of a row would not count.
-            "new_leader_ms",
+            "loss",
             "2,1,2,3",
-            "it has 107 fields, but the header has 104",
+            "it has 108 fields, but the header has 105",
         ),
     ] {
         let root = tempfile::tempdir().unwrap();

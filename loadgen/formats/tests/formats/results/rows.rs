@@ -1,5 +1,7 @@
 //! Rows come back as they were written, in the documented columns.
 
+use telegraft_formats::results::{ClusterLine, Recorded};
+
 use super::*;
 
 #[test]
@@ -97,7 +99,7 @@ fn the_columns_are_the_documented_ones() {
          election_timeout,heartbeat,elections,round_trips,placement,leader_site,client_site,slow_sync_time,slow_replica,\
          connections_used,connections_lacking,machine_others,paused_ms,listen_overflows,connections_allowed,overloaded,\
          cpus,cpus_exceeded,reads,operation_count,http_client,leader,preheat_s,cluster_turn,status_us,delayed_ack,flushes_per_op,\
-         gap_before_fault_ms,new_leader_ms"
+         gap_before_fault_ms,new_leader_ms,loss"
     );
     assert_eq!(
         head("intervals.csv"),
@@ -109,7 +111,8 @@ fn the_columns_are_the_documented_ones() {
         "schema_version,run_id,second,replica,role,term,commit_index,applied_index,last_index,\
          lag_entries,cpu_cores,anon_bytes,log_bytes_per_s,fdatasyncs_per_s,queue_p50_us,\
          queue_p99_us,log_write_p50_us,log_write_p99_us,commit_p50_us,commit_p99_us,\
-         apply_p50_us,apply_p99_us,mailbox_depth_p99,batch_mean,refusals_per_s,heartbeat_p99_us"
+         apply_p50_us,apply_p99_us,mailbox_depth_p99,batch_mean,refusals_per_s,heartbeat_p99_us,\
+         raft_messages_per_s"
     );
     assert_eq!(
         head("stages.csv"),
@@ -136,4 +139,30 @@ fn the_columns_are_the_documented_ones() {
     assert_eq!(written(&stage), StageRow::columns().join(","));
     let event = event_row("a-1", 1.0, "kill", "");
     assert_eq!(written(&event), EventRow::columns().join(","));
+}
+
+#[test]
+fn a_resume_adds_the_column_of_messages_and_keeps_its_values() {
+    let root = tempfile::tempdir().unwrap();
+    let dir = new_dir(root.path());
+    let row = cluster_row(3, "leader");
+    let old_header = ClusterRow::columns().join(",") + "\n";
+    fs::write(dir.path().join("cluster.csv"), old_header).unwrap();
+    dir.append_cluster(std::slice::from_ref(&row)).unwrap();
+    dir.append_run(&[run_row(&row.run_id, "all")]).unwrap();
+    let planned = [row.run_id.clone()].into();
+    let resume = || {
+        Recorded::read(&dir, &planned)
+            .unwrap()
+            .make_room(&[].into())
+            .unwrap()
+    };
+
+    assert!(resume().is_some());
+    let lines = [None, Some(12.5)].map(|rate| ClusterLine::new(row.clone(), rate));
+    dir.append_cluster_lines(&lines[1..]).unwrap();
+    assert_eq!(resume(), None, "nothing is rewritten twice");
+    let mut read: Vec<ClusterLine> = Vec::new();
+    assert_eq!(dir.for_each(|_, line| read.push(line)).unwrap(), []);
+    assert_eq!(read, lines);
 }

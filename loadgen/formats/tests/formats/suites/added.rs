@@ -1,4 +1,4 @@
-//! The keys `reads`, `operation_count`, `samples` and `http_client`.
+//! The keys `reads`, `operation_count`, `samples`, `loss` and `http_client`.
 
 use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_formats::workload::weight_of;
@@ -73,8 +73,11 @@ fn a_resumed_suite_has_the_same_settings_and_limits() {
 fn what_cannot_work_is_refused_by_name() {
     for (keys, expected) in [
         ("reads = 90", "as 0.9 for 90 %"),
-        ("reads = '101%'", "as 90% or 0.9"),
-        ("reads = 'NaN'", "as 90% or 0.9"),
+        ("reads = '101%'", "as 10% or 0.1"),
+        ("reads = 'NaN'", "as 10% or 0.1"),
+        ("loss = '51%'", "0% to 50%"),
+        ("loss = 1", "0% to 50%"),
+        ("loss = 'default'", "0% to 50%"),
         ("operation_count = 0", "at least one"),
         ("samples = [true, false]", "true or false"),
         ("http_client = 'reqwest'\ntls = 'on'", "cannot use TLS"),
@@ -103,4 +106,26 @@ fn the_outline_of_a_count_announces_no_time_of_load() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn loss_sweeps_for_telegraft_and_other_clusters_refuse_it() {
+    let keys = "workloads = ['send-only']\nloss = [0, '0.5%']\n";
+    let suite = read(&format!("{keys}systems = ['telegraft', 'null']")).unwrap();
+    let all = suite.resolve().unwrap();
+    let described: Vec<String> = all
+        .iter()
+        .map(|one| format!("{} {:?}", one.name, one.added.node_arguments()))
+        .collect();
+    assert_eq!(
+        described,
+        [
+            "telegraft-3-send-only-loss-0 []",
+            r#"telegraft-3-send-only-loss-0.5 ["--loss=0.005"]"#,
+            "null-send-only []"
+        ]
+    );
+    assert_eq!(read(&suite::resolved_text(&suite, "0badcafe")), Ok(suite));
+    let error = read(&format!("{keys}systems = ['etcd']")).unwrap_err();
+    assert!(error.to_string().contains("leave out etcd or --loss"));
 }

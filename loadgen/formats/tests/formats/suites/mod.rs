@@ -3,6 +3,7 @@
 mod added;
 mod errors;
 mod explain;
+mod fault_option;
 mod mutations;
 mod overrides;
 mod own_program;
@@ -165,7 +166,6 @@ fn the_default_suite_takes_about_three_minutes() {
     assert_eq!(suite.systems, [System::Telegraft, System::Null]);
     assert_eq!(suite.replicas, [1, 3, 5]);
     let (runs, time) = runs_and_time(&suite);
-    // `workloads/README.md` states this number.
     assert_eq!(runs, 210);
     assert!(time <= Duration::from_secs(190), "{time:?}");
 }
@@ -185,7 +185,6 @@ fn the_full_suite_takes_less_than_half_an_hour() {
     let suite = suite::load("full", &Overrides::default()).unwrap();
     let configurations = suite.configurations().unwrap();
     let (runs, time) = runs_and_time(&suite);
-    // `workloads/README.md` states this number.
     assert_eq!(runs, 418);
     assert!(time < Duration::from_secs(30 * 60), "{time:?}");
     // Configurations that are compared differ in one setting only.

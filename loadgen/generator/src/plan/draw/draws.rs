@@ -7,7 +7,7 @@ const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 /// 2^-53: the distance of the evenly spaced numbers in [0, 1) that an `f64` can hold.
 const STEP: f64 = 1.0 / (1_u64 << 53) as f64;
 /// The variance of the number of arrivals in bursts, relative to that of a Poisson process. It was counted in the messages
-/// of a public channel; see `workloads/README.md`.
+/// of a public channel; see `workloads/community.toml`.
 pub const BURSTINESS: f64 = 2.4;
 
 /// A sequence of random numbers that follows from a seed, a stream and an index.

@@ -1,0 +1,67 @@
+//! Known answers for the count of Raft messages, and for their emulated loss.
+
+use tokio::time::sleep;
+
+use super::*;
+
+const SENT: &str = "telegraft_raft_messages_sent_total ";
+const LOST: &str = "telegraft_frames_dropped_total{reason=\"loss\"} ";
+
+fn counter(node: &Node, name: &str) -> u64 {
+    let metrics = node.metrics();
+    let value = metrics.lines().find_map(|line| line.strip_prefix(name));
+    value.expect(name).parse().unwrap()
+}
+
+fn sent_by_all(cluster: &Cluster) -> u64 {
+    cluster
+        .nodes
+        .values()
+        .map(|(node, _)| counter(node, SENT))
+        .sum()
+}
+
+/// Each follower gets the entry and then the new commit index, and acknowledges both.
+#[test]
+fn a_lone_send_takes_four_messages_for_each_follower() {
+    for replicas in [1, 3, 5, 7] {
+        simulate(async {
+            let cluster = Cluster::start(1, replicas, Mailbox::Lanes).await;
+            cluster.create_lobby().await;
+            let mut counts = Vec::new();
+            for _ in 0..21 {
+                let before = sent_by_all(&cluster);
+                cluster.write(send("hello"), None).await;
+                sleep(Duration::from_millis(25)).await;
+                counts.push(sent_by_all(&cluster) - before);
+            }
+            // The median leaves out the sends that coincide with a heartbeat.
+            counts.sort_unstable();
+            assert_eq!(counts[10], 4 * (replicas - 1), "{counts:?}");
+        });
+    }
+}
+
+/// An idle follower sends one response for each heartbeat that arrives. So the responses show the
+/// loss independently of its counter.
+#[test]
+fn the_share_of_lost_messages_is_the_given_one_in_both_directions() {
+    simulate(async {
+        let mut cluster = Cluster::unstarted(1, 3, Mailbox::Lanes, node::Limits::default());
+        for id in 1..=3 {
+            cluster
+                .boot_with(id, true, StartOptions::default().loss(0.2, 1))
+                .await;
+        }
+        let leader = cluster.leader().await;
+        sleep(Duration::from_secs(200)).await;
+        let requests = counter(&cluster.nodes[&leader].0, SENT);
+        let responses = sent_by_all(&cluster) - requests;
+        let arrived = responses as f64 / requests as f64;
+        assert!((0.78..0.82).contains(&arrived), "{responses} of {requests}");
+        for (id, (node, _)) in &cluster.nodes {
+            let lost = counter(node, LOST) as f64 / counter(node, SENT) as f64;
+            assert!((0.17..0.23).contains(&lost), "replica {id}: {lost}");
+        }
+    });
+}

@@ -1,0 +1,57 @@
+//! `--fault`.
+
+use super::*;
+
+fn with_faults(name: &str, faults: &[&str]) -> Result<Suite, SuiteError> {
+    let parsed: Result<_, _> = faults.iter().copied().map(suite::parse_fault).collect();
+    let mut overrides = Overrides::default();
+    overrides.set_faults(parsed?);
+    suite::load(name, &overrides)
+}
+
+#[test]
+fn the_option_equals_the_tables_and_the_stored_suite_repeats_it() {
+    let plain = include_str!("../../../../../workloads/send-only.toml");
+    let tables = "
+        [[faults]]\nat = '2s'\naction = 'kill'\nto = 'follower'\nfor = '3s'
+        [[faults]]\nat = '6s'\naction = 'add'";
+    let dir = directory("workloads = ['small']", &format!("{plain}{tables}"));
+    let mut from_file = load_in(dir.path(), &Overrides::default()).unwrap();
+    from_file.workloads[0].name = "send-only".to_owned();
+
+    let options = ["at=6s,action=add", "at=2s, action=kill,to=follower,for=3s"];
+    let suite = with_faults("send-only", &options).unwrap();
+    assert_eq!(suite.workloads, from_file.workloads);
+    let stored = directory(&suite::resolved_text(&suite, "0badcafe"), "");
+    assert_eq!(load_in(stored.path(), &Overrides::default()), Ok(suite));
+}
+
+#[test]
+fn it_replaces_the_faults_of_a_workload_and_their_description() {
+    let fault = "at=1s,action=pause,to=follower";
+    let suite = with_faults("failover", &[fault]).unwrap();
+    assert_eq!(
+        suite.workloads[0].faults,
+        [suite::parse_fault(fault).unwrap()]
+    );
+    assert!(!suite::resolved_text(&suite, "0badcafe").contains("kill"));
+}
+
+#[test]
+fn a_wrong_fault_is_refused_with_its_cause() {
+    for (faults, expected) in [
+        (&["kill"][..], "is not KEY=VALUE"),
+        (&["at=2s,action=kill"], "missing `to`"),
+        (&["at=2s,action=add,at=3s"], "given twice"),
+        (&["at=2s,action=crash,to=leader"], "unknown action"),
+        (&["at=2s,action=kill,who=leader"], "unknown key"),
+        (&["at=10s,action=add"], "measures only 10s"),
+        (
+            &["at=1s,action=add", "at=2s,action=partition,to=leader"],
+            "a new replica gets none",
+        ),
+    ] {
+        let error = with_faults("chat", faults).unwrap_err().to_string();
+        assert!(error.contains(expected), "{faults:?}: {error}");
+    }
+}
