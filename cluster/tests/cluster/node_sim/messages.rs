@@ -21,9 +21,10 @@ fn sent_by_all(cluster: &Cluster) -> u64 {
         .sum()
 }
 
-/// Each follower gets the entry and then the new commit index, and acknowledges both.
+/// A follower of the majority gets the entry and then the new commit index, and acknowledges both.
+/// A spare follower gets both later, in one message.
 #[test]
-fn a_lone_send_takes_four_messages_for_each_follower() {
+fn a_lone_send_takes_four_messages_per_needed_follower_and_two_per_spare_one() {
     for replicas in [1, 3, 5, 7] {
         simulate(async {
             let cluster = Cluster::start(1, replicas, Mailbox::Lanes).await;
@@ -35,9 +36,11 @@ fn a_lone_send_takes_four_messages_for_each_follower() {
                 sleep(Duration::from_millis(25)).await;
                 counts.push(sent_by_all(&cluster) - before);
             }
-            // The median leaves out the sends that coincide with a heartbeat.
+            // The higher counts include heartbeats.
             counts.sort_unstable();
-            assert_eq!(counts[10], 4 * (replicas - 1), "{counts:?}");
+            let needed = replicas / 2;
+            let spare = replicas - 1 - needed;
+            assert_eq!(counts[0], 4 * needed + 2 * spare, "{counts:?}");
         });
     }
 }

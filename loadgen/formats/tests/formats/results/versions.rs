@@ -36,7 +36,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     );
 
     // An early version did not write the last columns.
-    fs::write(&path, without_last_columns(&text, 60)).unwrap();
+    fs::write(&path, without_last_columns(&text, 61)).unwrap();
     let without = RunRow {
         failover_ms: None,
         shard: Shard::default(),
