@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::{ClusterRow, ReplicaRole};
+use telegraft_formats::results::{ClusterLine, ClusterRow, ReplicaRole};
 
 /// Sums over all seconds of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -173,7 +173,7 @@ pub(crate) struct Duplicate {
 }
 
 impl RunRows {
-    pub(crate) fn add(&mut self, line: u64, row: &ClusterRow) {
+    pub(crate) fn add(&mut self, line: u64, row: &ClusterLine) {
         self.rows.push(SampleColumns {
             line,
             replica: row.replica,
@@ -181,7 +181,7 @@ impl RunRows {
             fdatasyncs: row.fdatasyncs_per_s,
             cpu_cores: row.cpu_cores,
             anon_bytes: row.anon_bytes,
-            raft_messages: None,
+            raft_messages: row.raft_messages_per_s(),
             actor: Actor::of(row),
             seen: ReplicaSecond {
                 second: row.second,
@@ -331,7 +331,7 @@ mod tests {
                 log_bytes_per_s,
                 ..row
             };
-            rows.add(line, &row);
+            rows.add(line, &ClusterLine::new(row, None));
         }
         let found = rows.finish();
         assert!(rows.is_empty());

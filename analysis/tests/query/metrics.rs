@@ -130,6 +130,10 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
     let cluster = &table(&query, "", "", "cpu memory messages-per-op throughput")[0];
     assert_near(&cluster["cpu_cores"], 1.0);
     assert_near(&cluster["memory_mb"], 90.0);
+    assert_near(
+        &cluster["messages_per_op"],
+        300.0 / cluster["ops_per_s"].as_f64().unwrap(),
+    );
     let roles = &table(&query, "", "role", "cpu memory")[0];
     assert_near(&roles["role_leader_cpu_cores"], 0.7);
     assert_near(&roles["role_follower_cpu_cores"], 0.2);

@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use telegraft_formats::results::{
-    ClusterRow, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
+    ClusterLine, Hlog, HlogInterval, IntervalRow, Latencies, Problem, ResultDir, Row, RunRow,
     SERVICE_SUFFIX,
 };
 
@@ -42,11 +42,11 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
             found.finish(read)
         });
         let cluster = scope.spawn(|| {
-            let mut found = Seconds::new(directory, drawn, ClusterRow::FILE);
-            if !exists(dir.path(), ClusterRow::FILE) {
+            let mut found = Seconds::new(directory, drawn, ClusterLine::FILE);
+            if !exists(dir.path(), ClusterLine::FILE) {
                 return found.finish(Vec::new());
             }
-            let read = stream::<ClusterRow>(dir, |line, row| found.replica(line, &row));
+            let read = stream::<ClusterLine>(dir, |line, row| found.replica(line, &row));
             found.finish(read)
         });
         let decode = || {
@@ -205,7 +205,7 @@ impl<'a> Seconds<'a> {
         }
     }
 
-    fn replica(&mut self, line: u64, row: &ClusterRow) {
+    fn replica(&mut self, line: u64, row: &ClusterLine) {
         if self.run(line, &row.run_id).is_some() {
             self.rows.add(line, row);
         }
