@@ -44,7 +44,8 @@ pub(crate) struct Args {
     /// a sweep of clients or rate.
     ///
     /// `time` shows throughput, p50 or p99 in the first valid trial of each configuration, and
-    /// marks its faults. --where trial=2 chooses another trial.
+    /// marks its faults. --where trial=2 chooses another trial. Throughput has a linear axis, and
+    /// 100 ms bins in runs of up to 60 s with faults.
     #[arg(long, short, value_name = "NAME", required_unless_present_any = ["list", "cdf"], help_heading = LAYOUT)]
     x: Option<String>,
     /// Draw the latency CDF of each configuration, in place of --x and --y.

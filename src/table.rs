@@ -59,12 +59,11 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     out: Option<PathBuf>,
     /// One of text, csv, markdown, latex and json [default: by --out, or text].
+    ///
+    /// --json is short for --format json.
     #[arg(long, help_heading = heading::OUTPUT)]
     #[arg(value_parser = |name: &str| name.parse::<TableFormat>().or(Err(FORMATS)))]
     format: Option<TableFormat>,
-    /// Short for --format json.
-    #[arg(long, conflicts_with = "format", help_heading = heading::OUTPUT)]
-    json: bool,
     #[command(flatten)]
     query: QueryArgs,
 }
@@ -73,7 +72,6 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     let out = args.out.as_deref();
     let format = args
         .format
-        .or(args.json.then_some(TableFormat::Json))
         .or(out.map_or(Some(TableFormat::Text), extension));
     let name = out.and_then(|out| out.file_stem()).unwrap_or_default();
     let layout = TableLayout {

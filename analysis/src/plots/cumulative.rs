@@ -81,7 +81,7 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     let times = lines.iter().flatten().flatten().map(|point| point.0);
     let x = match custom.log {
         Some([false, _]) => Scale::linear(times, 6),
-        _ => Scale::log(times),
+        _ => Scale::tight_log(times),
     };
     // The scale ends at the next round number above 95, which is 100 %.
     let y = Scale::linear([95.0].into_iter(), 5);

@@ -234,6 +234,20 @@ impl Scale {
         Scale::new(Spacing::Log, low, high, ticks)
     }
 
+    /// Like [`Scale::log`], but reaches at most a factor of 2.5 beyond the values, and not up to a
+    /// whole power of ten.
+    pub(super) fn tight_log(values: impl Iterator<Item = f64> + Clone) -> Scale {
+        let mut scale = Scale::log(values.clone());
+        if let Some((least, most)) = extent(values.filter(|value| scale.contains(*value))) {
+            scale.low = scale.low.max(least / 2.5);
+            scale.high = scale.high.min(most * 2.5);
+            scale
+                .ticks
+                .retain(|tick| (scale.low..=scale.high).contains(&tick.at));
+        }
+        scale
+    }
+
     /// Creates a scale from zero. It is linear if the largest value is below 50; otherwise it uses
     /// the logarithm of the value plus one, which includes zero and shows small values next to
     /// thousands.

@@ -181,7 +181,12 @@ impl<'a> Marks<'a> {
             };
             let (x, y) = (first.at(mark.at_s, 0.0).0, head + row * ROW + 8.0);
             canvas.marker((x, y), shape, Role::Ink.into(), false, 4.6);
-            canvas.text((*begins, y), label, Anchor::Right);
+            // The width of a label is only an estimate, so one on the left ends at its symbol.
+            if *begins < x {
+                canvas.text((x - 10.0, y), label, Anchor::Left);
+            } else {
+                canvas.text((*begins, y), label, Anchor::Right);
+            }
         }
     }
 

@@ -201,7 +201,11 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     }
 
     let caption = caption(input, &marks, length, has_timeouts);
-    let alt = alt(input.shown(), input.series.len(), &marks);
+    let alt = if custom.is_standalone {
+        format!("{}.{}", input.heading.title, marks.alt())
+    } else {
+        alt(input.shown(), input.series.len(), &marks)
+    };
     input
         .heading
         .plot_drawing(custom.finish(canvas), alt, &caption)

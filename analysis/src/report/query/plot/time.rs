@@ -1,6 +1,6 @@
 //! Plots one trial of each configuration over time, with its faults.
 
-use telegraft_formats::results::EventRow;
+use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::FaultTarget;
 
 use super::lines::Lines;
@@ -145,20 +145,21 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     }
     let mut faults = Vec::new();
     for (nth, run) in runs.iter().enumerate() {
-        let own = run.events.iter().filter(|event| event.event.is_fault());
+        let own = run.events.iter().filter(|event| is_injected(event));
         faults.extend(own.map(|event| (nth, event)));
     }
     let mut marks = Vec::new();
-    for same in grouped_by_fit(faults, |same, (_, event)| is_same_fault(same[0].1, event)) {
+    // Two faults of one run keep two marks.
+    let shared = grouped_by_fit(faults, |same, (nth, event)| {
+        is_same_fault(same[0].1, event) && same.iter().all(|(other, _)| other != nth)
+    });
+    for same in shared {
         let (_, event) = same[0];
         let role = target(event).map(|role| role.to_string());
         let mut label = join_filled([event.event.to_string(), role.unwrap_or_default()], " ");
-        let lines = distinct(same.iter().map(|(nth, _)| *nth));
-        if lines.len() < runs.len() {
-            label += &format!(
-                ": {}",
-                join_filled(lines.iter().map(|nth| names[*nth].clone()), "; ")
-            );
+        if same.len() < runs.len() {
+            let lines = same.iter().map(|(nth, _)| names[*nth].clone());
+            label += &format!(": {}", join_filled(lines, "; "));
         }
         marks.push(Mark {
             at_s: event.at_s,
@@ -167,6 +168,15 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
         });
     }
     marks
+}
+
+/// Whether the suite chose the time of an event. The cluster's reactions differ in each run.
+fn is_injected(event: &EventRow) -> bool {
+    event.event.is_fault()
+        && !matches!(
+            event.event.known(),
+            Some(EventKind::Ready | EventKind::Vote)
+        )
 }
 
 fn target(event: &EventRow) -> Option<FaultTarget> {

@@ -179,15 +179,11 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// Whether a configuration that lacks a metric gets a dash. Otherwise the metric belongs to another
-/// kind of experiment, and the configuration gets no row.
+/// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of
+/// the other chosen metrics.
 fn is_expected(metric: Metric, group: &Group<'_>) -> bool {
     match metric {
-        Metric::Cpu(_)
-        | Metric::Memory(_)
-        | Metric::CpuPerOp
-        | Metric::FsyncsPerOp
-        | Metric::MessagesPerOp => true,
+        Metric::Cpu(_) | Metric::Memory(_) | Metric::MessagesPerOp => true,
         Metric::CatchUp => group.has_faults(),
         _ => false,
     }
