@@ -207,8 +207,10 @@ impl Comparison {
                 Side::Results(data) => {
                     let side = text_if(!self.what.has_one_source(), format!(" of {letter}"));
                     for it in summarise(data.runs.iter()) {
-                        let (runs, advice) =
-                            (counted(it.runs, "run"), it.advice.trim_end_matches('.'));
+                        let (runs, advice) = (
+                            counted(it.runs, "run"),
+                            it.worst.advice(it.arrival).trim_end_matches('.'),
+                        );
                         self.warnings
                             .push(format!("in {runs}{side}, {:#}. {advice}", it.worst));
                     }

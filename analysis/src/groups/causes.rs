@@ -11,8 +11,8 @@ use crate::stats::NOISE;
 pub(crate) struct Occurrence {
     pub(crate) worst: Cause,
     pub(crate) runs: usize,
-    /// What to change before the next measurement.
-    pub(crate) advice: &'static str,
+    /// The arrival model of the worst run.
+    pub(crate) arrival: ArrivalModel,
 }
 
 /// Returns one occurrence for each cause of these runs.
@@ -30,7 +30,7 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurren
         Occurrence {
             worst,
             runs: alike.len(),
-            advice: worst.advice(arrival.unwrap_or(ArrivalModel::Closed)),
+            arrival: arrival.unwrap_or(ArrivalModel::Closed),
         }
     };
     found

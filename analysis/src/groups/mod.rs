@@ -13,9 +13,11 @@
 //! | `findings.rs` | the peaks, and the effects of the settings |
 //! | `stalls.rs` | the trials in which an operation waited very long |
 //! | `limit.rs`, `causes.rs` | what limited a run, and what disturbed several |
+//! | `faults.rs` | the timed faults of a run, and whether they left a quorum |
 
 pub(crate) mod causes;
 pub(crate) mod differences;
+pub(crate) mod faults;
 pub(crate) mod findings;
 pub(crate) mod group;
 pub(crate) mod id;

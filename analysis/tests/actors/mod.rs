@@ -1,12 +1,14 @@
 //! The section on actors.
 
 use std::fs;
+use std::path::Path;
 
 use telegraft_analysis::report;
 use telegraft_formats::results::{
     ClusterRow, EventRow, RefusalRow, ResultDir, RunLine, RunRow, SCHEMA_VERSION,
 };
 use telegraft_formats::settings::{Added, Setting};
+use telegraft_test_support::set_cells;
 
 use crate::fixtures::{Variant, sweep};
 
@@ -38,6 +40,7 @@ const USUAL: Overload = Overload {
 fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
     let variant = |&overload: &Overload| -> Variant {
         Box::new(move |row| {
+            row.suite = "exam".to_owned();
             row.ok = overload.sends;
             row.response_mean_us = Some(overload.median_us);
             row.durability = if overload.is_synced { "fsync" } else { "none" }.into();
@@ -68,8 +71,11 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
 }
 
 fn report_of(overloads: &[Overload]) -> String {
-    let results = results_of(overloads);
-    let draft = report::draft(&[results.path().join("results")]).unwrap();
+    actor_section(&results_of(overloads).path().join("results"))
+}
+
+fn actor_section(results: &Path) -> String {
+    let draft = report::draft(&[results.to_owned()]).unwrap();
     let markdown = &draft.report().markdown;
     let (_, section) = markdown.rsplit_once("# How does the actor model").unwrap();
     section.split("\n#").next().unwrap().to_owned()
@@ -137,16 +143,13 @@ fn each_control_is_compared_with_what_differs_only_in_it() {
         "For group commit, the hypothesis is supported. With batches of up to 1,024 instead of 1 (64 clients), throughput is 2,960 ops/s, compared with 295.",
         "For a small mailbox, the hypothesis is contradicted. With a mailbox size of 64 instead of 4,096 (64 clients), throughput is 1,480 ops/s",
         "For the priority mailbox, the hypothesis is supported. With a priority mailbox instead of a FIFO mailbox (64 clients), heartbeat delay is 2.00 ms, compared with 8.00.",
-        "ops/s, compared with 2,960, a negligible difference (95 % CI 0 to 0 %)",
-        "the rejection rate is 200 requests/s, compared with 0.",
-        "The reasons are apply lag (25.0 %) and a full mailbox (75.0 %).",
+        "| 2,360–3,700 | 8.00–8.00 |",
+        "were rejected for a full mailbox (75.0 %) and apply lag (25.0 %).",
         "Neither mailbox causes an election.",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
-    for absent in ["replication lag reached", "does not show the rare moments"] {
-        assert!(!section.contains(absent), "{absent}\n{section}");
-    }
+    assert!(!section.contains("replication lag reached"), "{section}");
 }
 
 fn with(setting: Setting, value: &'static str, sends: u64) -> Overload {
@@ -261,25 +264,30 @@ fn without_controls_and_reasons_the_section_claims_neither() {
         ..USUAL
     }]);
     for sentence in [
-        "a mean batch size of 20.0 with 64 clients.",
-        "It rejects none in 2 of 3 trials",
-        "These results do not record the reason.",
         "In 3 of 3 trials of",
         "replication lag reached 5,000 entries",
     ] {
         assert!(section.contains(sentence), "{sentence}\n{section}");
     }
-    for absent in ["instead of", "is full"] {
+    for absent in ["instead of", "rejected for"] {
         assert!(!section.contains(absent), "{absent}\n{section}");
     }
 }
 
 #[test]
-fn refusals_of_a_mailbox_that_seems_to_have_room_are_explained() {
-    let section = report_of(&[Overload {
-        refused: &[(Some("mailbox"), 30)],
-        ..USUAL
-    }]);
-    let why = "The reason is always a full mailbox. The queue depth of 60.0 is a p99";
-    assert!(section.contains(why), "{section}");
+fn an_open_loop_gets_its_table_but_no_verdict() {
+    let results = results_of(&[USUAL, with(Setting::Batch, "1", 100)]);
+    let path = results.path().join("results");
+    for (column, value) in [
+        ("arrival", "open"),
+        ("clients", "0"),
+        ("target_rate_per_s", "5000"),
+    ] {
+        set_cells(&path.join("runs.csv"), column, value, |line, _| line > 1);
+    }
+    let section = actor_section(&path);
+    assert!(section.contains("| as needed |"), "{section}");
+    for absent in ["losed loop", "0 clients", "hypothesis is"] {
+        assert!(!section.contains(absent), "{absent}\n{section}");
+    }
 }

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use serde_json::Value;
 use telegraft_analysis::report;
-use telegraft_formats::results::{EventRow, FailureKind, FailureRow, ResultDir, RunRow};
+use telegraft_formats::results::{
+    EventRow, FailureKind, FailureRow, LAST_WRITE, ResultDir, RunRow,
+};
 use tempfile::TempDir;
 
 use crate::fixtures::{Variant, sweep};
@@ -89,6 +91,96 @@ fn a_gap_is_an_outage_only_if_it_clearly_exceeds_those_before_the_fault() {
         let text = paper(dir.path())("abstract").replace('~', " ");
         assert_eq!(numbers(&text).contains(&gap_ms), is_outage, "{text}");
     }
+}
+
+#[test]
+fn faults_are_counted_and_a_lost_quorum_is_named() {
+    let second_kill = ("kill", 2, "follower");
+    for (replicas, later, name, has_quorum) in [
+        (
+            3,
+            vec![second_kill, ("leader", 3, "term 2")],
+            "2 follower crashes with a loss of quorum",
+            false,
+        ),
+        (5, vec![second_kill], "2 follower crashes", true),
+        (
+            3,
+            vec![("start", 1, ""), second_kill],
+            "2 follower crashes",
+            true,
+        ),
+        (
+            4,
+            vec![("vote", 5, ""), second_kill],
+            "2 follower crashes",
+            true,
+        ),
+        (
+            4,
+            vec![("pause", 2, "leader")],
+            "a follower crash and a leader pause with a loss of quorum",
+            false,
+        ),
+    ] {
+        let dir = with_fault("kill", "follower", &[(replicas, 1, 3_200)]);
+        let results = ResultDir::open(dir.path()).unwrap();
+        for (event, replica, detail) in later {
+            let row = EventRow {
+                schema_version: 1,
+                run_id: FIRST_RUN.to_owned(),
+                at_s: 3.0,
+                event: event.into(),
+                replica,
+                detail: detail.to_owned(),
+            };
+            results.append_events(&[row]).unwrap();
+        }
+        let summary = json(dir.path())["summary"].to_string();
+        assert!(summary.contains(&format!("After {name},")), "{summary}");
+        assert_eq!(summary.contains("left no quorum"), !has_quorum, "{summary}");
+        assert!(!summary.contains("unplanned election"), "{summary}");
+    }
+}
+
+#[test]
+fn only_a_single_leader_fault_is_judged_by_the_election_timeout() {
+    for (target, gap_ms, lesson) in [
+        (
+            "leader",
+            1_020,
+            Some("resume within about one election timeout"),
+        ),
+        (
+            "leader",
+            6_000,
+            Some("stop for much longer than an election timeout"),
+        ),
+        ("follower", 1_020, None),
+    ] {
+        let dir = with_fault("kill", target, &[(3, 1, gap_ms)]);
+        set(dir.path(), FIRST_RUN, "election_min_ms", "600");
+        set(dir.path(), FIRST_RUN, "election_max_ms", "1200");
+        let text = paper(dir.path())("conclusions");
+        assert_eq!(
+            text.contains(lesson.unwrap_or("election timeout")),
+            lesson.is_some(),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_paper_does_not_say_that_writes_resume_if_they_did_not() {
+    let dir = with_fault("kill", "leader", &[(3, 1, 8_000)]);
+    let events = dir.path().join("events.csv");
+    let last_write = format!("1,{FIRST_RUN},2.0,{LAST_WRITE},0,\n");
+    fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
+    let text = paper(dir.path())("conclusions");
+    assert!(
+        text.contains("did not always resume") && text.contains("was more than"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The texts of the paper, and the wording of reports.
 
+mod preconditions;
 mod subject;
 mod unsettled;
 mod versions;
@@ -64,7 +65,7 @@ fn each_transport_has_its_own_ceiling() {
         ("speed-table", "tab:transports"),
         (
             "conclusions",
-            "over HTTP (90\\,\\% sends), consensus (including log writes) lowers throughput by 50\\,\\%.",
+            "over HTTP (90\\,\\% sends), adding a log and consensus lowers throughput by 50\\,\\%.",
         ),
         ("method", "& 64 clients & HTTP, WebSocket & 90\\,\\% sends"),
     ] {
@@ -94,7 +95,7 @@ fn paper_of(trials: u32, variants: &[Variant]) -> impl Fn(&str) -> String + use<
 }
 
 #[test]
-fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
+fn a_sweep_gets_its_set_up_tables_and_figures_but_no_findings() {
     let curve = |replicas: usize| {
         let points = [(4, 930, 1.0), (32, 4_650, 2.0), (256, 9_300, 8.0)];
         points.map(|(clients, sends, ms)| load(replicas, clients, sends * 3 / replicas as u64, ms))
@@ -103,23 +104,25 @@ fn the_curve_by_clients_has_a_plot_and_a_table_with_the_highest_rate() {
         3,
         &[1, 3, 5].into_iter().flat_map(curve).collect::<Vec<_>>(),
     );
-    // One replica is faster, but it is another cluster.
-    let answer = generated("speed-answer");
-    assert!(
-        answer.contains("3 replicas and 256 clients over HTTP (90\\,\\% sends), peak closed-loop throughput is 27,500 ops/s"),
-        "{answer}"
-    );
-    // A sweep has no main configuration, so the abstract has the peak of all rows.
-    let in_short = generated("abstract");
-    assert!(
-        in_short.contains("82,500") && in_short.contains("1 replica and 256 clients"),
-        "{in_short}"
-    );
+    // A sweep has no main configuration, so no sentence picks a row.
+    for text in ["abstract", "speed-answer"].map(&generated) {
+        for expected in [
+            "clients (4, 32 and 256)",
+            "replicas (1, 3 and 5)",
+            "measures throughput",
+        ] {
+            assert!(text.contains(expected), "{expected} in {text}");
+        }
+        assert!(!text.contains("ops/s"), "{text}");
+    }
+    assert_eq!(generated("conclusions").matches("\\item").count(), 1);
     let figures = generated("speed-figure");
     assert!(figures.contains("Response time vs throughput"), "{figures}");
     let tables = generated("speed-table");
-    let rows = tables.split("\\bottomrule").next().unwrap();
-    assert_eq!(rows.matches("write-heavy &").count(), 9, "{tables}");
+    assert!(
+        tables.contains("82500") && tables.contains("1650"),
+        "{tables}"
+    );
     assert!(generated("latency-table").contains("tab:latency\\"));
 }
 
@@ -132,14 +135,9 @@ fn the_data_select_the_lessons() {
             variant(System::Null, Transport::Http, sends),
         ]
     };
-    let outage = |ms: f64| -> Vec<Variant> {
-        vec![Box::new(move |row| {
-            (row.election_min_ms, row.election_max_ms) = (Some(600), Some(1_200));
-            row.failover_ms = Some(ms);
-        })]
-    };
     let far = |median_ms: f64| -> Vec<Variant> {
         let delayed = move |row: &mut RunRow| {
+            row.clients = 1;
             (row.rtt_us, row.client_rtt_us) = (Some(80_000), Some(0));
             row.response_mean_us = Some(median_ms * 1e3);
         };
@@ -170,37 +168,18 @@ fn the_data_select_the_lessons() {
         (
             3,
             ceiling(9_300),
-            "consensus (including log writes) lowers throughput by 90",
+            "adding a log and consensus lowers throughput by 90",
         ),
         (
             3,
             ceiling(930),
-            "consensus (including log writes) leaves throughput about the same",
+            "adding a log and consensus leaves throughput about the same",
         ),
+        (3, far(90.0), "With the emulated delays, users would"),
         (
             3,
-            outage(1_020.0),
-            "resume within about one election timeout",
-        ),
-        (
-            3,
-            outage(6_000.0),
-            "stop for much longer than an election timeout",
-        ),
-        (
-            3,
-            far(81.0),
-            "In the first emulated configuration, users would",
-        ),
-        (
-            3,
-            far(81.0),
+            far(90.0),
             "A slow network or disk matters more than the software.",
-        ),
-        (
-            3,
-            far(400.0),
-            "Network and disk alone do not explain the latency.",
         ),
         (
             3,
@@ -255,21 +234,23 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     for condition in [
         "After a leader crash",
         "faults of the stress test",
-        "slowest network or disk",
+        "set a lower bound of 80.1",
     ] {
         assert!(conclusions.contains(condition), "{conclusions}");
     }
 
     for (name, reason) in [
-        (
-            "abstract",
-            "consensus (including log writes) lowers throughput",
-        ),
+        ("abstract", "adding a log and consensus lowers throughput"),
         (
             "consistency-answer",
             "a total order of the messages that is consistent with every response",
         ),
         ("consistency-answer", "The fault types were kill, "),
+        ("abstract", "competition for CPUs"),
+        ("abstract", "to 9 replicas lowers throughput by 35"),
+        ("replicas-table", "$-$35"),
+        ("actors-table", "CI"),
+        ("threats", "shared one disk"),
         ("method", "follows a warm-up of "),
         ("replicas-answer", "In the write-heavy workload"),
         ("replicas-answer", "In the read-heavy workload"),
@@ -345,7 +326,6 @@ fn a_comparison_names_its_change_once() {
     for expected in [
         "- With 4,096 clients instead of 1, throughput is 2 times as high, and p99 is",
         "(write-heavy, 3 replicas).",
-        "1 client in a closed loop",
     ] {
         assert!(markdown.contains(expected), "{expected} in {markdown}");
     }

@@ -41,12 +41,7 @@ fn replicas_by_rtt() -> [Variant; 4] {
 fn every_format_has_the_peak_and_both_costs_of_replicas() {
     let (dir, draft) = reported(3, &replicas_by_rtt());
     let generated = paper(&dir.path().join("results"));
-    for text in [
-        draft.styled_summary(""),
-        file(&dir, "report.html"),
-        generated("abstract"),
-        generated("speed-answer"),
-    ] {
+    for text in [draft.styled_summary(""), file(&dir, "report.html")] {
         let text = text.replace("\\,\\%", " %").replace('\u{a0}', " ");
         assert_has(&text, &["5,500 ops", "90 %", "20 %"]);
     }

@@ -235,25 +235,6 @@ fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     );
     let rows = table(&paths, "failover", &["system", "failover_ms", "unended"]);
     assert_eq!(rows[1], "etcd ×3 | >1,300 | 1");
-    for text in [
-        "was more than 1,300 ms on average. In 1 of 3 trials, writes never resumed.",
-        "In a run of etcd, no write",
-    ] {
-        assert_has(&draft.report().markdown, text);
-    }
+    assert_has(&draft.report().markdown, "In a run of etcd, no write");
     assert_has(&draft.json().unwrap(), "more than 1,300 at etcd");
-}
-
-#[test]
-fn the_paper_does_not_say_that_writes_resume_if_they_once_did_not() {
-    let (_dir, paths) = measured(&SYSTEMS);
-    let events = paths[0].join("events.csv");
-    let last_write = format!("1,telegraft-3-failover-t2,1.0,{LAST_WRITE},0,\n");
-    fs::write(&events, fs::read_to_string(&events).unwrap() + &last_write).unwrap();
-    let conclusions = crate::paper::paper(&paths[0])("conclusions");
-    assert_has(
-        &conclusions,
-        "did not always resume before the trial ended.}",
-    );
-    assert_has(&conclusions, "was more than");
 }

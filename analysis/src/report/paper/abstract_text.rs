@@ -1,7 +1,7 @@
 //! The abstract.
 
-use super::conclusions::{self, on_bets, on_consensus, on_replicas, on_sweep};
-use super::{latency, speed};
+use super::conclusions::{self, on_bets, on_consensus, on_replicas};
+use super::{latency, speed, sweep};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
 use crate::report::document::Text;
@@ -14,7 +14,8 @@ use crate::report::wording::{caveats, site};
 
 const CAVEATS: &str = "Some results have caveats, which the evaluation states.";
 
-/// Returns the paragraphs of the abstract. It answers the title's question first, for the load of a chat.
+/// Returns the paragraphs of the abstract. Without a conclusion on the title's question, it says
+/// what was varied and measured.
 pub(super) fn paragraphs(
     context: &Context<'_>,
     summary: &Summary,
@@ -39,32 +40,50 @@ pub(super) fn paragraphs(
         "No stress run was made. Post-run audits can check only the final state."
     };
     let usual = speed::usual(context).or(latency::loads(context).first().copied());
-    let lessons = [on_sweep, on_consensus, on_replicas, on_bets].map(|it| it(context));
+    let covered = if context.is_sweep() {
+        context.all()
+    } else {
+        present([usual])
+    };
+    let lessons = [
+        on_consensus(context),
+        on_replicas(context),
+        on_bets(context),
+    ];
     let has_caveats = lessons.iter().flatten().any(|it| !it.caveats.is_empty())
-        || !caveats::sentences(context, usual.as_slice()).is_empty()
+        || !caveats::sentences(context, &covered).is_empty()
         || caveats::delayed_ack(&context.all()).is_some()
         || versions.is_some_and(|it| !it.caveats().is_empty());
-    let [sweep, .., bets] = lessons;
-    let speed = speed::rate_for_abstract(context).or_else(|| latency::sentence(context, usual?));
-    let speed = sweep
-        .map(|found| format!("{} {}", found.lesson, found.reasons.join(" ")))
-        .or(speed);
+    let [consensus, replicas, bets] = lessons;
+    let mut first = format!("This report evaluates {subject}.");
+    let mut set_up = None;
+    if consensus.is_some() || replicas.is_some() {
+        first.insert_str(0, "What does consensus cost a chat service? ");
+    } else {
+        set_up = sweep::set_up(context);
+    }
+    // No single configuration stands for a sweep.
+    let mut speed = None;
+    let mut outage = None;
+    if !context.is_sweep() {
+        speed = speed::rate_for_abstract(context).or_else(|| latency::sentence(context, usual?));
+        outage = failover::outage_for_abstract(context);
+    }
     let gaps = conclusions::on_gaps(context);
     let paragraph = |sentences: Vec<String>| Text::plain(sentences.join(" "));
-    let first =
-        format!("What does consensus cost a chat service? This report evaluates {subject}.");
     [
         paragraph(present([warnings::draft(context), Some(first), site])),
         paragraph(present([
+            set_up,
             speed,
             conclusions::below_ceiling(context),
-            conclusions::replicas_for_abstract(context).filter(|_| !context.is_sweep()),
+            conclusions::replicas_for_abstract(context),
             versions.and_then(Versions::headline),
         ])),
         paragraph(present([
             Some(format!("{method} {}", conclusions::verdict(summary))),
             gaps,
-            failover::outage_for_abstract(context),
+            outage,
             bets.map(|it| it.lesson),
         ])),
         paragraph(present([

@@ -13,13 +13,14 @@ use crate::groups::metric::Metric;
 use crate::groups::pairing::{Change, Difference, difference};
 use crate::input::run::P99;
 use crate::lists::{listed, present, text_if};
-use crate::number::{Number, percent_off, sig3, signed_percent};
+use crate::number::{percent_off, sig3, signed_percent};
+use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::speed::share_of_ceiling;
 use crate::report::sections::results::versions::Versions;
 use crate::report::sections::results::{
-    actors, consistency, failover, floor, places, replicas, sharing, stress, sweep, transports,
+    actors, consistency, failover, floor, replicas, sharing, stress, transports,
 };
-use crate::report::sections::summary::{self, Summary};
+use crate::report::sections::summary::Summary;
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
@@ -32,7 +33,7 @@ const IMMEDIATE_MS: f64 = 100.0;
 const MUCH: f64 = 1.5;
 
 /// What the cluster has, and its ceiling lacks.
-const CONSENSUS: &str = "consensus (including log writes)";
+const CONSENSUS: &str = "adding a log and consensus";
 
 /// What the results teach on a topic.
 pub(super) struct Conclusion {
@@ -66,24 +67,14 @@ pub(super) fn conclusions(
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<Conclusion> {
     present([
-        on_sweep(context),
         on_bets(context),
         on_consistency(context, summary),
         on_consensus(context),
         on_latency(context),
         on_outage(context),
-        on_replicas(context).filter(|_| !context.is_sweep()),
+        on_replicas(context),
         versions.and_then(on_versions),
     ])
-}
-
-/// Gives the peaks of a sweep, and the effect of each swept setting.
-pub(super) fn on_sweep(context: &Context<'_>) -> Option<Conclusion> {
-    let peaks = sweep::peaks(context)?;
-    let lesson = format!("The peak throughput is {}{}", peaks.text, peaks.load);
-    let effects =
-        (context.swept()).map(|varied| Some(sweep::answer(context, varied.setting)?.sentence()));
-    Conclusion::new(context, &summary::groups(context), lesson, effects)
 }
 
 fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
@@ -118,16 +109,9 @@ pub(super) fn on_gaps(context: &Context<'_>) -> Option<String> {
     (!stress::gaps(context).is_empty()).then(|| text.to_owned())
 }
 
-/// Drops the opening words of a finding if they are one of `leads`, which the paper has already said.
-fn without_lead(finding: &str, leads: &[&str]) -> String {
-    let rest = leads.iter().find_map(|lead| finding.strip_prefix(*lead));
-    rest.map_or_else(|| finding.to_owned(), phrases::capitalised)
-}
-
-/// Returns the verdict as prose. Only a failed or inconclusive one keeps its label.
+/// Quotes the verdict of the report.
 pub(super) fn verdict(summary: &Summary) -> String {
-    let labels = ["Consistent: ", "Consistent, but replicas lag: "];
-    without_lead(&summary.verdict, &labels)
+    format!("The verdict is “{}”", summary.verdict)
 }
 
 fn on_consistency(context: &Context<'_>, summary: &Summary) -> Option<Conclusion> {
@@ -201,20 +185,30 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
 
 /// Returns the usual cluster, with its share of the ceiling.
 fn beside_ceiling<'c, 'a>(context: &'c Context<'a>) -> Option<(&'c Group<'a>, Difference)> {
-    let group = usual(context)?;
+    let group = usual(context).filter(|group| Claim::ReplicationCost.is_allowed(context, group))?;
     Some((group, share_of_ceiling(group, main_op(group), context)?))
 }
 
 /// Gives the loss against the ceiling, for the abstract.
 pub(super) fn below_ceiling(context: &Context<'_>) -> Option<String> {
     let (group, found) = beside_ceiling(context)?;
-    Some(effect_for_abstract(context, group, CONSENSUS, found))
+    let loss = effect_for_abstract(context, group, CONSENSUS, found);
+    Some(present([Some(loss), other_causes(context, group, found)]).join(" "))
+}
+
+/// Names the parts of the `loss` against the ceiling that consensus does not cause.
+fn other_causes(context: &Context<'_>, group: &Group<'_>, loss: Difference) -> Option<String> {
+    let competed = group.config().replicas > 1 && sharing::competed(context, group);
+    let cpus = text_if(competed, ", and the replicas' competition for CPUs");
+    (loss.is_significant() && loss.ratio.value < 1.0).then(|| {
+        format!("Consensus is only a part of that cost, which includes storing the messages{cpus}.")
+    })
 }
 
 /// Gives the cost of the largest cluster, for the abstract.
 pub(super) fn replicas_for_abstract(context: &Context<'_>) -> Option<String> {
     let sizes = replicas::curves(context).into_iter().next()?;
-    let (change, found) = more_replicas(&sizes)?;
+    let (change, found) = more_replicas(context, &sizes)?;
     let own = effect_for_abstract(context, sizes[0], &change, found);
     let capped = caveats::waits_for_ack(sizes[0]).then(|| {
         "Delayed ACKs may limit the smallest cluster, and so hide part of that cost.".to_owned()
@@ -255,20 +249,22 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let alone = alone.filter(|it| {
         it.is_significant() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0
     });
-    let parts = alone.map(|it| {
-        let shared = " and from CPU contention with the followers";
-        let shared = text_if(sharing::competed(group), shared);
+    let single = alone.map(|share| {
         format!(
-            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %. The rest \
-             comes from replication{shared}.",
-            sig3(it.figures[0]),
-            percent_off(it.ratio.value)
+            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %.",
+            sig3(share.figures[0]),
+            percent_off(share.ratio.value)
         )
     });
     let (mut others, losses) = other_losses(context, group);
     let lesson = effect(context, group, CONSENSUS, found) + &losses;
     others.push(group);
-    Conclusion::new(context, &others, lesson, [Some(rates), parts])
+    Conclusion::new(
+        context,
+        &others,
+        lesson,
+        [Some(rates), other_causes(context, group, found), single],
+    )
 }
 
 /// Returns the other loads that have a ceiling, and a sentence with their losses, which begins with a space or is empty.
@@ -277,7 +273,7 @@ fn other_losses<'c, 'a>(
     usual: &Group<'a>,
 ) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
-    others.retain(|it| *it != usual);
+    others.retain(|group| *group != usual && Claim::ReplicationCost.is_allowed(context, group));
     let loss = |it: &&Group<'_>| {
         let found = share_of_ceiling(it, main_op(it), context)?;
         let (mix, transport) = (phrases::mix(context, it), phrases::over_transport(it));
@@ -295,8 +291,11 @@ fn other_losses<'c, 'a>(
 /// Judges the wait of the usual load, and then that with the slowest network or disk.
 fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
     let group = *loads(context).first()?;
+    if !Claim::PerceivedLatency.is_allowed(context, group) {
+        return None;
+    }
     let place = match group.runs[0] {
-        run if site::is_simulated(run) => "In the first emulated configuration",
+        run if site::is_simulated(run) => "With the emulated delays",
         run if site::is_local(run) => "Over loopback",
         _ => "In this set-up",
     };
@@ -306,36 +305,46 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
         _ => "notice the tail latency",
     };
     let mut lesson = format!("{place}, users would {notice}.");
-    let mut reasons = vec![sentence(context, group)];
-    let floors = floor::shortlist(context).into_iter();
-    let floors = floors.filter_map(|(group, floor)| Some([floor, floor::p50_ms(group)?]));
-    let floors = floors.chain(places::floors(context));
-    if let Some(slowest) = floors.max_by(|one, other| one[0].total_cmp(&other[0])) {
-        let [floor, p50] = slowest.map(Number::sig3);
-        lesson += if p50.value < floor.value * MUCH {
-            " A slow network or disk matters more than the software."
-        } else {
-            " Network and disk alone do not explain the latency."
-        };
-        reasons.push(Some(format!(
-            "With the slowest network or disk, RTT and fsync set a lower bound of {floor} ms, and the measured median is {p50} ms."
-        )));
-    } else {
-        reasons.push(floor::answer(context));
+    let evidence = dominant_delay(context);
+    if evidence.is_some() {
+        lesson += " A slow network or disk matters more than the software.";
     }
+    let reasons = [
+        sentence(context, group),
+        evidence.or_else(|| floor::answer(context)),
+    ];
     Conclusion::new(context, &[group], lesson, reasons)
+}
+
+/// Gives the highest lower bound and its median, if the bound explains most of that median.
+fn dominant_delay(context: &Context<'_>) -> Option<String> {
+    let mut bounds = floor::measured(context);
+    bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));
+    let (group, bound_ms) = bounds.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
+    let p50_ms = floor::p50_ms(group)?;
+    (bound_ms..bound_ms * MUCH).contains(&p50_ms).then(|| {
+        format!(
+            "With {}, network and disk set a lower bound of {} ms, and the median send takes {} ms.",
+            listed(phrases::load(context, group, &[]), "and"),
+            sig3(bound_ms),
+            sig3(p50_ms)
+        )
+    })
 }
 
 /// Compares the outage after the measured fault with the election timeout. The faults of a stress run may cost more.
 fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
+    if !Claim::FailoverTime.is_allowed(context, group) {
+        return None;
+    }
     let ms = failover::outage_ms(group)?.value;
     let is_long = failover::election_ms(group.config()).map(|[_, most]| ms > most.value * MUCH);
     let effect = match is_long {
-        _ if failover::unended(group) > 0 => "did not always resume before the trial ended",
+        _ if failover::unended(group) > 0 => "did not always resume within the trial",
         _ if !failover::is_outage(group) => "continue without an outage",
         _ if failover::early_leader_ms(group).is_some() => {
-            "resume well after a new leader is elected"
+            "stop for much longer than the election takes"
         }
         None => "resume automatically",
         Some(true) => "stop for much longer than an election timeout",
@@ -344,15 +353,20 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let stressed = stress::longest_outage(&context.data.stress).map(|longest| {
         format!("Under the faults of the stress test, which may include a loss of quorum, writes were unavailable for up to {longest}.")
     });
-    let lead = format!("After {}, ", failover::scenario(context, group));
-    let lesson = format!("{lead}writes {effect}.");
-    let outage = failover::answer(context).map(|text| without_lead(&text, &[lead.as_str()]));
+    let lesson = format!(
+        "Writes {effect} after {}.",
+        failover::scenario(context, group)
+    );
+    let outage = failover::answer(context);
     Conclusion::new(context, &[group], lesson, [outage, stressed])
 }
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
-fn more_replicas(sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
+fn more_replicas(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
     let (small, large) = (sizes.first()?, sizes.last()?);
+    if !Claim::ReplicationCost.is_allowed(context, large) {
+        return None;
+    }
     let found = difference(large, small, main_op(large), Metric::OkPerS)?;
     let [from, to] = [small, large].map(|it| it.config().replicas);
     Some((format!("going from {from} to {to} replicas"), found))
@@ -363,11 +377,11 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
     let [small, .., large] = replicas::curves(context).first()?[..] else {
         return None;
     };
-    let (change, found) = more_replicas(&[small, large])?;
+    let (change, found) = more_replicas(context, &[small, large])?;
     let more = large.config().replicas;
-    // With a slow network, the loss is mostly the round trip.
-    let is_work =
-        found.is_significant() && found.ratio.value < 1.0 && !site::is_simulated(large.runs[0]);
+    let is_work = found.is_significant()
+        && found.ratio.value < 1.0
+        && Claim::CpuCost.is_allowed(context, large);
     let why = match [small, large].map(sharing::leader_us) {
         _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {

@@ -43,7 +43,8 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
     of_load(context, group, &label.join(", "))
 }
 
-/// Has a row for each operation of each load. The delayed runs of a user's program follow, because no table of floors has them.
+/// Has a row for each operation of each load. A user's program has no table of lower bounds, so
+/// its runs with an added RTT follow here.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
     groups.retain(|group| !delayed.contains(group));

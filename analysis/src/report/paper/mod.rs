@@ -7,6 +7,7 @@ mod microbench;
 mod questions;
 mod replicas;
 mod speed;
+mod sweep;
 mod workloads;
 
 use std::fs::{self, File};
@@ -17,7 +18,7 @@ use telegraft_formats::results::Percentile;
 
 use crate::input::data::{Data, Source};
 use crate::input::system::Subject;
-use crate::lists::{distinct, listed, present};
+use crate::lists::{distinct, listed, present, text_if};
 use crate::report::document::{Block, Document, Figure, Table, TableId, Text};
 use crate::report::output::table::latex::escape;
 use crate::report::output::{own_files, values};
@@ -266,7 +267,8 @@ fn credit(context: &Context<'_>) -> String {
         Subject::Peer(_) => "IsOtherSystem",
     };
     let name = define("SubjectName", context.data.subject.name());
-    define("TelegraftVersion", &version) + &name + &define(switch, "")
+    let sweep = text_if(context.is_sweep(), define("IsSweep", ""));
+    define("TelegraftVersion", &version) + &name + &define(switch, "") + &sweep
 }
 
 fn define(name: &str, text: &str) -> String {

@@ -1,6 +1,6 @@
 //! Chooses the answer, the figures and the tables of each question of the paper.
 
-use super::{conclusions, latency, replicas, speed};
+use super::{conclusions, latency, replicas, speed, sweep};
 use crate::groups::group::Group;
 use crate::input::data::Data;
 use crate::input::system::Subject;
@@ -73,6 +73,9 @@ pub(super) fn parts(
         on_versions(all, versions),
         on_systems(all, versions),
     ];
+    if context.is_sweep() {
+        sweep::show_only_results(context, document, &mut parts);
+    }
     for part in &mut parts {
         let is_answered = !part.answer.is_empty();
         part.figures.retain(|_| is_answered);
@@ -105,22 +108,16 @@ fn table(document: &Document, id: TableId) -> Option<Table> {
 }
 
 fn on_actors(context: &Context<'_>, document: &Document) -> PaperSection {
-    let (mut answer, details) = match actors::evidence(context) {
-        none if none.is_empty() => (
-            paragraph(actors::answer(context)),
-            actors::findings(context),
-        ),
-        evidence => (evidence, Vec::new()),
-    };
-    if !answer.is_empty() || !details.is_empty() {
+    let table = actors::paper_table(context);
+    let mut answer = actors::evidence(context);
+    if !table.is_empty() {
         answer.extend(overload(context));
     }
     PaperSection {
         name: "actors",
-        tables: present([answer.first().map(|_| actors::paper_table(context))]),
-        figures: present([figure(document, "actors")]),
         answer,
-        details,
+        figures: present([figure(document, "actors")]),
+        tables: vec![table],
         ..PaperSection::default()
     }
 }
@@ -185,9 +182,7 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     for question in [Question::Workload, Question::Disk, Question::Limit] {
         further.extend(summary.answers_to(question).map(str::to_owned));
     }
-    let sweep = conclusions::on_sweep(context);
-    let (peaks, effects) = sweep.map(|found| (found.lesson, found.reasons)).unzip();
-    let rates = present([peaks, speed::answer(context), speed::peak(context)]);
+    let rates = present([speed::answer(context), speed::peak(context)]);
     let swept = context
         .swept()
         .find(|varied| varied.is_further() && context.is_sweep());
@@ -195,7 +190,6 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
     let by_clients = present([speed::by_clients(context)]);
     PaperSection {
         name: "speed",
-        details: effects.into_iter().flatten().map(Text::plain).collect(),
         answer: [rates, by_clients, further].map(paragraph).concat(),
         figures: present([
             workload_figure::figure(context),
@@ -357,7 +351,7 @@ fn overload(context: &Context<'_>) -> Option<Text> {
     let rest = format!(", {}.", phrases::over_transport(group));
     let name = Text::code(&group.config().workload);
     Some(
-        Text::plain("All these runs use the workload ")
+        Text::plain("The overload comes from the workload ")
             .then(name)
             .then(Text::plain(rest)),
     )

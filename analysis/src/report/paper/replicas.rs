@@ -10,18 +10,21 @@ use crate::groups::pairing::{Change, difference};
 use crate::input::run::{P50, P99};
 use crate::lists::{grouped_by, join_filled, listed, text_if};
 use crate::number::{Number, signed_percent};
-use crate::report::document::{Cell, Column, Table, TableId};
+use crate::report::document::{Cell, Column, Table, TableId, are_unknown};
+use crate::report::sections::results::replica_costs::change;
 use crate::report::sections::results::replicas::{curves, further_evidence, sizes_of};
 use crate::report::sections::results::sharing::leader_us;
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op, share_of_sends};
 
-const CAPTION: &str = "*Ratio*: throughput relative to the row above, over paired trials.";
+const CAPTION: &str = "*Ratio*: throughput relative to the row above. *Change*: throughput compared \
+    with the smallest cluster. Both come from paired trials. *Messages*: Raft messages of all replicas \
+    per operation; a dash means that they were not counted.";
 
 const LEADER: &str = " *Leader*: the leader's CPU time per operation.";
 
-const COLUMNS: [Column; 11] = [
+const COLUMNS: [Column; 13] = [
     Column::text("workload", "workload"),
     Column::text("settings", "settings"),
     Column::text("cpus", "CPU limit"),
@@ -30,9 +33,11 @@ const COLUMNS: [Column; 11] = [
     Column::number("ops_per_s", "throughput", "ops/s"),
     Column::number("ops_per_s_ratio", "ratio", ""),
     Column::interval("ops_per_s_ratio_95", "95 % CI", ""),
+    Column::text("change", "change (95 % CI)"),
     Column::number("p50_ms", "p50", "ms"),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("leader_cpu_us", "leader", "µs"),
+    Column::number("messages_per_op", "messages", ""),
 ];
 
 /// Names the steps between neighbouring sizes whose intervals include no change. The main answer compares at most three sizes.
@@ -109,6 +114,11 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             .last()
             .filter(|smaller| same_but_replicas(group, smaller))
             .and_then(|smaller| difference(group, smaller, op, Metric::OkPerS));
+        let smallest = sizes[..nth]
+            .iter()
+            .find(|other| same_but_replicas(group, other));
+        let total = smallest.and_then(|smallest| difference(group, smallest, op, Metric::OkPerS));
+        let [messages, _] = cells::measurement(&group.measure(op, Metric::MessagesPerOp));
         let [rate, _] = cells::estimate(group.throughput(op));
         let [ratio, interval] = cells::ratio(step, Number::sig3);
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Cpus]);
@@ -121,10 +131,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             rate,
             ratio,
             interval,
+            total.map_or(Cell::Unknown, |found| Cell::Text(change(found))),
             cells::latency(cells::response(group, op, P50)),
             cells::percentile(group, op, P99),
             Cell::number(leader_us(group)),
+            messages,
         ]);
     }
-    table.without_empty_columns()
+    table.without_columns(|column, cells| column.key != "messages_per_op" && are_unknown(cells))
 }

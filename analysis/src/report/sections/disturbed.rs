@@ -2,8 +2,10 @@
 //!
 //! All of these stay in the figures. They get a warning if they may have made a figure wrong, and a note otherwise.
 
+use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
 
+use super::warnings::advice;
 use crate::groups::causes::{Occurrence, summarise};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -34,7 +36,7 @@ struct Disturbance<'c, 'a> {
 
 /// A kind of disturbance, with its worst case.
 enum Kind<'a> {
-    Cause { worst: Cause, advice: &'static str },
+    Cause { worst: Cause, arrival: ArrivalModel },
     Stall { worst: &'a Run, wait_ms: f64 },
     Unsteady { first: &'a Run },
 }
@@ -71,11 +73,11 @@ pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
     let runs = || context.groups.iter().flat_map(|it| it.runs.iter().copied());
     let mut found: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
-    for Occurrence { worst, advice, .. } in summarise(runs()) {
+    for Occurrence { worst, arrival, .. } in summarise(runs()) {
         // An overload has its own warning, above the table.
         if !matches!(worst, Cause::Overload(_)) {
             let hit = runs().filter(|run| run.causes().iter().any(|it| it.is_like(worst)));
-            found.push((Kind::Cause { worst, advice }, hit.collect()));
+            found.push((Kind::Cause { worst, arrival }, hit.collect()));
         }
     }
     let stalls = Vec::from_iter(context.groups.iter().flat_map(|it| stalls(context, it)));
@@ -131,8 +133,9 @@ impl Disturbance<'_, '_> {
         let distorts = self.distorted_rows(context);
         let distorts = distorts.map_or(String::new(), |it| format!(" This may distort {it}."));
         match &self.kind {
-            Kind::Cause { worst, advice } => {
-                format!("In {runs}, {worst:#}.{distorts}{}", audience.advice(advice))
+            Kind::Cause { worst, arrival } => {
+                let advice = advice(context, *worst, *arrival, audience);
+                format!("In {runs}, {worst:#}.{distorts}{advice}")
             }
             Kind::Stall { worst, wait_ms } => format!(
                 "{} stalled, for up to {} ms{}.{distorts}",

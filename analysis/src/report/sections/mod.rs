@@ -11,6 +11,7 @@
 //! | `warnings.rs`, `disturbed.rs` | why a figure may be wrong, and which disturbances need only a note |
 //! | `own_program.rs` | the warnings and hints on a user's program |
 //! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
+//! | `preconditions.rs` | which runs may be interpreted |
 
 pub(crate) mod answers;
 pub(crate) mod compose;
@@ -25,6 +26,7 @@ mod original;
 mod over_time;
 pub(crate) mod own_program;
 pub(crate) mod precision;
+pub(crate) mod preconditions;
 mod reproduce;
 pub(crate) mod results;
 mod runs;

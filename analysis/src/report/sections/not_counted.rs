@@ -3,10 +3,12 @@
 use telegraft_formats::results::RunVerdict;
 use telegraft_formats::results::cause::{verdict_advice, why_invalid};
 
+use super::warnings;
 use crate::groups::settings::CLOSED;
 use crate::input::op::ALL;
 use crate::input::run::{P50, P99, Run, missed, recorded};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{latency, why_not};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalised;
@@ -43,14 +45,14 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             Cell::number(Some(run.ok_per_s())),
             at(P50),
             at(P99),
-            Cell::text(advice(run)),
+            Cell::text(advice(context, run)),
         ]);
     }
     table
 }
 
 /// Returns advice on what to change so that the next run is valid.
-fn advice(run: &Run) -> String {
+fn advice(context: &Context<'_>, run: &Run) -> String {
     let line = run.line();
     let arrival = line.arrival.known().unwrap_or(CLOSED);
     let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
@@ -59,10 +61,20 @@ fn advice(run: &Run) -> String {
             "Repeat the run. For a suite: bench --resume DIR --repeat-unaudited.".to_owned()
         }
         _ if !run.audit_fine() => verdict_advice(RunVerdict::AuditFailed, arrival).to_owned(),
-        Some(cause) => capitalised(&format!("{cause}. {}", cause.advice(arrival))),
+        Some(cause) => {
+            let advice = warnings::advice(context, cause, arrival, Audience::User);
+            capitalised(&format!("{cause}.{advice}"))
+        }
         None if line.counts() && !run.whole() => {
             "Add the missing rows or shards, or measure again.".to_owned()
         }
-        None => verdict_advice(verdict, arrival).to_owned(),
+        None => match verdict {
+            RunVerdict::Errors | RunVerdict::ScheduleMissed | RunVerdict::GeneratorSaturated
+                if warnings::sweeps_rate(context) =>
+            {
+                "Nothing, if this rate is past saturation.".to_owned()
+            }
+            _ => verdict_advice(verdict, arrival).to_owned(),
+        },
     }
 }

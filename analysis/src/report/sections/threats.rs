@@ -28,6 +28,9 @@ const SHARES: &str = "\
 A replica with a CPU limit is throttled whenever it exhausts its quota, and all its measured times include the throttling. \
 Ratios measured under CPU limits have not been validated on separate machines.";
 
+const SHARED_DISK: &str =
+    "The replicas also shared one disk, so their log writes and fsyncs were not independent.";
+
 const CLOCKS: &str =
     "Lease reads are safe only if clock drift is small, and no clock fault was injected.";
 
@@ -56,6 +59,9 @@ fn machines(context: &Context<'_>) -> Threat {
     let (data, runs) = (context.data, &context.data.runs);
     let mut found = distinct(runs.iter().map(|run| site::sentence(data, run)));
     let has_local = runs.iter().any(is_local);
+    if runs.iter().any(shares_disk) {
+        found.push(SHARED_DISK.to_owned());
+    }
     if has_local {
         found.push(
             "The results therefore do not predict the performance of a multi-machine cluster."
@@ -75,6 +81,10 @@ fn machines(context: &Context<'_>) -> Threat {
         "The machines"
     };
     (title, found)
+}
+
+fn shares_disk(run: &Run) -> bool {
+    is_local(run) && run.config().replicas > 1 && run.config().durability != LogStorage::Tmpfs
 }
 
 /// Reports the largest share of processor time that the generator used.

@@ -1,12 +1,13 @@
 //! Warnings, which say that a figure may be wrong or that a goal was missed.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{EventKind, LogStorage, RunVerdict};
-use telegraft_formats::workload::FaultTarget;
+use telegraft_formats::results::{ArrivalModel, LogStorage, RunVerdict};
+use telegraft_formats::settings::Setting;
 
 use super::results::{delivery, slos};
 use super::{disturbed, own_program, precision};
 use crate::groups::causes::{mixed_rates, summarise};
+use crate::groups::faults;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
@@ -48,16 +49,8 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
             .map(|it| it + " Measure without --quick before you quote them."),
     );
     // An overload explains most other warnings.
-    let mut overloads = summarise(runs.iter());
-    overloads.retain(|it| matches!(it.worst, Cause::Overload(_)));
-    found.extend(overloads.iter().map(|it| {
-        let advice = audience.advice(it.advice);
-        format!(
-            "In {}, {:#}.{advice}",
-            some_of(it.runs, total, "run"),
-            it.worst
-        )
-    }));
+    found.extend(overloads(context, audience));
+    found.extend(lost_quorum(runs));
     found.extend(elections(runs, audience));
     found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalised(&text) + "."));
     found.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
@@ -102,6 +95,57 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     found
 }
 
+fn overloads(context: &Context<'_>, audience: Audience) -> Vec<String> {
+    let total = context.data.runs.len();
+    let mut sentences = Vec::new();
+    for found in summarise(context.data.runs.iter()) {
+        let cause = match found.worst {
+            Cause::Overload(overload) if found.runs == 1 => format!("{overload}"),
+            Cause::Overload(overload) => format!("{overload:#}"),
+            _ => continue,
+        };
+        let runs = some_of(found.runs, total, "run");
+        let advice = advice(context, found.worst, found.arrival, audience);
+        sentences.push(format!("In {runs}, {cause}.{advice}"));
+    }
+    sentences
+}
+
+/// Whether the rate is swept. Too high a rate is then a result, and no mistake.
+pub(super) fn sweeps_rate(context: &Context<'_>) -> bool {
+    context
+        .swept()
+        .any(|varied| varied.setting == Setting::Rate)
+}
+
+/// Returns what to change, as a sentence that follows another one. It may be empty.
+pub(super) fn advice(
+    context: &Context<'_>,
+    cause: Cause,
+    arrival: ArrivalModel,
+    audience: Audience,
+) -> String {
+    match cause {
+        Cause::Overload(_) | Cause::Backlog(..) | Cause::Generator(_) | Cause::FullMachine(_)
+            if sweeps_rate(context) =>
+        {
+            String::new()
+        }
+        _ => audience.advice(cause.advice(arrival)),
+    }
+}
+
+fn lost_quorum(runs: &[Run]) -> Option<String> {
+    let benchmarks = runs.iter().filter(|run| !run.is_stress());
+    let count = benchmarks.filter(|run| faults::lost_quorum(run)).count();
+    (count > 0).then(|| {
+        format!(
+            "In {}, the faults left no quorum. Such an outage lasts until a majority is back, so it is no failover time.",
+            some_of(count, runs.len(), "run")
+        )
+    })
+}
+
 /// Says that the results are from `bench --quick`, if any are.
 pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
     let mut sources = context.data.sources.iter();
@@ -126,11 +170,11 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
 
 /// Whether the leader changed more often than a planned fault hit it.
 fn has_unplanned_election(run: &Run) -> bool {
-    let faults = run
-        .events
-        .iter()
-        .filter(|it| it.event.is_fault() && it.event != EventKind::Died);
-    let planned = faults.filter(|it| it.detail.parse() == Ok(FaultTarget::Leader));
+    // A leader without a quorum steps down.
+    if faults::lost_quorum(run) {
+        return false;
+    }
+    let planned = faults::injected(run).filter(|fault| faults::hits_leader(fault));
     // Without events.csv, the number of faults is unknown.
     let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
     // A lost host interrupts its run, and its replicas explain an election.
@@ -186,7 +230,10 @@ pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
 /// Warns of runs in which writes never succeeded again after a fault.
 fn no_fail_over(runs: &[Run]) -> Option<String> {
     let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
-    let down = runs.iter().filter(stayed_down);
+    let down = runs
+        .iter()
+        .filter(stayed_down)
+        .filter(|run| !faults::lost_quorum(run));
     let systems = distinct(down.map(|run| run.config().system.to_string()));
     (!systems.is_empty()).then(|| {
         format!(

@@ -305,6 +305,13 @@ impl fmt::Display for Overload {
             }
             Bottleneck::Generator => "the load generator was overloaded",
         };
+        if f.alternate() {
+            let percent = self.shortfall * 100.0;
+            return write!(
+                f,
+                "{who}: throughput was up to {percent:.0} % below the offered rate"
+            );
+        }
         let rate = |per_s: f64| with_commas(&format!("{per_s:.*}", usize::from(per_s < 99.95)));
         let [completed, offered] =
             [1.0 - self.shortfall, 1.0].map(|share| rate(share * self.offered_per_s));
@@ -322,7 +329,7 @@ impl fmt::Display for Cause {
         let percent = |share: f64| format!("{most}{:.0} %", share * 100.0);
         let wait = |us: u64| format!("operations waited {most}{:.0} ms (p99)", us as f64 / 1e3);
         f.write_str(&match *self {
-            Cause::Overload(overload) => overload.to_string(),
+            Cause::Overload(overload) => return overload.fmt(f),
             Cause::Pause(seconds) => format!("this command was suspended for {most}{seconds:.1} s, which the measured times may include"),
             Cause::Connections(us, count) => format!("{} for the load generator's connections ({count}), which counts as latency", wait(us)),
             Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),

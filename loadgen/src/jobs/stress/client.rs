@@ -309,7 +309,14 @@ impl StressClient {
         }
         let (replica, trouble) = (place as u64 + 1, failed.map(|it| it.trouble));
         journal.complete_send(self.process, &send.op, &completion, replica, trouble);
-        self.count(Kind::Send, &completion, began, &tries);
+        // The cluster must reject this write, so the rejection is no failed operation.
+        let is_rightly_rejected = matches!(
+            (how, trouble),
+            (SendMode::Below(_), Some(Trouble::Status(409)))
+        );
+        if !(is_rightly_rejected && matches!(completion, Completion::Fail)) {
+            self.count(Kind::Send, &completion, began, &tries);
+        }
         let (Completion::Sent { seq, log_index, .. }, Op::Send { id, .. }) = (completion, &send.op)
         else {
             return false;

@@ -95,7 +95,8 @@ listed(distinct(shares), "or")
 }
 
 const CAPTION: &str = "\
-Replication lag, sampled once a second. *Lag*: entries that are missing in the follower's log. *Stale*: \
+Replication lag, sampled once a second. The samples miss shorter peaks, such as the backlog of a restarted replica. \
+*Lag*: entries that are missing in the follower's log. *Stale*: \
 committed entries that the follower has not applied, which its `local` reads do not see. Each value is that \
 of the worst follower in any trial: *p50* is its median sample, *max* its highest. Milliseconds are computed \
 from the send rate. *Leader changes* are summed over the trials.";

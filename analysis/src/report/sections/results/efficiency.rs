@@ -1,9 +1,9 @@
-//! The cost of operations in processor time, log size and disk syncs.
+//! The cost of operations in CPU time, memory, log size and fsyncs.
 
 use super::sharing::leader_us;
-use crate::groups::metric::replica_rate;
+use crate::groups::metric::{Metric, Replicas, replica_rate};
 use crate::input::cluster::{Rate, ReplicaTotals};
-use crate::input::op::SEND;
+use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::number::mean;
 use crate::report::document::{Cell, Column, Table, TableId};
@@ -13,9 +13,10 @@ use crate::stats;
 
 const CAPTION: &str = "\
 *Per CPU-second*: successful operations divided by the total CPU time of all replicas. *Leader CPU*: the leader's CPU time per \
-operation. *Log per message*: growth of one replica's log. Cores, log growth and messages per fdatasync are means over trials.";
+operation. *Log per message*: growth of one replica's log. *Memory*: the sum of the replicas' peaks. \
+Cores, memory, log growth and messages per fdatasync are means over trials.";
 
-const COLUMNS: [Column; 9] = [
+const COLUMNS: [Column; 10] = [
     Column::text("workload", "workload"),
     Column::text("system", "system"),
     Column::number("ops_per_cpu_s", "per CPU-second", "ops"),
@@ -25,6 +26,7 @@ const COLUMNS: [Column; 9] = [
     Column::number("log_bytes_per_message", "log per message", "B"),
     Column::number("messages_per_fdatasync", "messages per fdatasync", ""),
     Column::number("leader_cpu_us", "leader CPU", "µs"),
+    Column::number("memory_mb", "memory", "MB"),
 ];
 
 /// The costs by workload and system.
@@ -36,6 +38,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
         });
         let [per_cpu_s, interval] = estimate(stats::rate(&trials));
+        let [memory, _] = cells::measurement(&group.measure(ALL, Metric::Memory(Replicas::All)));
         let mean = |values: Vec<f64>| Cell::number(mean(&values));
         table.row(vec![
             Cell::text(&group.config().workload),
@@ -50,6 +53,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 (syncs > 0.0).then_some(1.0 / syncs)
             })),
             Cell::number(leader_us(group)),
+            memory,
         ]);
     }
     table.without_empty_columns()

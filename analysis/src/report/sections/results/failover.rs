@@ -1,9 +1,10 @@
 //! The time without successful writes after a fault.
 
-use telegraft_formats::results::{EventKind, Measurement, RunRow};
+use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
+use crate::groups::faults::{injected, lost_quorum};
 use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
@@ -30,8 +31,9 @@ const OUTAGES: &str = " *Outages*: the trials that lost their leader, or in whic
 const NEW_LEADER: &str = " *New leader*: mean time from the fault until a status poll detects a new leader, which may be after \
     writes have resumed.";
 
-/// A sentence lists the outages of at most this many configurations. For more, it gives the shortest and the longest.
-const MAX_LISTED: usize = 8;
+/// A sentence lists the outages of at most this many configurations. For more, it gives the
+/// shortest and the longest.
+const MAX_LISTED: usize = 4;
 
 /// A sentence mentions the new leader if the outage lasted this many times as long as the election.
 const LONGER_THAN_ELECTION: f64 = 1.5;
@@ -129,26 +131,28 @@ fn with_faults<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     side_by_side(context, &groups)
 }
 
-/// Describes the faults as far as the files name them, for example `a leader crash`.
+/// Describes the faults as far as the files name them: `a leader crash`, or `2 follower crashes
+/// with a loss of quorum`.
 pub(crate) fn faults(group: &Group<'_>) -> String {
-    let each = fault_names(group).into_iter().map(|it| format!("a {it}"));
-    listed(each, "or")
+    // An interrupted trial may lack the later faults.
+    let run = group.valid_runs.first().unwrap_or(&group.runs[0]);
+    let kinds = grouped_by(injected(run), |&row| (row.event.as_str(), &row.detail));
+    if kinds.is_empty() {
+        return "a fault".to_owned();
+    }
+    let names = kinds.iter().map(|same| fault_name(same[0], same.len()));
+    listed(names, "and") + &text_if(lost_quorum(run), " with a loss of quorum")
 }
 
-/// Returns the kinds of faults without articles, for example `leader crash`.
-fn fault_names(group: &Group<'_>) -> Vec<String> {
-    let events = group.valid_runs.iter().flat_map(|run| &run.events);
-    // Events that end a fault have no detail.
-    let faults = events.filter(|it| it.event.is_fault() && !it.detail.is_empty());
-    let known = distinct(faults.map(|it| match it.event.known() {
-        Some(EventKind::Kill) => format!("{} crash", it.detail),
-        Some(EventKind::Replace) => format!("{} replacement", it.detail),
-        _ => format!("{} of the {}", it.event, it.detail),
-    }));
-    if known.is_empty() {
-        vec!["fault".to_owned()]
-    } else {
-        known
+fn fault_name(fault: &EventRow, count: usize) -> String {
+    let role = &fault.detail;
+    match (fault.event.known(), count) {
+        (Some(EventKind::Kill), 1) => format!("a {role} crash"),
+        (Some(EventKind::Kill), _) => format!("{count} {role} crashes"),
+        (Some(EventKind::Replace), 1) => format!("a {role} replacement"),
+        (Some(EventKind::Replace), _) => format!("{count} {role} replacements"),
+        (_, 1) => format!("a {role} {}", fault.event),
+        (_, _) => format!("{count} {role} {}s", fault.event),
     }
 }
 
@@ -204,39 +208,17 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// Returns a sentence for each configuration with faults.
+/// Names the faults of each workload. The table has their outages.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let finding = |group: &Group<'_>| {
-        let by_trial = by_trial(group);
-        let longest = by_trial.iter().copied().reduce(f64::max)?;
-        if !is_outage(group) {
-            return sentence(context, group).map(Text::plain);
-        }
-        let trials = match (by_trial.len(), unended(group)) {
-            (1, _) => "in 1 trial".to_owned(),
-            (n, 0) => format!(
-                "on average, and {} ms in the worst of {n} trials",
-                sig3(longest)
-            ),
-            (n, unended) => {
-                format!("on average. In {unended} of {n} trials, writes never resumed")
-            }
-        };
-        let load = [Setting::Rate, Setting::Clients, Setting::MessageBytes];
-        let said = context.constant(group, &load);
-        Some(Text::plain(format!(
-            "After {} ({}), the write outage on {}{} was {}{} ms {trials}.{}",
-            faults(group),
-            group.config().workload,
-            replicas(context, group),
-            phrases::with_clause(&phrases::settings(context, group, &said)),
-            bound(group),
-            rounded(outage_ms(group)?),
-            explanation(group)
-        )))
-    };
-    let groups = with_faults(context).into_iter().flatten();
-    groups.filter_map(finding).collect()
+    let sentences = with_faults(context).into_iter().flatten().map(|group| {
+        let cluster = phrases::size(group.config().replicas);
+        let workload = &group.config().workload;
+        format!(
+            "On {cluster}, the workload {workload} injects {}.",
+            faults(group)
+        )
+    });
+    distinct(sentences).into_iter().map(Text::plain).collect()
 }
 
 /// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage is unknown.
@@ -484,7 +466,7 @@ fn by_system(context: &Context<'_>) -> Option<Figure> {
         })
     };
     let panel = |set: &Vec<&Group<'_>>| {
-        let fault = listed(fault_names(set[0]), "or");
+        let fault = faults(set[0]);
         Quantity {
             title: facets.title(set[0], fault),
             axis: PLOT_AXIS.to_owned(),

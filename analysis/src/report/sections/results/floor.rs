@@ -11,7 +11,7 @@ use crate::input::op::SEND;
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
 use crate::lists::{evenly, span};
-use crate::number::{sig3, spread};
+use crate::number::sig3;
 use crate::plots::{self, Colour, MOST_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId};
 use crate::report::sections::sweep_figures;
@@ -26,6 +26,9 @@ the first run, with the log's write pattern (overwrite, then fdatasync). With se
 
 const ON_HOSTS: &str =
     " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";
+
+const UNRELIABLE: &str = "The lower bound is unreliable: a measured median is below it, so the \
+    disk or network was slower when it was timed than during the runs.";
 
 /// The conditions that a series of the plot may differ in, with its name.
 const VARIED: [(&str, &[Setting]); 2] = [
@@ -89,13 +92,21 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
     }
 }
 
+/// Returns the directories in which a median is below its bound. All bounds of a directory rest on
+/// one timing of its disk.
+fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
+    let mut rows = measured(context);
+    rows.retain(|(group, floor_ms)| p50_ms(group) < Some(*floor_ms));
+    rows.iter().map(|(group, _)| group.directory()).collect()
+}
+
 /// Compares each configuration with its floor.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     table_of(context, measured(context), cells::system)
 }
 
 /// Like [`measured`], but only with single clients if there are several such configurations.
-pub(crate) fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
+fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let mut alone = measured(context);
     alone.retain(|(group, _)| group.config().clients == 1);
     if alone.len() < 2 {
@@ -135,11 +146,20 @@ fn table_of(
         caption += ON_HOSTS;
     }
     let mut table = context.table(TableId::Floor, &caption, &groups, &columns);
+    let unreliable = unreliable_directories(context);
+    if groups
+        .iter()
+        .any(|group| unreliable.contains(&group.directory()))
+    {
+        table.notes.push(cells::warning(UNRELIABLE));
+    }
     for (group, floor_ms) in measured {
+        let name = system(group);
+        let needs_mark = unreliable.contains(&group.directory()) && !name.is_marked();
         let (clients, p50_ms) = (group.config().clients, p50_ms(group));
         table.row(vec![
             Cell::text(&group.config().workload),
-            system(group),
+            name.marked_if(needs_mark),
             Cell::text(clients.to_string()).only_if(clients != AS_NEEDED),
             Cell::number(Some(floor_ms)),
             Cell::number(p50_ms),
@@ -188,14 +208,14 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         let row = group.config();
         row.clients == 1 && row.replicas > 1
     });
-    let alone = of_first_directory(alone.collect(), |(group, _)| group.directory()).into_iter();
-    let above = alone.filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
-    let above = spread(above).filter(|above| above.max > 0.0)?;
-    // The disk was timed before the runs, and may have been slower then.
-    let more = match above.min {
-        ..0.0 => format!("at most {}", sig3(above.max)),
-        least => span([least, above.max], sig3)?,
-    };
+    let alone = of_first_directory(alone.collect(), |(group, _)| group.directory());
+    if unreliable_directories(context).contains(&alone.first()?.0.directory()) {
+        return Some(UNRELIABLE.to_owned());
+    }
+    let above = alone
+        .iter()
+        .filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
+    let more = span(above, sig3)?;
     Some(format!(
         "With 1 client, median send latency is {more} ms above the lower bound (RTT plus fsync)."
     ))
@@ -231,14 +251,18 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         points,
     });
     let series: Vec<_> = series.collect();
-    let what = "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).";
+    let mut what =
+        "Pooled over trials. The dashed line is the lower bound (RTT plus fsync).".to_owned();
+    if !unreliable_directories(context).is_empty() {
+        what = format!("{what} {UNRELIABLE}");
+    }
     let figure = |(nth, series): (usize, &[plots::floor::Series])| {
         let heading = heading(
             numbered("floor", nth),
             "Sends with added network and disk latency",
         );
         let plot = plots::floor::draw(&heading, series);
-        Figure::from_plot(plot, what).noting(trials::in_caption(&bases))
+        Figure::from_plot(plot, &what).noting(trials::in_caption(&bases))
     };
     evenly(&series, MOST_LINES)
         .enumerate()

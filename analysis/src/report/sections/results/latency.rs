@@ -1,18 +1,17 @@
 //! Response and service times.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{LatencyUs, SERVICE_SUFFIX};
+use telegraft_formats::results::{LatencyUs, RunRow, SERVICE_SUFFIX};
 use telegraft_formats::settings::Setting;
 
 use super::delivery;
-use crate::groups::findings::peaks;
-use crate::groups::group::{Group, baseline_of};
+use crate::groups::group::Group;
 use crate::groups::metric::{Figure, Metric};
 use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::listed;
 use crate::number::{Number, sig3};
-use crate::report::document::{Cell, Column, MARK, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
@@ -56,8 +55,14 @@ pub(crate) fn response(context: &Context<'_>) -> Table {
 /// Pooled percentiles of service time for open loops. In closed loops, service time equals response
 /// time.
 pub(crate) fn service(context: &Context<'_>) -> Table {
-    let (id, open) = (TableId::ServiceTime, context.select(Group::is_open));
-    pooled(context, id, SERVICE_CAPTION, &open, SERVICE_SUFFIX)
+    let open = context.select(Group::is_open);
+    pooled(
+        context,
+        TableId::ServiceTime,
+        SERVICE_CAPTION,
+        &open,
+        SERVICE_SUFFIX,
+    )
 }
 
 fn pooled(
@@ -180,7 +185,7 @@ pub(crate) fn with_late_generator(groups: &[&Group<'_>]) -> usize {
     groups.iter().filter(is_late).count()
 }
 
-/// Says the same in a sentence, if there are such groups.
+/// Returns a note if the load generator was late in any of the groups.
 pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
     let rows = match (with_late_generator(groups), groups.len()) {
         (0, _) => return None,
@@ -199,16 +204,9 @@ pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     open.or(usual.first()).copied()
 }
 
-/// Says how long the usual cluster takes. Where deliveries are measured, they are the latency that users feel.
+/// Gives the latency of the main configuration, or the delivery latency if that was measured.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let usual = usual(context)?;
-    // In a sweep of closed loops, the latency belongs to the peak that the summary names.
-    let peaks = (context.is_sweep() && !usual.is_open()).then(|| peaks(&context.groups));
-    let peak = peaks
-        .iter()
-        .flatten()
-        .find(|peak| peak.among.contains(&usual));
-    let group = peak.map_or(usual, |peak| peak.group);
+    let group = usual(context)?;
     deliveries(context).or_else(|| {
         let times = percentiles(context, group, |name, time| format!("{name} {time}"))?;
         let load = conditions(context, group, &group.config().workload)?;
@@ -271,7 +269,10 @@ fn percentiles(
 fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
-        let due = |run: &Run| Some((run.row(op)?.due(), run.config().duration_s));
+        let due = |run: &Run| {
+            let operations = run.operations().map(RunRow::due).sum();
+            Some((operations, run.config().duration_s))
+        };
         let rate = group.ok_per_s(op)?;
         let offered = stats::rate(&group.per_trial(due))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
@@ -294,45 +295,9 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
     Some(parts.join(", "))
 }
 
-/// Compares response times of the usual cluster with those of the baseline, for each workload.
+/// Gives the response times of each workload's main configuration.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let usual = context.usual_groups().into_iter();
-    usual.filter_map(|group| finding(group, context)).collect()
-}
-
-fn finding(group: &Group<'_>, context: &Context<'_>) -> Option<Text> {
-    let op = main_op(group);
-    let at = |group: &Group<'_>| {
-        let latencies = group.latencies(op, "")?;
-        Some([P50, P99].map(|at| cells::latency_in_plot(latencies.at(at))))
-    };
-    let [p50, p99] = at(group)?;
-    let baseline = baseline_of(group, &context.groups).and_then(at);
-    let baseline = baseline.map_or(String::new(), |[p50, p99]| {
-        format!(" Without consensus or a log, they are {p50} and {p99}.")
-    });
-    let valid = group.valid_runs.len();
-    let partly = match group.latencies(op, "").map_or(0, |found| found.left_out) {
-        // Without any histogram, the percentiles come from a trial's row.
-        out if out == 0 || out >= valid => String::new(),
-        out => format!(
-            " ({MARK} from {} of {valid} trials: the other histograms are missing)",
-            valid - out
-        ),
-    };
-    let mut load = vec![phrases::replicas(context, group)];
-    let said = implied_settings(context, group);
-    load.extend(phrases::settings(context, group, &said));
-    load.push(match group.config().target_rate_per_s {
-        Some(rate) => format!("{}{PER_SECOND} offered", crate::number::all_digits(rate)),
-        None => format!(
-            "{} in a closed loop",
-            Setting::Clients.phrase(group.config())
-        ),
-    });
-    Some(Text::plain(format!(
-        "In {},{}, p50 is {p50} and p99 is {p99}{partly}.{baseline}",
-        group.config().workload,
-        phrases::with_clause(&load),
-    )))
+    let sentences = usual.filter_map(|group| of_load(context, group, &group.config().workload));
+    sentences.map(Text::plain).collect()
 }

@@ -12,7 +12,7 @@ pub(crate) mod floor;
 pub(crate) mod growth;
 pub(crate) mod latency;
 pub(crate) mod places;
-pub(super) mod replica_costs;
+pub(crate) mod replica_costs;
 pub(crate) mod replicas;
 pub(crate) mod settings;
 pub(crate) mod sharing;

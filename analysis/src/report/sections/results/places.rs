@@ -268,12 +268,6 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
     moved.map(warning).collect()
 }
 
-/// Returns the floor and the median of each row, in milliseconds.
-pub(crate) fn floors(context: &Context<'_>) -> Vec<[f64; 2]> {
-    let rows = rows(context).into_iter();
-    rows.map(|row| [row.floor_ms, row.p50_ms]).collect()
-}
-
 /// Spells the sites as the suite does, because they are keys for write-ups.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     table_with(context, str::to_owned)

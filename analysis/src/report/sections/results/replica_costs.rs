@@ -7,7 +7,7 @@ use telegraft_formats::settings::Setting;
 use super::replicas::{curves, sizes_of};
 use crate::groups::group::Group;
 use crate::groups::id;
-use crate::groups::pairing::difference;
+use crate::groups::pairing::{Difference, difference};
 use crate::input::run::P50;
 use crate::input::system::is_default;
 use crate::lists::{distinct, listed, text_if};
@@ -63,12 +63,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                     format!("{of} vs {to}{unit} ({size} replicas)"),
                 ));
             }
-            let ends = found
-                .ratio
-                .interval
-                .map(|it| [it.low, it.high].map(signed_percent));
-            let ends = ends.map_or(String::new(), |[low, high]| format!(" ({low} to {high})"));
-            Some(format!("{} %{ends}", signed_percent(found.ratio.value)))
+            Some(change(found))
         };
         let texts = [Some(name.clone())]
             .into_iter()
@@ -89,6 +84,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     note += &text_if(is_apart, format!(" Some changes are {ACROSS_DIRECTORIES}."));
     table.notes.insert(0, Text::plain(note));
     table
+}
+
+/// For example `−35 % (−40 to −30)`.
+pub(crate) fn change(found: Difference) -> String {
+    let interval = found.ratio.interval.map_or(String::new(), |ends| {
+        let [low, high] = [ends.low, ends.high].map(signed_percent);
+        format!(" ({low} to {high})")
+    });
+    format!("{} %{interval}", signed_percent(found.ratio.value))
 }
 
 /// Names the workload, and what else tells the row from those of the main table.

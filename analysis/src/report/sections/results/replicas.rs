@@ -12,10 +12,10 @@ use crate::groups::group::Group;
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::op::Op;
-use crate::input::system::has_system_file;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, USUAL_REPLICAS, kind_of_trials};
 use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
@@ -157,7 +157,7 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let Some(others) = by_other_loads(context, main) {
         first = format!("{first} {others}");
     }
-    Some(first + &remarks(&curves, WithShares::of(&curves)))
+    Some(first + &remarks(context, &curves, WithShares::of(&curves)))
 }
 
 /// Gives the smallest and the largest effect of the replicas in a sweep.
@@ -169,19 +169,23 @@ pub(crate) fn in_sweep(context: &Context<'_>) -> Option<Line> {
         .iter()
         .any(|group| group.config().cpus().is_some());
     if has_limits || !context.data.runs.iter().any(site::is_simulated) {
-        line.text += &remarks(&curves(context), None);
+        line.text += &remarks(context, &curves(context), None);
     }
     Some(line)
 }
 
 /// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or is empty.
-fn remarks(curves: &[Vec<&Group<'_>>], shares: Option<WithShares<'_>>) -> String {
+fn remarks(
+    context: &Context<'_>,
+    curves: &[Vec<&Group<'_>>],
+    shares: Option<WithShares<'_>>,
+) -> String {
     let clauses = present([
         shares.map(WithShares::effect),
         lower_bound(curves).map(|_| UNDERSTATED.to_owned()),
         curves
             .first()
-            .and_then(|sizes| busy(sizes))
+            .and_then(|sizes| sharing::contention(context, sizes))
             .map(str::to_owned),
     ]);
     text_if(
@@ -258,6 +262,9 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
 /// Says how much of the loss comes from shared processors, and why CPU limits may understate it.
 pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
+    if !Claim::CpuCost.is_allowed(context, curves.first()?.last()?) {
+        return None;
+    }
     let cause = WithShares::of(&curves).and_then(WithShares::cause);
     let bound = lower_bound(&curves).and_then(LowerBound::reason);
     let sentences = cause.into_iter().chain(bound);
@@ -370,32 +377,26 @@ fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
     (percent > found.max(0.0)).then_some(LowerBound::Suggested { percent, replicas })
 }
 
-/// Returns a clause if the replicas of the largest cluster competed for processors.
-fn busy(sizes: &[&Group<'_>]) -> Option<&'static str> {
-    let text = match sizes[0].config().cpus() {
-        Some(_) => "the machine was busy, so the replicas may have had less CPU than their limit",
-        // A user's program may not survive the stops of a share.
-        None if has_system_file(sizes[0].config()) => "the replicas competed for CPU",
-        None => "the replicas competed for CPU; --cpus 0.1 gives each a fixed CPU limit",
-    };
-    sharing::competed(sizes.last()?).then_some(text)
-}
-
 /// Gives the cost on the whole machine after that with a share each, or says that the replicas competed for processors.
 pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let whole = curves.get(1).and_then(|sizes| {
         let (effect, ratios) = effect(context, sizes)?;
-        let how = busy(sizes).map_or("", |_| ", the replicas compete for CPU");
+        let how =
+            sharing::contention(context, sizes).map_or("", |_| ", the replicas compete for CPU");
         Some(format!(
             "Without CPU limits{how}: {effect}{}.",
             phrases::limits(&ratios)
         ))
     });
     let bound = lower_bound(&curves).map(|it| it.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
-    let sentences = [bound, busy(curves.first()?).map(sentence), whole]
-        .into_iter()
-        .flatten();
+    let sentences = [
+        bound,
+        sharing::contention(context, curves.first()?).map(sentence),
+        whole,
+    ]
+    .into_iter()
+    .flatten();
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 

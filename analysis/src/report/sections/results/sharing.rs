@@ -6,12 +6,14 @@ use telegraft_formats::settings::Setting;
 
 use super::replicas;
 use crate::groups::group::Group;
-use crate::groups::limit::has_busy_processors;
+use crate::groups::limit::{Limit, Resource, has_busy_processors, limit};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::difference;
+use crate::input::system::has_system_file;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity};
 use crate::report::document::{Figure, Text};
+use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells::{self, heading};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
@@ -29,9 +31,34 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
     (per_cpu_s > 0.0).then(|| 1e6 / per_cpu_s)
 }
 
-/// Whether the replicas competed for the processors of one machine.
-pub(crate) fn competed(group: &Group<'_>) -> bool {
-    site::is_local(group.runs[0]) && has_busy_processors(&group.valid_runs)
+/// Whether the replicas competed for the CPUs of one machine.
+pub(crate) fn competed(context: &Context<'_>, group: &Group<'_>) -> bool {
+    // Busy CPUs prove nothing if the replicas waited for something else.
+    let other_limits = group.per_trial(|run| match limit(run)? {
+        Limit::By(Resource::Processor | Resource::Share, _) => None,
+        other => Some(other),
+    });
+    Claim::CpuCost.is_allowed(context, group)
+        && site::is_local(group.runs[0])
+        && has_busy_processors(&group.valid_runs)
+        && other_limits.len() * 2 <= group.valid_runs.len()
+}
+
+/// Returns a clause if the replicas of the largest cluster competed for CPUs.
+pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<&'static str> {
+    let largest = sizes.last()?;
+    // The option applies to the whole suite. A user's program may not survive the throttling.
+    let can_limit = context.groups.iter().all(|group| {
+        Claim::CpuLimitHelps.is_allowed(context, group) && !has_system_file(group.config())
+    });
+    let text = match largest.config().cpus() {
+        Some(_) => "the machine was busy, so the replicas may have had less CPU than their limit",
+        None if can_limit => {
+            "the replicas competed for CPU; --cpus 0.1 gives each a fixed CPU limit"
+        }
+        None => "the replicas competed for CPU",
+    };
+    competed(context, largest).then_some(text)
 }
 
 /// Plots the relative throughput of replicas with a share each, beside that on the whole machine.

@@ -5,18 +5,19 @@ use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
 
 use super::{
-    BATCH, DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, elections, has_lanes, overall,
-    overloaded, shown,
+    BATCH, DEPTH, HEARTBEAT, REFUSALS, RunMetric, SYNCS, conditions, elections, has_lanes, load,
+    overall, overloaded, shown,
 };
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
 use crate::groups::pairing::{Change, Difference, Shared, difference};
 use crate::lists::{listed, text_if};
-use crate::number::{signed_percent, times};
+use crate::number::times;
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
 use crate::report::document::Figure;
+use crate::report::sections::preconditions::Claim;
 use crate::report::sections::results::settings::twin_without_syncs;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::heading;
@@ -30,8 +31,6 @@ type Observation = (&'static str, RunMetric, &'static str);
 
 const RATE: Observation = ("throughput", RunMetric::Throughput, "ops/s");
 const TAIL: Observation = ("p99 latency", RunMetric::P99, "ms");
-const SYNCING: Observation = ("the leader's fsync rate", SYNCS, "per second");
-const REFUSING: Observation = ("the rejection rate", REFUSALS, "requests/s");
 const DELAY: Observation = ("heartbeat delay", HEARTBEAT, "ms");
 
 #[derive(Clone, Copy, PartialEq)]
@@ -59,12 +58,12 @@ impl DesignChoice {
         }
     }
 
-    /// Returns what the bet should improve, and then what else it changes.
-    fn observations(self) -> [Observation; 3] {
+    /// Returns the metric that the design choice should improve.
+    fn target(self) -> Observation {
         match self {
-            DesignChoice::Batches => [RATE, TAIL, SYNCING],
-            DesignChoice::SmallMailbox => [TAIL, RATE, REFUSING],
-            DesignChoice::Lanes => [DELAY, RATE, TAIL],
+            DesignChoice::Batches => RATE,
+            DesignChoice::SmallMailbox => TAIL,
+            DesignChoice::Lanes => DELAY,
         }
     }
 }
@@ -77,7 +76,7 @@ pub(crate) struct Verdict<'c, 'a> {
     pub(super) gain: String,
     /// The sentences with the figures that decide.
     pub(crate) evidence: String,
-    /// The outcome of the hypothesis, the evidence, and the other metrics.
+    /// The outcome of the hypothesis, and the evidence.
     pub(super) paragraph: String,
     /// Why the bet ended so, if the measurements show it.
     pub(crate) reason: Option<String>,
@@ -156,19 +155,10 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 
     /// Gives both figures, and says if the trials do not show that they differ. Returns `None` if both are 0.
-    /// A caveat that the paragraph has already `said` is left out.
-    fn clause(&self, (name, measure, unit): Observation, said: &str) -> Option<String> {
+    fn clause(&self, (name, measure, unit): Observation) -> Option<String> {
         let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
-        let once = |caveat: &str| text_if(!said.contains(caveat), caveat);
-        let doubt = |found: Difference| match found.change() {
-            Change::Inconclusive(range) if said.contains("is inconclusive") => {
-                let percent = signed_percent(found.ratio.value);
-                format!(" ({percent} %, 95 % CI {})", range.as_changes())
-            }
-            _ => phrases::insignificant(found).unwrap_or_else(|| once(&phrases::limits(&[found]))),
-        };
         let found = self.difference(measure);
-        let doubt = found.map(doubt).unwrap_or_default();
+        let doubt = found.and_then(phrases::insignificant).unwrap_or_default();
         let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_significant());
         let basis = typical.map(phrases::basis_clause).unwrap_or_default();
         let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
@@ -181,7 +171,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
             let own = gain(&unsynced)?;
-            Some((unsynced.clause(RATE, "")?, own, gain(self)? / own))
+            Some((unsynced.clause(RATE)?, own, gain(self)? / own))
         });
         match parts {
             Some((rates, own, shared)) => {
@@ -211,13 +201,13 @@ impl<'c, 'a> Control<'c, 'a> {
     /// Judges the bet by the metric that it should improve. A bet that lowers the throughput always fails.
     fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
         let outcome = |measure| self.difference(measure).map(|it| it.verdict());
-        let mut observations = self.bet.observations();
+        let target = self.bet.target();
         let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
-        observations.sort_by_key(|(_, measure, _)| {
-            let is_loss = is_slower && matches!(measure, RunMetric::Throughput);
-            (!is_loss, outcome(*measure).is_none())
-        });
-        let [deciding, others @ ..] = observations;
+        let deciding = if is_slower || outcome(target.1).is_none() {
+            RATE
+        } else {
+            target
+        };
         let reason = self.reason(outcome(deciding.1), is_slower);
         let (name, parts) = match self.bet {
             DesignChoice::Batches => self.batches(context),
@@ -252,15 +242,9 @@ impl<'c, 'a> Control<'c, 'a> {
         let change = english::change(&[setting], self.with.config(), self.without.config());
         let load = conditions(self.with, Some(setting));
         let lead = format!("For {name}, the {outcome}.");
-        let clause = self.clause(deciding, &lead)?;
-        let result = phrases::capitalised(&format!("{change} ({load}), {clause}."));
-        let said = format!("{lead} {result}");
-        let details = others.into_iter().filter_map(|it| self.clause(it, &said));
-        let details = Vec::from_iter(details);
-        let details = text_if(
-            !details.is_empty(),
-            format!(" In the same runs, {}.", details.join("; ")),
-        );
+        let clause = self.clause(deciding)?;
+        let limits = phrases::limits(self.difference(measure).as_slice());
+        let result = phrases::capitalised(&format!("{change} ({load}), {clause}{limits}."));
         let elections = text_if(self.bet == DesignChoice::Lanes, self.elections());
         let by_rate = self.difference(deciding.1);
         let by_rate =
@@ -274,8 +258,8 @@ impl<'c, 'a> Control<'c, 'a> {
                     phrases::throughput(it, phrases::PER_SECOND, Some(&other))
                 )
             }),
-            evidence: result + &parts,
-            paragraph: format!("{said}{details}{parts}{elections}"),
+            evidence: format!("{result}{parts}"),
+            paragraph: format!("{lead} {result}{parts}{elections}"),
             reason,
             groups: [self.with, self.without],
         })
@@ -314,7 +298,7 @@ impl<'c, 'a> Control<'c, 'a> {
     /// Names what a small mailbox gains although it loses throughput, if the trials show it.
     fn quicker_heartbeats(&self) -> Option<String> {
         let is_quicker = self.difference(HEARTBEAT)?.verdict() == stats::Verdict::Faster;
-        let clause = self.clause(DELAY, "").filter(|_| is_quicker)?;
+        let clause = self.clause(DELAY).filter(|_| is_quicker)?;
         Some(format!(" It does keep the queue short: {clause}."))
     }
 
@@ -329,8 +313,12 @@ impl<'c, 'a> Control<'c, 'a> {
 
 /// Returns the verdict on each bet that has a control.
 pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>> {
-    let controls = controls(context).into_iter();
-    controls.filter_map(|it| it.verdict(context)).collect()
+    let mut controls = controls(context);
+    controls.retain(|control| Claim::ActorDesign.is_allowed(context, control.with));
+    controls
+        .iter()
+        .filter_map(|control| control.verdict(context))
+        .collect()
 }
 
 /// Plots throughput and p99, with a column for each pair of configurations that differ in one setting.
@@ -386,9 +374,9 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
         ..sweep::Sweep::default()
     });
     let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
-    let loads = groups.iter().map(|it| Setting::Clients.amount(it.config()));
+    let loads = groups.iter().map(|group| load(group));
     let what = format!(
-        "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {} clients.",
+        "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {}.",
         listed(loads, "and")
     );
     Some(Figure::from_plot(plot, &what).noting(trials::in_caption(&groups)))

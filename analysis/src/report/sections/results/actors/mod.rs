@@ -1,11 +1,13 @@
 //! How the consensus actor and its mailbox bear an overload.
 
 mod controls;
-mod strain;
+
+use std::collections::BTreeMap;
 
 pub(crate) use controls::{figure, verdicts};
 use telegraft_formats::results::{LogStorage, ReplicaMailbox};
 use telegraft_formats::settings::Setting;
+use telegraft_formats::workload::AS_NEEDED;
 
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
@@ -13,12 +15,13 @@ use crate::groups::metric::Metric;
 use crate::input::cluster::{Actor, Rate};
 use crate::input::run::{Run, sum};
 use crate::lists::listed;
-use crate::number::{Number, count, mean};
+use crate::number::{Number, all_digits, count, mean, sig3};
 use crate::report::document::{Cell, Column, Table, TableId, Text};
-use crate::report::wording::caveats::{far_behind, lag};
+use crate::report::wording::caveats::{far_behind, lag, workload_and_load};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, main_op};
+use crate::stats;
 
 /// The settings that the experiment varies. The first two have columns of their own.
 const VARIED: [Setting; 5] = [
@@ -30,17 +33,18 @@ const VARIED: [Setting; 5] = [
 ];
 
 const CAPTION: &str = "\
-Closed loop without think time; each replica serves requests on at least 4 threads. The default priority mailbox (`lanes`) puts peer \
+Each replica serves requests on at least 4 threads. The default priority mailbox (`lanes`) puts peer \
 and log messages before client requests; `fifo` is a single queue. *Batch*: messages that the leader's actor dequeues at once. \
 *Heartbeat*: time from sending a heartbeat until the first response is processed (a trial's highest per-second p99). Batch, rejections, \
 heartbeat and the leader's fsyncs are means over trials.";
 
 /// Explains the columns that the table in a paper leaves out.
 const DETAILS: &str = " \
-*Depth*: queue depth when the actor wakes up, aggregated like the heartbeat delay. Elections are summed. *Lag*: maximum \
+*Depth*: queue depth when the actor wakes up, aggregated like the heartbeat delay, so it misses rare peaks. \
+Elections are summed. *Lag*: maximum \
 replication lag in any trial, in entries.";
 
-const COLUMNS: [Column; 14] = [
+const COLUMNS: [Column; 17] = [
     Column::text("workload", "workload"),
     Column::text("replicas", "replicas"),
     Column::text("clients", "clients"),
@@ -54,6 +58,22 @@ const COLUMNS: [Column; 14] = [
     Column::number("elections", "elections", ""),
     Column::number("p99_ms", "p99", "ms"),
     Column::number("lag_entries", "lag", ""),
+    Column::number("syncs_per_s", "fsyncs", "1/s"),
+    Column::interval("ops_per_s_95", "throughput 95 % CI", "ops/s"),
+    Column::interval("heartbeat_95_ms", "heartbeat 95 % CI", "ms"),
+    Column::interval("p99_95_ms", "p99 95 % CI", "ms"),
+];
+
+const PAPER_COLUMNS: [Column; 10] = [
+    Column::text("settings", "settings"),
+    Column::number("ops_per_s", "throughput", "ops/s"),
+    Column::interval("ops_per_s_95", "95 % CI", "ops/s"),
+    Column::number("p99_ms", "p99", "ms"),
+    Column::interval("p99_95_ms", "95 % CI", "ms"),
+    Column::number("heartbeat_ms", "heartbeat", "ms"),
+    Column::interval("heartbeat_95_ms", "95 % CI", "ms"),
+    Column::number("batch", "batch", ""),
+    Column::number("refusals_per_s", "rejections", "1/s"),
     Column::number("syncs_per_s", "fsyncs", "1/s"),
 ];
 
@@ -95,6 +115,17 @@ fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     }
 }
 
+/// Returns throughput, p99 and heartbeat delay, each with its confidence interval.
+fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
+    let op = main_op(group);
+    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.of(run, group)?, 1.0)));
+    [
+        cells::estimate(group.throughput(op)),
+        cells::measurement(&group.measure(op, Metric::P99)),
+        cells::estimate(stats::rate(&heartbeats)),
+    ]
+}
+
 /// Returns the value of [`overall`], rounded as in the tables.
 fn shown(group: &Group<'_>, measure: RunMetric) -> Option<Number> {
     overall(group, measure).map(Number::sig3)
@@ -122,19 +153,23 @@ fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     groups
 }
 
-/// Names the settings of the experiment that do not have their defaults, except the clients and one that is `compared`.
-fn in_words(group: &Group<'_>, compared: Option<Setting>) -> Vec<String> {
-    let row = group.config();
-    let unusual = VARIED[1..]
-        .iter()
-        .filter(|it| Some(**it) != compared && it.is_unusual(row));
-    unusual.map(|it| phrases::setting(*it, row)).collect()
+/// Names the clients of a closed loop, or the rate of an open one.
+fn load(group: &Group<'_>) -> String {
+    match group.config().target_rate_per_s {
+        _ if !group.is_open() => Setting::Clients.phrase(group.config()),
+        Some(rate) => format!("{} ops/s offered", all_digits(rate)),
+        None => "a variable rate".to_owned(),
+    }
 }
 
-/// Names the clients and the unusual settings of the experiment, except one that the sentence compares.
+/// Names the load and the unusual settings of the experiment, except one that is `compared`.
 fn conditions(group: &Group<'_>, compared: Option<Setting>) -> String {
-    let mut named = vec![Setting::Clients.phrase(group.config())];
-    named.extend(in_words(group, compared));
+    let mut named = vec![load(group)];
+    for &setting in &VARIED[1..] {
+        if Some(setting) != compared && setting.is_unusual(group.config()) {
+            named.push(phrases::setting(setting, group.config()));
+        }
+    }
     listed(&named, "and")
 }
 
@@ -143,10 +178,7 @@ fn has_lanes(group: &Group<'_>) -> bool {
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    captioned(context, &format!("{CAPTION}{DETAILS}"))
-}
-
-fn captioned(context: &Context<'_>, caption: &str) -> Table {
+    let caption = format!("{CAPTION}{DETAILS}");
     let groups = overloaded(context);
     let is_one_set = groups.iter().all(|it| same_but(it, groups[0], &VARIED));
     let settings = |group: &Group<'_>| -> Vec<String> {
@@ -156,62 +188,75 @@ fn captioned(context: &Context<'_>, caption: &str) -> Table {
         unusual.map(|it| it.phrase(group.config())).collect()
     };
     let has_settings = groups.iter().any(|group| !settings(group).is_empty());
-    let mut table = context.table(TableId::Actors, caption, &groups, &COLUMNS);
+    let mut table = context.table(TableId::Actors, &caption, &groups, &COLUMNS);
     for group in groups {
         let row = group.config();
         let named = |text: String| Cell::Text(text).only_if(!is_one_set);
-        let mut cells = vec![
+        let [[rate, rate_ci], [p99, p99_ci], [heartbeat, heartbeat_ci]] = estimates(group);
+        let max_lag = group.per_trial(lag).into_iter().max();
+        table.row(vec![
             named(format!("{}{}", row.workload, group.label)),
             named(row.replicas.to_string()),
-            Cell::text(count(row.clients as u64)),
+            match row.clients {
+                AS_NEEDED => Cell::text("as needed"),
+                clients => Cell::text(count(clients as u64)),
+            },
             Cell::text(&row.mailbox).marked_if(cells::has_many_invalid(group)),
             match settings(group).join(", ") {
                 _ if !has_settings => Cell::Unknown,
                 none if none.is_empty() => Cell::text("defaults"),
                 some => Cell::Text(some),
             },
-        ];
-        let metrics = [RunMetric::Throughput, DEPTH, BATCH, REFUSALS, HEARTBEAT];
-        cells.extend(metrics.map(|it| Cell::number(overall(group, it))));
-        cells.push(Cell::count(elections(group)));
-        cells.push(
-            overall(group, RunMetric::P99).map_or(Cell::BeyondTimeout, |ms| Cell::number(Some(ms))),
-        );
-        let lags = group.per_trial(lag).into_iter();
-        cells.push(lags.max().map_or(Cell::Unknown, Cell::count));
-        cells.push(Cell::number(overall(group, SYNCS)));
-
-        table.row(cells);
+            rate,
+            Cell::number(overall(group, DEPTH)),
+            Cell::number(overall(group, BATCH)),
+            Cell::number(overall(group, REFUSALS)),
+            heartbeat,
+            Cell::count(elections(group)),
+            p99,
+            max_lag.map_or(Cell::Unknown, Cell::count),
+            Cell::number(overall(group, SYNCS)),
+            rate_ci,
+            heartbeat_ci,
+            p99_ci,
+        ]);
     }
     table.without_empty_columns()
 }
 
-/// Returns the table for a paper. It has the mailbox among the settings, and names these as sentences do.
+/// Returns a narrower table, with each confidence interval beside its value.
 pub(crate) fn paper_table(context: &Context<'_>) -> Table {
-    let is_detail =
-        |column: &Column, _: &[&Cell]| ["depth", "elections", "lag_entries"].contains(&column.key);
-    let mut table = captioned(context, CAPTION).without_columns(is_detail);
-    if let [Some(mailbox), Some(settings)] = ["mailbox", "settings"].map(|it| table.position(it)) {
-        for (row, group) in table.rows.iter_mut().zip(overloaded(context)) {
-            let words = in_words(group, None);
-            if !words.is_empty() {
-                row[settings] = Cell::text(words.join(", "));
-            }
-            row[settings] = row[settings].clone().marked_if(row[mailbox].is_marked());
-        }
-        table.remove_column(mailbox);
+    let groups = overloaded(context);
+    let is_one_set = groups
+        .iter()
+        .all(|group| same_but(group, groups[0], &VARIED));
+    let mut table = context.table(TableId::Actors, CAPTION, &groups, &PAPER_COLUMNS);
+    for group in groups {
+        let name = if is_one_set {
+            conditions(group, None)
+        } else {
+            workload_and_load(context, group)
+        };
+        let mut row = vec![Cell::Text(name).marked_if(cells::has_many_invalid(group))];
+        row.extend(estimates(group).concat());
+        row.extend([BATCH, REFUSALS, SYNCS].map(|metric| Cell::number(overall(group, metric))));
+        table.row(row);
     }
-    table
+    table.without_empty_columns()
 }
 
-/// Gives the verdict on each bet. Without controls, it says how large the batches are.
+/// Gives the verdict on each hypothesis. Without any, it only names the table.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
+    overloaded(context).first()?;
     let verdicts = verdicts(context).into_iter();
-    let each = Vec::from_iter(verdicts.map(|it| it.judgement + &it.gain));
-    match each.as_slice() {
-        [] => strain::batches(&overloaded(context)),
-        each => Some(format!("Under overload, {}.", each.join("; "))),
-    }
+    let clauses: Vec<String> = verdicts
+        .map(|verdict| verdict.judgement + &verdict.gain)
+        .collect();
+    Some(if clauses.is_empty() {
+        format!("See the table “{}”.", TableId::Actors.title())
+    } else {
+        format!("Under overload, {}.", clauses.join("; "))
+    })
 }
 
 /// Returns a paragraph for each hypothesis.
@@ -220,14 +265,40 @@ pub(crate) fn evidence(context: &Context<'_>) -> Vec<Text> {
     verdicts.map(|it| Text::plain(it.paragraph)).collect()
 }
 
-/// Gives the evidence of the controls. Then says how batches grow, why the leader refuses, and whether all replicas keep up.
+/// Gives the evidence for the verdicts, the reasons of rejections, and any replica that lags.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let groups = overloaded(context);
     let mut found = evidence(context);
-    // Without controls, the section's answer already describes the batches.
-    let batches = strain::batches(&groups).filter(|_| !found.is_empty());
-    let refusals = groups.iter().filter_map(|group| strain::refusals(group));
-    let strains = batches.into_iter().chain(refusals);
-    found.extend(strains.chain(far_behind(context, &groups)).map(Text::plain));
+    let rejections = groups.iter().filter_map(|group| rejections(context, group));
+    found.extend(
+        rejections
+            .chain(far_behind(context, &groups))
+            .map(Text::plain),
+    );
     found
+}
+
+/// Names the recorded reasons of rejections, each with its share of the rejected requests.
+fn rejections(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+    let mut requests: BTreeMap<&str, f64> = BTreeMap::new();
+    for row in group.valid_runs.iter().flat_map(|run| &run.refusals) {
+        let reason = match row.reason.as_str() {
+            "mailbox" => "a full mailbox",
+            "apply" => "apply lag",
+            "open-proposals" => "too many pending proposals",
+            other => other,
+        };
+        *requests.entry(reason).or_default() += row.requests as f64;
+    }
+    let total: f64 = requests.values().sum();
+    let shares = requests
+        .iter()
+        .map(|(reason, count)| format!("{reason} ({} %)", sig3(count / total * 100.0)));
+    let load = workload_and_load(context, group);
+    (total > 0.0).then(|| {
+        format!(
+            "In {load}, requests were rejected for {}.",
+            listed(shares, "and")
+        )
+    })
 }

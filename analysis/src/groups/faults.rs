@@ -1,0 +1,55 @@
+//! The timed faults of a benchmark run, from its events.
+
+use std::collections::BTreeSet;
+
+use telegraft_formats::results::{EventKind, EventRow};
+use telegraft_formats::workload::FaultTarget;
+
+use crate::input::run::Run;
+
+/// Returns the events that begin a fault. Only these name the role of their replica.
+pub(crate) fn injected(run: &Run) -> impl Iterator<Item = &EventRow> {
+    let faults = run.events.iter().filter(|row| row.event.is_fault());
+    faults.filter(|row| row.detail.parse::<FaultTarget>().is_ok())
+}
+
+pub(crate) fn hits_leader(fault: &EventRow) -> bool {
+    fault.detail.parse() == Ok(FaultTarget::Leader)
+}
+
+/// Whether the only fault hit the leader, and left a majority.
+pub(crate) fn is_one_failover(run: &Run) -> bool {
+    injected(run).count() == 1 && injected(run).all(hits_leader) && !lost_quorum(run)
+}
+
+/// Whether the faults left no majority of the voters at some time.
+pub(crate) fn lost_quorum(run: &Run) -> bool {
+    let mut voters = run.config().replicas;
+    let mut down = BTreeSet::new();
+    for row in &run.events {
+        match row.event.known() {
+            Some(
+                EventKind::Kill
+                | EventKind::Pause
+                | EventKind::Restart
+                | EventKind::Partition
+                | EventKind::Replace,
+            ) => {
+                down.insert(row.replica);
+                if down.len() * 2 >= voters {
+                    return true;
+                }
+            }
+            Some(EventKind::Start | EventKind::Resume | EventKind::Mend) => {
+                down.remove(&row.replica);
+            }
+            // `replace` names the new replica, whose seat is empty until it votes.
+            Some(EventKind::Vote) => {
+                let is_replacement = down.remove(&row.replica);
+                voters += usize::from(!is_replacement);
+            }
+            _ => {}
+        }
+    }
+    false
+}

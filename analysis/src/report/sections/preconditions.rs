@@ -1,0 +1,97 @@
+//! Which runs may be interpreted.
+//!
+//! A measured value is true of any run. A cause, a verdict on a hypothesis or a conclusion is true
+//! only of the experiment that it was written for. So each claim lists the load and the settings
+//! that it allows. Any other setting, including a new one, must have its default.
+
+use telegraft_formats::settings::Setting::{self, *};
+
+use crate::groups::faults;
+use crate::groups::group::Group;
+use crate::report::wording::context::Context;
+
+/// What the clients send, and how. Every claim allows these settings.
+const REQUESTS: &[Setting] = &[
+    Clients,
+    Rate,
+    MessageBytes,
+    Reads,
+    Operations,
+    Consistency,
+    Targets,
+    Transport,
+    Tls,
+    HttpClient,
+];
+const DELAYS: &[Setting] = &[Rtt, ClientRtt, SyncTime];
+const TIMERS: &[Setting] = &[ElectionTimeout, Heartbeat];
+const ACTOR: &[Setting] = &[Batch, MailboxSize, Mailbox];
+
+/// `bench` accepts a limit of 0.1 CPU for this many replicas even on a single CPU.
+const MAX_LIMITED_REPLICAS: usize = 9;
+
+/// An interpretation that a report or a paper can give.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Claim {
+    /// Consensus, or a larger cluster, costs this much throughput.
+    ReplicationCost,
+    /// CPU time explains a part of that cost.
+    CpuCost,
+    /// `--cpus 0.1` would end the competition for CPUs.
+    CpuLimitHelps,
+    /// A hypothesis on the consensus actor is supported or contradicted.
+    ActorDesign,
+    /// Users would, or would not, notice the latency.
+    PerceivedLatency,
+    /// RTT and fsync explain the latency.
+    LatencyCause,
+    /// The outage is about one election timeout, or longer.
+    FailoverTime,
+}
+
+impl Claim {
+    /// Whether the runs of `group` meet the precondition. A user's own sweep meets none, because
+    /// its question is unknown.
+    pub(crate) fn is_allowed(self, context: &Context<'_>, group: &Group<'_>) -> bool {
+        let allowed = self.allowed_settings();
+        let mut changed = Setting::further().filter(|setting| setting.is_unusual(group.config()));
+        !context.is_sweep()
+            && !group.is_stress()
+            && self.allows_load(context, group)
+            && changed.all(|setting| allowed.contains(&setting))
+    }
+
+    fn allowed_settings(self) -> Vec<Setting> {
+        match self {
+            Claim::ReplicationCost => [REQUESTS, TIMERS, DELAYS, &[Durability, Cpus]].concat(),
+            Claim::CpuCost => [REQUESTS, TIMERS, &[Durability, Cpus]].concat(),
+            Claim::CpuLimitHelps => [REQUESTS, &[Durability]].concat(),
+            Claim::ActorDesign => [REQUESTS, TIMERS, DELAYS, ACTOR, &[Durability]].concat(),
+            Claim::PerceivedLatency | Claim::LatencyCause | Claim::FailoverTime => {
+                [REQUESTS, TIMERS, DELAYS, &[Durability]].concat()
+            }
+        }
+    }
+
+    fn allows_load(self, context: &Context<'_>, group: &Group<'_>) -> bool {
+        let is_closed = !group.is_open();
+        let is_overload = context.is_overload(group);
+        let is_normal = !group.has_faults() && !is_overload;
+        match self {
+            Claim::ReplicationCost | Claim::CpuCost => is_normal && is_closed,
+            Claim::CpuLimitHelps => is_normal && group.config().replicas <= MAX_LIMITED_REPLICAS,
+            Claim::ActorDesign => is_overload && is_closed && !group.has_faults(),
+            Claim::PerceivedLatency => is_normal && (is_closed || group.keeps_up()),
+            // Only a single client never queues.
+            Claim::LatencyCause => is_normal && is_closed && group.config().clients == 1,
+            Claim::FailoverTime => {
+                !is_overload
+                    && group
+                        .valid_runs
+                        .iter()
+                        .copied()
+                        .all(faults::is_one_failover)
+            }
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Causes, conclusions and advice appear only where their preconditions hold.
+
+use std::fs;
+use std::path::Path;
+
+use telegraft_analysis::report;
+use telegraft_formats::results::{ArrivalModel, RunRow};
+use telegraft_formats::suite::{self, Overrides};
+use telegraft_test_support::{ensure_column, set_cells};
+
+use super::{load, paper, paper_of};
+use crate::fixtures::{Variant, sweep};
+
+fn set_all(results: &Path, column: &str, value: &str) {
+    let path = results.join("runs.csv");
+    ensure_column(&path, column);
+    set_cells(&path, column, value, |line, _| line > 1);
+}
+
+fn markdown(results: &Path) -> String {
+    report::draft(&[results.to_owned()])
+        .unwrap()
+        .report()
+        .markdown
+        .clone()
+}
+
+/// Writes runs of 1 and 3 replicas on a busy machine.
+fn busy_machine(column: &str, value: &str) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    sweep(
+        dir.path(),
+        1,
+        &[load(1, 64, 930, 1.0), load(3, 64, 465, 1.0)],
+    );
+    set_all(dir.path(), "machine_busy", "0.95");
+    set_all(dir.path(), column, value);
+    dir
+}
+
+#[test]
+fn the_cost_of_replicas_and_its_cause_each_need_their_precondition() {
+    for (column, value, has_cost, blames_cpu) in [
+        ("rtt_us", "0", true, true),
+        ("sync_time_us", "10000", true, false),
+        ("machine_others", "0.8", true, false),
+        ("bandwidth_bytes_per_s", "1000000", false, false),
+        ("failover_ms", "300", false, false),
+    ] {
+        let dir = busy_machine(column, value);
+        let generated = paper(dir.path());
+        let text = generated("conclusions");
+        assert_eq!(
+            text.contains("lowers throughput"),
+            has_cost,
+            "{column}: {text}"
+        );
+        assert_eq!(
+            generated("abstract").contains("varies"),
+            !has_cost,
+            "{column}"
+        );
+        for text in [text, markdown(dir.path())] {
+            assert_eq!(text.contains("competed"), blames_cpu, "{column}: {text}");
+        }
+    }
+}
+
+#[test]
+fn a_cpu_limit_is_advised_only_where_bench_accepts_it() {
+    for (column, value, setting) in [
+        ("rtt_us", "0", ""),
+        ("elections", "2", "elections = 2"),
+        (
+            "election_timeout",
+            "150ms-300ms",
+            "election_timeout = '150ms-300ms'",
+        ),
+    ] {
+        let dir = busy_machine(column, value);
+        let is_advised = markdown(dir.path()).contains("--cpus 0.1");
+        let file = dir.path().join("advised.toml");
+        fs::write(
+            &file,
+            format!("workloads = ['write-heavy']\ncpus = 0.1\n{setting}"),
+        )
+        .unwrap();
+        let mut suite = suite::load(file.to_str().unwrap(), &Overrides::default()).unwrap();
+        assert_eq!(is_advised, suite.fit_cpus(false, false).is_ok(), "{column}");
+    }
+}
+
+#[test]
+fn only_a_reliable_bound_of_a_single_client_explains_the_latency() {
+    for (clients, bandwidth, median_ms, is_explained) in [
+        (1, None, 90.0, true),
+        (1, None, 400.0, false),
+        (1, None, 40.0, false),
+        (1, Some(1_000_000), 90.0, false),
+        (16, None, 90.0, false),
+    ] {
+        let far: Variant = Box::new(move |row| {
+            load(3, clients, 930, median_ms)(row);
+            row.rtt_us = Some(80_000);
+            row.client_rtt_us = Some(0);
+            row.bandwidth_bytes_per_s = bandwidth;
+        });
+        let generated = paper_of(1, &[far]);
+        let text = generated("conclusions");
+        assert_eq!(
+            text.contains("network or disk matters"),
+            is_explained,
+            "{text}"
+        );
+        assert_eq!(
+            generated("latency-table").contains("unreliable"),
+            median_ms < 80.0
+        );
+    }
+}
+
+#[test]
+fn several_overloads_get_a_bound_and_a_sweep_of_rates_gets_no_advice() {
+    for (rates, is_advised) in [([5_000.0, 5_000.0], true), ([5_000.0, 9_000.0], false)] {
+        let variants = rates.map(|rate| -> Variant {
+            Box::new(move |row: &mut RunRow| {
+                row.arrival = ArrivalModel::Open.into();
+                row.target_rate_per_s = Some(rate);
+                row.unfinished = 1_023;
+                row.verdict = "invalid:errors".into();
+            })
+        });
+        let dir = tempfile::tempdir().unwrap();
+        sweep(dir.path(), 1, &variants);
+        set_all(dir.path(), "overloaded", "1");
+        let text = markdown(dir.path());
+        assert!(text.contains("up to 50 % below the offered rate"), "{text}");
+        assert_eq!(text.contains("lower --rate"), is_advised, "{text}");
+    }
+}
