@@ -53,7 +53,12 @@ fn values(setting: Setting, groups: &[&Group<'_>]) -> String {
         }
         _ => listed(&values, "and"),
     };
-    format!("the {} ({text})", setting.names().title)
+    let title = match setting {
+        Setting::Rtt => "added RTT",
+        Setting::ClientRtt => "added client RTT",
+        _ => setting.names().title,
+    };
+    format!("the {title} ({text})")
 }
 
 /// Names the leading metric, unless every run measures it.
