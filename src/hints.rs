@@ -65,7 +65,10 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
             CLIENT_RTT,
             ("percentiles", "50,99 chooses the latencies to show"),
         ],
-        "--drop" | "--packet-loss" => &[("loss", "5% drops that share of Raft's messages")],
+        "--loss" | "--drop" | "--packet-loss" => &[
+            ("loss", "5% drops that share of Raft's messages"),
+            ("faults", "loss injects only message loss"),
+        ],
         "--partition" => &[
             (
                 "fault",
@@ -238,6 +241,7 @@ mod tests {
             ["bench", "--partition", "--fault"],
             ["bench", "--ramp", "--rate"],
             ["stress", "--partition", "--faults"],
+            ["stress", "--loss", "--faults"],
         ] {
             let text = refusal(&[command, foreign]);
             let (_, tip) = text.split_once("tip: ").expect(&text);
