@@ -328,6 +328,7 @@ impl Args {
             trials: self.runs.trials,
             ..self.load.overrides()
         };
+        let has_fault_option = !self.runs.fault.is_empty();
         overrides.set_faults(self.runs.fault);
         self.cluster.set_in(&mut overrides);
         self.tuning.set_in(&mut overrides);
@@ -347,6 +348,7 @@ impl Args {
             out: self.output.out,
             resume: self.resume,
             repeat_unaudited: self.repeat_unaudited,
+            has_fault_option,
             record,
             binary: args::binary()?,
             baseline: self.programs.baseline_bin,

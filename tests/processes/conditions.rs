@@ -229,3 +229,13 @@ async fn a_slow_replica_without_a_slow_disk_gets_a_warning() {
         assert_eq!(text.contains("without a slow disk"), warns, "{text}");
     }
 }
+
+#[tokio::test]
+async fn the_fault_option_needs_a_workload_with_writes() {
+    let fault = "--fault=at=1s,action=kill,to=leader";
+    let refused = run(&["bench", "read-only", "--explain", fault]).await;
+    let text = refused.exits_with(2).stderr;
+    assert!(text.contains("read-only has no writes"), "{text}");
+    let accepted = run(&["bench", "read-heavy", "--explain", fault]).await;
+    accepted.exits_with(0);
+}

@@ -60,6 +60,7 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
     }
     adapt_to_hosts(job, suite);
     let configurations = suite.resolve()?;
+    checks::faults_have_writes(job, &configurations)?;
     warn_of_timing(&configurations);
     warn_of_missing_slow_disk(&configurations);
     Ok(opened)

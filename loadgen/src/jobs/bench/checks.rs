@@ -1,14 +1,49 @@
 //! Refuses runs that the job or this machine cannot make.
 
+use telegraft_cluster::say;
 use telegraft_formats::places::Places;
-use telegraft_formats::suite::SuiteError;
+use telegraft_formats::suite::{RunSettings, SuiteError};
 use telegraft_formats::systems::Promise;
-use telegraft_formats::workload::Tls;
+use telegraft_formats::workload::{Arrival, Tls, Workload};
 
 use super::Job;
 use crate::jobs::descriptors::{self, SERVER_RESERVE};
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobError, recordings};
+
+/// Refuses `--fault` for a workload without writes. Faults in a file only get a warning, because
+/// earlier versions accepted such files.
+pub(super) fn faults_have_writes(
+    job: &Job,
+    configurations: &[RunSettings],
+) -> Result<(), SuiteError> {
+    let unmeasurable = configurations
+        .iter()
+        .map(|settings| &settings.workload)
+        .find(|workload| !workload.faults.is_empty() && !may_write(workload));
+    let Some(Workload { name, .. }) = unmeasurable else {
+        return Ok(());
+    };
+    let why = format!(
+        "workload {name} has no writes, so its write outage is 0 ms after any fault: \
+         choose one with writes, such as read-heavy"
+    );
+    if job.has_fault_option {
+        return Err(SuiteError::Override(format!("--fault: {why}")));
+    }
+    say!("warning: {why}");
+    Ok(())
+}
+
+fn may_write(workload: &Workload) -> bool {
+    matches!(workload.arrival, Arrival::Trace { .. })
+        || workload.kinds().iter().any(|kind| kind.is_write())
+        || workload
+            .operations
+            .sequence
+            .iter()
+            .any(|kind| kind.is_write())
+}
 
 pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     let workloads = runs.iter().map(|run| &run.settings.workload);

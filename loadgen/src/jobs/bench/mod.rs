@@ -82,6 +82,8 @@ pub struct Job {
     pub resume: Option<PathBuf>,
     /// Whether a resume also repeats the runs whose audit was not possible.
     pub repeat_unaudited: bool,
+    /// Whether the faults come from `--fault`, and not from the workloads' files.
+    pub has_fault_option: bool,
     /// The file that the operations are recorded in. The suite must have one run only.
     pub record: Option<PathBuf>,
     /// Whether to show no progress on stderr.
