@@ -38,7 +38,7 @@ fn tables_and_plots_name_their_operation_and_filters() {
 
 #[test]
 fn a_filter_can_list_labels_that_contain_commas() {
-    let (_dir, path) = user_file("system,throughput\n\"a,b\",1\nc,2\n\"d,e\",3\nf,4\n");
+    let (_dir, path) = user_file("system,throughput\n\"a,b\",1\nc,2\n\"d,e\",3\nd,4\n");
     let rows = table(&filtered(&path, "system=d,e,c,a,b"), "", "", "");
     let values: Vec<_> = rows.iter().map(|row| row["ops_per_s"].clone()).collect();
     assert_eq!(values, [3, 2, 1]);

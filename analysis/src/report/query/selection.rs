@@ -75,7 +75,8 @@ impl<'a> Selection<'a> {
         Ok(selection)
     }
 
-    /// Splits a filter's values at commas, except for those within a user's label.
+    /// Splits a filter's values at commas, except for those within a user's label. The longest
+    /// label wins, so `raft, batched` is not read as `raft` and `batched`.
     fn split_values<'t>(
         &self,
         dimension: &Dimension,
@@ -87,10 +88,13 @@ impl<'a> Selection<'a> {
                 .any(|row| dimension.matches(*row, value.trim()))
         };
         let mut values = Vec::new();
+        let labels = self.rows.iter().map(|row| dimension.spelled(*row));
+        let most_parts = labels.map(|label| label.split(',').count()).max();
         let mut rest = text;
         while !exists(rest) {
-            let mut commas = rest.match_indices(',').map(|(at, _)| at);
-            let Some(end) = commas.find(|end| exists(&rest[..*end])) else {
+            let commas = rest.match_indices(',').map(|(at, _)| at);
+            let ends: Vec<usize> = commas.take(most_parts.unwrap_or(1)).collect();
+            let Some(end) = ends.into_iter().rfind(|end| exists(&rest[..*end])) else {
                 let missing = rest.split(',').next().unwrap_or_default().trim();
                 return Err(unknown(
                     &dimension.name,
