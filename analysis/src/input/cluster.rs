@@ -11,6 +11,8 @@ pub(crate) struct Cluster {
     pub(crate) replicas: BTreeMap<u64, ReplicaTotals>,
     /// How often the leader or its term changed between two seconds with a known leader.
     pub(crate) leader_changes: u64,
+    /// The number of seconds from the first one with a known CPU or message rate on.
+    pub(crate) sampled_seconds: u64,
     /// The cores that the leader of each second used.
     pub(crate) leader_cores: Option<Rate>,
     /// The figures of the leader's consensus actor.
@@ -220,6 +222,12 @@ impl RunRows {
         let mut lags: BTreeMap<u64, (Vec<u64>, Vec<u64>)> = BTreeMap::new();
         let mut last_leader = None;
         for second in rows.chunk_by(|one, other| one.seen.second == other.seen.second) {
+            let has_rates = second
+                .iter()
+                .any(|row| row.cpu_cores.is_some() || row.raft_messages.is_some());
+            if has_rates || cluster.sampled_seconds > 0 {
+                cluster.sampled_seconds += 1;
+            }
             // A leader that was cut off may not know its successor, which has a higher term.
             let leader = second.iter().filter(|row| row.seen.leads());
             let leader = leader.max_by_key(|row| row.seen.term);

@@ -77,7 +77,7 @@ impl Run {
             return Some(rates.into_iter().map(Rate::per_s).sum());
         }
         // With faults, a missing second is one in which the replica was down and did nothing.
-        let seconds = rates.iter().map(|rate| rate.seconds).max()?;
+        let seconds = self.cluster.as_ref()?.sampled_seconds;
         Some(rates.iter().map(|rate| rate.sum).sum::<f64>() / seconds as f64)
     }
 }

@@ -142,6 +142,24 @@ fn resources_are_sums_over_the_cluster_and_means_by_role() {
 }
 
 #[test]
+fn cpu_is_a_mean_over_the_run_even_if_each_replica_was_down_for_a_while() {
+    let dir = well_with(
+        "cluster.csv",
+        "second,replica,role,cpu_cores",
+        &[
+            "0,1,leader,0.6",
+            "0,2,follower,0.4",
+            "0,3,unreachable,",
+            "1,1,unreachable,",
+            "1,2,unreachable,",
+            "1,3,follower,0.2",
+        ],
+    );
+    let query = filtered(dir.path(), "workload=kill-leader trial=1");
+    assert_near(&table(&query, "", "", "cpu")[0]["cpu_cores"], 0.6);
+}
+
+#[test]
 fn what_was_not_measured_on_every_replica_is_a_dash() {
     let dir = well_with(
         "cluster.csv",
