@@ -65,6 +65,7 @@ mod runs;
 mod shards;
 mod small_disks;
 mod stress;
+mod sweeps;
 mod sync_fails;
 mod sync_hangs;
 mod system_files;

@@ -1,30 +1,24 @@
-//! What an experiment shows, as values: its peaks, and the effect of each setting over all its curves.
+//! What an experiment shows, as values: its peaks, its saturation points, and the largest effect of
+//! each setting.
 //!
-//! The largest of many noisy ratios is no finding. So a setting must first pass one test over all its comparisons. Only then do its
-//! ratios get the plain 95 % confidence intervals that the tables show. Otherwise the intervals are widened to hold together.
+//! The largest of many noisy ratios is no finding. So a setting must first pass one test over all
+//! its comparisons. Otherwise the confidence intervals are widened to hold together.
 
-use telegraft_formats::results::{Percentile, SettingValue};
+use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
 
 use super::group::Group;
 use super::metric::Metric;
 use super::pairing::{Change, Difference, difference};
 use crate::input::op::ALL;
-use crate::lists::grouped_by;
-use crate::stats::{ALPHA, Estimate, NOISE};
-
-/// A summary must not hide a factor of this size.
-pub(crate) const LARGE: f64 = 1.5;
+use crate::lists::{distinct, grouped_by};
+use crate::stats::{Estimate, NOISE, any_is_significant};
 
 /// The configuration with the highest throughput of one system under one workload.
 #[derive(Debug)]
 pub(crate) struct Peak<'g> {
     pub(crate) group: &'g Group<'g>,
     pub(crate) throughput: Estimate,
-    /// All configurations of the system and workload, valid or not.
-    pub(crate) among: Vec<&'g Group<'g>>,
-    /// The valid others that no test shows to be slower.
-    pub(crate) ties: Vec<&'g Group<'g>>,
 }
 
 /// Returns the peak of each system and workload. `null` and stress runs have none.
@@ -32,25 +26,67 @@ pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
     let peak = |among: Vec<&'g Group<'g>>| {
         let rates = (among.iter()).filter_map(|group| Some((*group, group.throughput(ALL)?)));
         let (group, throughput) = rates.max_by(|a, b| a.1.value.total_cmp(&b.1.value))?;
-        let mut ties = among.clone();
-        ties.retain(|other| {
-            let gap = difference(other, group, ALL, Metric::AchievedPerS);
-            *other != group
-                && other.ok_per_s(ALL) > Some(0.0)
-                && !gap.is_some_and(|gap| gap.is_significant())
-        });
-        Some(Peak {
-            group,
-            throughput,
-            among,
-            ties,
-        })
+        Some(Peak { group, throughput })
     };
     let clusters = (groups.iter()).filter(|group| !group.is_null_system() && !group.is_stress());
     let sets = grouped_by(clusters, |group| {
         (&group.config().workload, &group.config().system)
     });
     sets.into_iter().filter_map(peak).collect()
+}
+
+/// Where a curve of rising rates saturates.
+#[derive(Debug)]
+pub(crate) struct Saturation {
+    /// The highest offered rate that the cluster kept up with.
+    pub(crate) sustained_per_s: Option<f64>,
+    /// The lowest rate above it that overloaded the cluster.
+    pub(crate) overloaded_per_s: Option<f64>,
+    /// The highest throughput at any rate.
+    pub(crate) peak_per_s: Option<f64>,
+}
+
+impl Saturation {
+    pub(crate) fn find(curve: &[&Group<'_>]) -> Saturation {
+        // A rate without a throughput, such as one beyond the generator, says nothing.
+        let mut measured = curve.to_vec();
+        measured.retain(|group| achieved_per_s(group).is_some());
+        let last_sustained = measured.iter().rposition(|group| !group.is_overloaded());
+        let offered = |at: usize| measured.get(at)?.config().target_rate_per_s;
+        Saturation {
+            sustained_per_s: last_sustained.and_then(offered),
+            overloaded_per_s: offered(last_sustained.map_or(0, |at| at + 1)),
+            peak_per_s: curve
+                .iter()
+                .copied()
+                .filter_map(achieved_per_s)
+                .reduce(f64::max),
+        }
+    }
+}
+
+/// Returns the throughput as `table` shows it, which includes the runs with errors.
+fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
+    let wider = group.counting_for(Metric::AchievedPerS);
+    wider.as_ref().unwrap_or(group).ok_per_s(ALL)
+}
+
+/// Returns the metrics that show a setting's effect on a curve, each with its points. Under
+/// overload, latency only grows with the run's duration, so throughput takes its place.
+pub(crate) fn judged_by<'g>(
+    curve: &[&'g Group<'g>],
+    setting: Setting,
+) -> Vec<(Metric, Vec<&'g Group<'g>>)> {
+    let leading = curve[0].leading_metric();
+    let mut points = curve.to_vec();
+    if matches!(leading, Metric::Response(_) | Metric::DeliveryLatency) {
+        points.retain(|group| !group.is_overloaded());
+    }
+    // Along the rate, the saturation point has that throughput.
+    if points.len() == curve.len() || setting == Setting::Rate {
+        return vec![(leading, points)];
+    }
+    vec![(leading, points), (Metric::AchievedPerS, curve.to_vec())]
 }
 
 /// A comparison of two points on one curve.
@@ -72,7 +108,7 @@ impl<'g> Step<'g> {
     }
 
     /// Returns the factor, 1 or more, between its ratio and another.
-    pub(crate) fn distance(&self, ratio: f64) -> f64 {
+    fn distance(&self, ratio: f64) -> f64 {
         (self.difference.ratio.value / ratio).ln().abs().exp()
     }
 }
@@ -83,29 +119,29 @@ pub(crate) struct Effect<'g> {
     pub(crate) setting: Setting,
     /// The largest change on any curve. A significant one goes before a larger one that is not.
     pub(crate) largest: Step<'g>,
-    /// Of the `parallel` steps, the one that differs most from the largest. It may have the opposite sign.
+    /// Of the steps between the same two values on other curves, the one that differs most from it.
     pub(crate) smallest: Step<'g>,
     /// Whether these two differ significantly, so that the effect depends on another setting.
     pub(crate) is_dependent: bool,
-    /// The step between the same two values on each curve that has them.
-    pub(crate) parallel: Vec<Step<'g>>,
-    /// The number of curves, with or without these values.
-    pub(crate) curves: usize,
-    /// The rest of the largest step's curve: to both its ends, or to each other value if the values are words.
-    /// A large step in the opposite direction follows, from any curve, unless one is named already.
-    pub(crate) rest: Vec<Step<'g>>,
 }
 
-/// Returns a setting's effect on throughput, on the median and on the `tail` percentile, as far as these judge a curve.
+/// Returns a setting's effect on the leading metric, on throughput, on the median and on the `tail`
+/// percentile, as far as these judge a curve.
 pub(crate) fn effects<'g>(
     setting: Setting,
     curves: &[Vec<&'g Group<'g>>],
     tail: Percentile,
 ) -> Vec<Effect<'g>> {
-    let mut metrics = vec![Metric::AchievedPerS, Metric::P50, Metric::Response(tail)];
-    metrics.dedup();
-    let (mut by_metric, mut tests, mut p_values) = (Vec::new(), 0, Vec::new());
-    for metric in metrics {
+    let leading = curves.iter().map(|curve| match curve[0].leading_metric() {
+        // Throughput judges an open loop only if that falls behind, and then it leads.
+        Metric::Response(_) => Metric::AchievedPerS,
+        metric => metric,
+    });
+    let usual = [Metric::AchievedPerS, Metric::P50, Metric::Response(tail)];
+    let mut by_metric = Vec::new();
+    let mut p_values = Vec::new();
+    let mut tests = 0;
+    for metric in distinct(leading.chain(usual)) {
         let curves = curves.iter().map(|curve| points(curve, setting, metric));
         let curves: Vec<_> = curves.filter(|curve| curve.len() > 1).collect();
         let mut steps = Vec::new();
@@ -117,10 +153,7 @@ pub(crate) fn effects<'g>(
         p_values.extend(steps.iter().filter_map(|step| step.difference.p()));
         by_metric.push((curves, steps));
     }
-    // Simes, Biometrika 73, 1986. Unlike Bonferroni's test, it gains power if many curves agree.
-    p_values.sort_by(f64::total_cmp);
-    let mut ranked = p_values.iter().zip(1..);
-    if ranked.any(|(p, rank)| p * (tests as f64) < ALPHA * f64::from(rank)) {
+    if any_is_significant(p_values, tests) {
         tests = 1;
     }
     let effects = by_metric.into_iter();
@@ -143,7 +176,7 @@ fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<
         if valid.all(|group| by_latency(group)) {
             points.clear();
         }
-    } else {
+    } else if let Metric::Response(_) = metric {
         points.retain(|group| by_latency(group) && !group.measure(ALL, metric).has_few_samples);
     }
     points.retain(|group| group.figure(ALL, metric).known().is_some());
@@ -206,28 +239,11 @@ fn effect<'g>(
     let gap = largest.difference.mean.divided_by(smallest.difference.mean);
     let gap = Change::classify(gap.estimate(pairs(parallel.len()).max(1) as f64), NOISE);
 
-    let curve = curves.iter().find(|curve| curve.contains(&from))?;
-    let rest = if let Some(SettingValue::Number(_)) = value(from) {
-        vec![step(curve[0], from), step(to, curve.last()?)]
-    } else {
-        let others = curve.iter().filter(|other| **other != to);
-        others.map(|other| step(from, other)).collect()
-    };
-    let mut rest: Vec<Step<'g>> = rest.into_iter().flatten().collect();
-    let rises = |step: &Step<'_>| step.difference.ratio.value > 1.0;
-    let reverses = |step: &Step<'_>| rises(step) != rises(&largest) && step.distance(1.0) >= LARGE;
-    steps.retain(reverses);
-    if !rest.iter().chain([&smallest]).any(reverses) {
-        rest.extend(farthest(&steps, 1.0).and_then(|found| step(found.from, found.to)));
-    }
     Some(Effect {
         setting,
         largest,
         smallest,
         is_dependent: largest.difference.is_significant() && matches!(gap, Change::Significant(_)),
-        parallel,
-        curves: curves.len(),
-        rest,
     })
 }
 

@@ -5,16 +5,26 @@
 
 use super::group::Group;
 use super::metric::Metric;
+use crate::input::op::ALL;
 
 impl Group<'_> {
     /// Returns the metric that tables, plots and findings begin with.
     pub(crate) fn leading_metric(&self) -> Metric {
-        if self.runs.iter().any(|run| run.outage().is_some()) {
+        if self.has_elections() {
+            Metric::ElectionTime
+        } else if self.has(Metric::Outage) {
             Metric::Outage
+        } else if self.has(Metric::DeliveryLatency) {
+            Metric::DeliveryLatency
         } else if self.is_open() {
             Metric::P50
         } else {
             Metric::AchievedPerS
         }
+    }
+
+    /// Whether any run, valid or not, measured a metric.
+    pub(crate) fn has(&self, metric: Metric) -> bool {
+        self.runs.iter().any(|run| metric.of(run, ALL).is_some())
     }
 }

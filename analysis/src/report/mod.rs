@@ -125,7 +125,7 @@ pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft
     };
     Ok(Draft {
         values: values::values(&context, &summary),
-        layout: Layout::new(&context, &summary),
+        layout: Layout::new(&context, &summary, &document),
         summary,
         document,
         report,

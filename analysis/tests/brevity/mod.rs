@@ -152,7 +152,7 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
         });
     sweep(dir.path(), 3, &variants);
     let text = report::write(dir.path()).unwrap().markdown;
-    let compares = |line: &&str| line.contains("With 1 replica instead of 3");
+    let compares = |line: &&str| line.contains("| replicas | 1 → 3 |");
     let lines: Vec<&str> = text.lines().filter(compares).collect();
     assert!(lines.iter().any(|it| it.contains("16,000-byte")), "{text}");
 }

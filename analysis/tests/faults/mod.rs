@@ -201,7 +201,8 @@ fn the_new_leader_stands_beside_the_outage_that_clients_saw() {
 fn a_sweep_shows_and_plots_every_outage() {
     let all = [(3, 10, 511), (3, 40, 722), (5, 10, 633), (5, 40, 944)];
     let dir = with_fault("kill", "leader", &all);
-    let shown = numbers_in_answer(&json(dir.path()));
+    let draft = report::draft(&[dir.path().to_owned()]).unwrap();
+    let shown = numbers(&draft.styled_summary(""));
     report::write_all(&[dir.path().to_owned()], dir.path()).unwrap();
     for setting in ["rtt", "replicas"] {
         let svg = fs::read_to_string(dir.path().join(format!("plots/failover-{setting}.svg")));

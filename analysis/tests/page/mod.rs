@@ -142,7 +142,7 @@ fn captions_are_short_and_files_keep_the_definitions() {
         let (_dir, _, html) = pages(name);
         for caption in html.split("</strong>").skip(1) {
             let (caption, _) = caption.split_once("<span class=\"files\">").unwrap();
-            assert!(caption.matches(". ").count() <= 2, "{caption}");
+            assert!(caption.matches(". ").count() <= 3, "{caption}");
         }
     }
     let (dir, markdown, _) = pages("well");

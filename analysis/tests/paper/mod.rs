@@ -323,12 +323,8 @@ fn a_comparison_names_its_change_once() {
     };
     sweep(&results, 3, &[clients(1, 930), clients(4_096, 1_860)]);
     let markdown = report::write(&results).unwrap().markdown;
-    for expected in [
-        "- With 4,096 clients instead of 1, throughput is 2 times as high, and p99 is",
-        "(write-heavy, 3 replicas).",
-    ] {
-        assert!(markdown.contains(expected), "{expected} in {markdown}");
-    }
+    let expected = "Changing clients from 1 to 4,096 raises throughput 2×.";
+    assert!(markdown.contains(expected), "{markdown}");
 }
 
 #[test]

@@ -151,5 +151,5 @@ fn round_trips_get_a_plot_and_no_table_only_repeats_the_next() {
     let files = paper(&[dir.path().to_owned()]);
     let (figures, tables) = (&files["latency-figure.tex"], &files["speed-table.tex"]);
     assert!(figures.contains("Response time by added RTT"), "{figures}");
-    assert_eq!(tables.matches("\\toprule").count(), 1, "{tables}");
+    assert!(!tables.contains("tab:throughput"), "{tables}");
 }

@@ -1,4 +1,4 @@
-//! The findings of a sweep cover all its rows, in every format.
+//! The tables of a sweep cover all its rows, in every format.
 
 use serde_json::Value;
 
@@ -38,14 +38,17 @@ fn replicas_by_rtt() -> [Variant; 4] {
 }
 
 #[test]
-fn every_format_has_the_peak_and_both_costs_of_replicas() {
+fn summary_and_page_have_the_peak_and_both_costs_of_replicas() {
     let (dir, draft) = reported(3, &replicas_by_rtt());
-    let generated = paper(&dir.path().join("results"));
+    let in_paper = paper(&dir.path().join("results"))("speed-table");
+    assert_has(&in_paper, &["tab:effects", "0.800", "0.099"]);
+    assert!(!in_paper.contains("--metric"), "{in_paper}");
     for text in [draft.styled_summary(""), file(&dir, "report.html")] {
-        let text = text.replace("\\,\\%", " %").replace('\u{a0}', " ");
-        assert_has(&text, &["5,500 ops", "90 %", "20 %"]);
+        assert_has(&text, &["5,500", "0.800", "0.099"]);
     }
-    assert_has(&generated("replicas-table"), &["0.800", "0.099"]);
+    for answer in &draft.summary().answers {
+        assert!(answer.text.split(' ').count() <= 30, "{answer:?}");
+    }
     let report = json(&draft);
     let costs = &report["effects"][1];
     assert_eq!(
@@ -72,7 +75,11 @@ fn a_peak_in_the_middle_has_its_rise_and_its_fall_and_null_has_no_peak() {
     );
     let (_dir, draft) = reported(3, &variants);
     assert_has(answer(&draft, Question::Speed), &["11,000", "8 clients"]);
-    assert_has(answer(&draft, Question::Sweep), &["4×", "−50 %"]);
+    assert_has(answer(&draft, Question::Sweep), &["from 1 to 8", "4×"]);
+    assert_has(
+        &draft.report().markdown,
+        &["| 1 → 8 | 4.00 |", "| 8 → 64 | 0.500 |"],
+    );
     assert_eq!(json(&draft)["peaks"].as_array().unwrap().len(), 1);
 }
 
@@ -158,11 +165,17 @@ fn a_fall_on_another_curve_is_not_hidden_by_equal_ends() {
         }
     }
     let (_dir, draft) = reported(3, &variants);
-    assert_has(answer(&draft, Question::Sweep), &["5×", "−75 %"]);
+    assert_has(
+        &draft.report().markdown,
+        &[
+            "| 1 → 16 | no added rtt | 5.00 |",
+            "| 4 → 16 | added rtt 5 ms | 0.250 |",
+        ],
+    );
 }
 
 #[test]
-fn a_peak_names_the_rivals_that_are_untested_or_invalid() {
+fn rows_with_invalid_trials_are_marked_and_give_no_peak() {
     let variants =
         [(2, 465, 3), (4, 850, 2), (8, 930, 3), (16, 1_860, 0)].map(|(clients, ok, valid)| {
             variant(move |row| {
@@ -172,8 +185,26 @@ fn a_peak_names_the_rivals_that_are_untested_or_invalid() {
                 }
             })
         });
-    let (_dir, draft) = reported(3, &variants);
-    let peak = answer(&draft, Question::Speed);
-    assert_has(peak, &["8 clients", "4 clients", "16 clients"]);
-    assert!(!peak.contains("2 clients"), "{peak}");
+    let (dir, draft) = reported(3, &variants);
+    assert_has(answer(&draft, Question::Speed), &["8 clients"]);
+    for table in ["tables/summary.md", "tables/results.md"] {
+        let text = file(&dir, table);
+        let rows = text.lines().filter(|line| line.starts_with('|')).skip(2);
+        let marks: Vec<bool> = rows.map(|row| row.contains('⚠')).collect();
+        assert_eq!(marks, [false, true, false, true], "{text}");
+    }
+}
+
+#[test]
+fn of_many_comparisons_a_terminal_names_the_extremes() {
+    let counts: Vec<usize> = (1..=9).collect();
+    let mut variants = clients(&counts, &[1]);
+    variants.extend(counts.into_iter().map(|clients| {
+        variant(move |row| (row.clients, row.connections, row.ok) = (clients, clients, 100))
+    }));
+    let (_dir, draft) = reported(1, &variants);
+    let text = draft.styled_summary("");
+    assert_has(&text, &["  9 clients", "  1 client", "highest of 9"]);
+    assert!(!text.contains("5 clients"), "{text}");
+    assert_has(&draft.report().markdown, &["| 1 → 3 | 5 clients | 0.200 |"]);
 }

@@ -55,7 +55,7 @@ fn a_swept_setting_comes_before_the_replicas() {
     let (dir, draft) = reported(3, &clients(&[1, 8, 64], &[1, 3, 5]));
     let markdown = &draft.report().markdown;
     assert_eq!(first_plot(markdown), "throughput-clients.svg");
-    assert!(markdown.contains("| workload | replicas | clients | ops/s |"));
+    assert!(markdown.contains("| replicas | clients | throughput (ops/s) |"));
     assert!(markdown.contains("| write-heavy | telegraft ×3, 1 client |"));
     assert!(markdown.contains("| write-heavy | telegraft ×3, 64 clients |"));
     let answers = &draft.summary().answers;
@@ -64,7 +64,7 @@ fn a_swept_setting_comes_before_the_replicas() {
         questions,
         [Question::Speed, Question::Sweep, Question::Replicas]
     );
-    assert!(answers[1].text.contains("64×"), "{answers:?}");
+    assert!(markdown.contains("| clients | 1 → 64 | 3 replicas | 64."));
     // Nine lines of percentiles need two panels.
     let percentiles = file(&dir, "plots/percentiles-write-heavy.svg");
     assert_eq!(percentiles.matches(">percentile<").count(), 2);
@@ -114,7 +114,7 @@ fn the_terminal_has_every_row() {
 }
 
 #[test]
-fn rows_sentences_and_captions_name_settings_that_differ_from_the_default() {
+fn rows_and_captions_name_settings_that_differ_from_the_default() {
     let slow = |rtt_us| {
         variant(move |row| {
             (row.rtt_us, row.mailbox, row.clients) = (Some(rtt_us), "fifo".into(), 8);
@@ -123,21 +123,16 @@ fn rows_sentences_and_captions_name_settings_that_differ_from_the_default() {
     let (dir, draft) = reported(3, &[slow(5_000), slow(0)]);
     let markdown = &draft.report().markdown;
     assert_eq!(first_plot(markdown), "throughput-rtt.svg");
-    assert!(markdown.contains("Common to all: write-heavy, 3 replicas, 8 clients, mailbox fifo."));
+    assert!(markdown.contains("Common to all: 8 clients, a FIFO mailbox."));
     assert!(
         markdown.contains("| telegraft ×3, added rtt 5 ms, fifo |"),
         "{markdown}"
     );
-    for answer in &draft.summary().answers {
-        let text = &answer.text;
-        assert!(
-            text.contains("8 clients") && text.contains("a FIFO mailbox"),
-            "{text}"
-        );
-    }
     let summary = file(&dir, "tables/summary.tex");
     assert!(
-        summary.contains("Load: 8 clients, a FIFO mailbox, 128-byte messages"),
+        summary.contains(
+            "Load: write-heavy, 3 replicas, 8 clients, a FIFO mailbox, 128-byte messages"
+        ),
         "{summary}"
     );
 }

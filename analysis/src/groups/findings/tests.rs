@@ -7,6 +7,9 @@ use crate::groups::settings::CLOSED;
 use crate::input::data::{Data, Source};
 use crate::input::run::Run;
 use crate::input::shards::tests::run;
+use crate::report::document::Cell;
+use crate::report::sections::results::sweep::effects::comparisons;
+use crate::report::wording;
 use crate::report::wording::context::Context;
 use crate::stats::simulation_tests::Random;
 
@@ -78,7 +81,7 @@ fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
             let mut measured = value * drift[trial as usize] * random.log_normal(noise);
             // Some cells lose their fifth trial. An invalid run's value is far off.
             if is_invalid || trial == 5 && random.below(4) == 0 {
-                (row.verdict, measured) = ("invalid:errors".into(), measured * 100.0);
+                (row.verdict, measured) = ("invalid:generator-saturated".into(), measured * 100.0);
             }
             if is_open {
                 row.response_p50_us = LatencyUs::Known(measured as u64);
@@ -147,7 +150,7 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
             let truth = |step: &Step<'_>| experiment.ratio(step.from, step.to, nth).expect(&case);
             for step in effects
                 .iter()
-                .flat_map(|effect| effect.parallel.iter().chain(&effect.rest))
+                .flat_map(|effect| [&effect.largest, &effect.smallest])
             {
                 assert!(step.distance(truth(step)) < 1.1, "{case}");
             }
@@ -170,12 +173,7 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
                 [is_tested; 2],
                 "{case}"
             );
-            if is_tested
-                && effect
-                    .parallel
-                    .iter()
-                    .any(|step| effect.largest.distance(truth(step)) > 2.0)
-            {
+            if is_tested && effect.largest.distance(truth(&effect.smallest)) > 2.0 {
                 interactions += 1;
                 dependent += usize::from(effect.is_dependent);
             }
@@ -213,8 +211,7 @@ fn false_alarms(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
 #[test]
 fn about_one_in_20_settings_without_an_effect_is_significant() {
     let share = false_alarms(Truth::NoEffect, |effect| {
-        let mut steps = effect.parallel.iter().chain(&effect.rest);
-        steps.any(|step| step.difference.is_significant())
+        effect.largest.difference.is_significant() || effect.smallest.difference.is_significant()
     });
     assert!(share < 0.06, "{share}");
 }
@@ -223,4 +220,25 @@ fn about_one_in_20_settings_without_an_effect_is_significant() {
 fn independent_effects_are_seldom_called_dependent() {
     let share = false_alarms(Truth::Independent, |effect| effect.is_dependent);
     assert!(share < 0.06, "{share}");
+}
+
+#[test]
+fn the_table_seldom_calls_a_setting_without_an_effect_significant() {
+    let mut settings = 0;
+    let mut claims = 0;
+    for seed in 0..600 {
+        let experiment = draw(seed, Truth::NoEffect, 0.1);
+        if experiment.trials >= 3 {
+            let table = wording::effects::table(&comparisons(&Context::new(&experiment.data)));
+            for rows in table.rows.chunk_by(|one, next| one[0] == next[0]) {
+                settings += 1;
+                claims += u32::from(rows.concat().contains(&Cell::text("significant")));
+            }
+        }
+    }
+    // 5 % are expected, with a standard error of about 1 %.
+    assert!(
+        settings > 500 && claims * 100 < settings * 7,
+        "{claims} of {settings}"
+    );
 }

@@ -28,10 +28,9 @@ impl Document {
             }
         }
         let mut notes = take_notes(&mut page.lead);
-        notes.extend(
-            page.lead
-                .extract_if(.., |it| matches!(it, Block::Paragraph(_))),
-        );
+        notes.extend(page.lead.extract_if(.., |block| {
+            matches!(block, Block::Paragraph(_) | Block::Filed(_))
+        }));
         page.lead.extend(folded("Notes", notes));
         page.sections.iter_mut().for_each(arrange);
         page

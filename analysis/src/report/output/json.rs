@@ -8,7 +8,6 @@ use telegraft_formats::settings::Setting;
 use super::table::json::TableJson;
 use crate::groups::findings::{Effect, Peak, Step, peaks};
 use crate::groups::group::Group;
-use crate::groups::metric::Metric;
 use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::op::Op;
@@ -160,10 +159,7 @@ fn effect(effect: &Effect<'_>, groups: &[Group<'_>]) -> Value {
     };
     json!({
         "setting": effect.setting.names().key,
-        "metric": match effect.largest.difference.metric {
-            Metric::Response(at) => at.key() + "_ms",
-            _ => "ops_per_s".to_owned(),
-        },
+        "metric": effect.largest.difference.metric.key(),
         "largest": step(&effect.largest),
         "smallest": step(&effect.smallest),
         "dependent": effect.is_dependent,

@@ -53,10 +53,11 @@ impl Summary {
             .warnings
             .split_at(self.warnings.len() - layout.warnings_below);
         let main = table(&self.rows);
-        let second = layout.second_table.as_ref().map(|table| {
-            let notes = Vec::from_iter(table.notes.iter().map(Text::terminal)).join(" ");
-            format!("{}:\n{}{}", table.title(), with_heads(table), note(&notes))
-        });
+        let results = match &layout.results {
+            Some(results) => with_notes(results),
+            None => with_heads(&main) + &self.sample_note(),
+        };
+        let further: Vec<String> = layout.further_tables.iter().map(titled).collect();
         let answers = layout.headlines.iter().map(Headline::labelled);
         let has_ceiling = main.position("ceiling").is_some();
         let facts = layout
@@ -66,9 +67,9 @@ impl Summary {
         let facts = facts.map(|it| (it.label.to_string(), &*it.text));
         paragraphs(&[
             self.styled_verdict() + &warnings(above),
-            with_heads(&main) + &self.sample_note(),
+            results,
             warnings(below),
-            second.unwrap_or_default()
+            further.join("\n")
                 + &String::from_iter(layout.marked_notes.iter().map(|it| note(&it.terminal()))),
             labelled(&Vec::from_iter(answers), LABEL),
             labelled(&Vec::from_iter(facts), NOTE),
@@ -145,6 +146,25 @@ fn painted(style: Style, lines: &[String]) -> String {
 
 fn note(text: &str) -> String {
     painted(NOTE, &wrap(text, ""))
+}
+
+fn titled(table: &Table) -> String {
+    let notes: Vec<String> = table.notes.iter().map(Text::terminal).collect();
+    format!(
+        "{}:\n{}{}",
+        table.title(),
+        with_heads(table),
+        note(&notes.join(" "))
+    )
+}
+
+/// Gives each note its own lines, because each explains another mark.
+fn with_notes(table: &Table) -> String {
+    let notes = table
+        .notes
+        .iter()
+        .map(|text| painted(NOTE, &wrap(&text.terminal(), "  ")));
+    with_heads(table) + &notes.collect::<String>()
 }
 
 fn with_heads(table: &Table) -> String {
@@ -263,6 +283,10 @@ fn results(rows: &[Row]) -> Vec<TextColumn> {
     if rows.iter().any(|row| row.interrupted.is_some()) {
         let cell = |row: &Row| row.interruption().shown();
         columns.push(TextColumn::names("interrupted", rows, cell));
+    }
+    if rows.iter().any(|row| row.remark.is_marked()) {
+        let cell = |row: &Row| text_if(row.remark.is_marked(), row.remark.shown());
+        columns.push(TextColumn::names("remark", rows, cell));
     }
     columns
 }

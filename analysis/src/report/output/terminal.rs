@@ -18,6 +18,8 @@ const SHOWN: &[TableId] = &[
     TableId::StressOperations,
     TableId::StressStaleness,
     TableId::StressViolations,
+    TableId::Saturation,
+    TableId::Effects,
     TableId::Throughput,
     TableId::Transports,
     TableId::Latency,

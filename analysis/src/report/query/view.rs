@@ -88,6 +88,10 @@ impl<'a> View<'a> {
 
     fn with_filters(&self, filters: Vec<Filter>) -> Self {
         let mut view = self.clone();
+        // A later filter of the same setting is narrower.
+        view.query
+            .filters
+            .retain(|old| filters.iter().all(|new| new.setting != old.setting));
         view.query.filters.extend(filters);
         view
     }

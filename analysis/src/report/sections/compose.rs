@@ -94,7 +94,8 @@ const METHOD: [&str; 3] = [
 
 /// Where readers find what the report leaves out.
 const FILES: &str = "\
-These tables aggregate all operations. The files in `tables/` also have a row per operation type.";
+These tables aggregate all operations. The files in `tables/` also have a row per operation type. \
+Run the command below a table or plot in the result directory, or beside several.";
 
 /// Follows the name of the baseline.
 const BASELINE: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \

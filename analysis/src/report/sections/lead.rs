@@ -3,7 +3,7 @@
 use telegraft_formats::settings::Setting;
 
 use super::answers::Question;
-use super::results::{elections, places};
+use super::results::{elections, places, sweep};
 use super::summary::{self, Summary};
 use super::topics::{self, Headline};
 use crate::groups::group::Group;
@@ -88,7 +88,13 @@ pub(super) fn blocks(
     let names = plot_names(context);
     let plots = names.iter().filter_map(|name| take_plot(sections, name));
     lead.figures(plots.take(OPEN_PLOTS));
-    lead.table(summary.table());
+    if context.is_sweep() {
+        lead.blocks
+            .extend(sweep::tables(context).into_iter().map(Block::Table));
+        lead.blocks.push(Block::Filed(summary.table()));
+    } else {
+        lead.table(summary.table());
+    }
     // Stress runs have no rows in the summary.
     if summary.rows.is_empty() {
         let is_it =
@@ -140,10 +146,16 @@ fn plot_names(context: &Context<'_>) -> Vec<String> {
         ),
     ];
     let mut names = Vec::from_iter(subjects.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+    if context.is_sweep() {
+        names.splice(..0, sweep::figure_name(context));
+    }
     for varied in context.swept() {
         names.extend(["throughput", "latency"].map(|it| format!("{it}-{}", varied.setting.name())));
         // The section on systems has no other plots, so it keeps one.
         names.pop_if(|_| varied.setting == Setting::System);
+    }
+    if context.is_sweep() {
+        names = distinct(names);
     }
     let mut rates = ["timeline-", "throughput-workload"];
     if context.usual_closed().len() > 1 {

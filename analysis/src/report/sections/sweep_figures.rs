@@ -1,26 +1,25 @@
-//! The plots of throughput and response time by a varied setting.
+//! The plots of metrics by a varied setting. The code of `telegraft plot` draws them.
 
-use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
+use super::results::sweep::command_paths;
 use super::results::{latency, sharing};
 use crate::groups::differences::same_but_replicas;
-use crate::groups::group::{Group, ceiling};
+use crate::groups::group::Group;
 use crate::groups::metric::{self, Metric};
 use crate::input::run::P50;
-use crate::lists::{distinct, present};
-use crate::plots::sweep::{self, Ceiling, Point, Quantity};
-use crate::plots::{Colour, saturation};
+use crate::lists::text_if;
+use crate::plots::sweep::{self, Point};
+use crate::plots::{Heading, saturation};
 use crate::report::document::{Figure, Text};
-use crate::report::wording::cells::{estimate_in_plot, heading, response_ms};
+use crate::report::query::{PlotLayout, Results, View};
+use crate::report::wording::cells::{estimate_in_plot, heading, numbered, response_ms};
 use crate::report::wording::context::{Context, USUAL_REPLICAS};
-use crate::report::wording::facets::Facets;
 use crate::report::wording::phrases::{self, main_op};
-use crate::report::wording::varied::{Varied, by_value};
+use crate::report::wording::varied::Varied;
 use crate::report::wording::{colours, trials};
 
-/// The most ceilings in a panel. With more, none is drawn, because they would hide the results.
-const MOST_CEILINGS: usize = 2;
+pub(super) const LATENCY: &[Metric] = &[Metric::P50, Metric::P99];
 
 /// The fewest points of a curve of response time against throughput. Fewer do not show its shape.
 const MIN_CLIENT_COUNTS: usize = 3;
@@ -30,9 +29,8 @@ type Curve<'c, 'a> = Vec<&'c Group<'a>>;
 /// Plots throughput and response time by a setting.
 pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
-    let valid = |curve: &Curve<'_, '_>| curve.iter().filter(|it| !it.valid_runs.is_empty()).count();
-    let has_line = curves.iter().any(|curve| valid(curve) > 1);
-    curves.retain(|curve| has_line && valid(curve) > 0);
+    let has_line = curves.iter().any(|curve| measured_points(curve) > 1);
+    curves.retain(|curve| has_line && measured_points(curve) > 0);
     // Faults would hide the effect of the number of replicas, and the usual response times of systems.
     let is_calm = |curve: &Curve<'_, '_>| !curve[0].has_faults();
     if varied.setting == Setting::Replicas
@@ -42,7 +40,7 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     }
     let cost = (varied.setting == Setting::Replicas).then(|| sharing::figure(context));
     let cost = cost.flatten();
-    // That plot has the replicas with a share each, whose rates need another scale.
+    // That plot has the replicas with a CPU limit, whose throughput needs another scale.
     curves.retain(|curve| cost.is_none() || curve[0].config().cpus().is_none());
     // A side question on the clients has its own plot, which shows the replicas too.
     let by_clients = client_curves(context).concat();
@@ -59,42 +57,127 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     // Short curves cross a sweep of another setting, whose plot shows their points.
     let longest = curves.iter().map(Vec::len).max().unwrap_or(0);
     curves.retain(|curve| curve.len() * 2 > longest);
-    // The throughput of open loops is given.
-    let mut closed = curves.clone();
-    closed.retain(|curve| !curve[0].is_open());
-    let layout = |curves| SweepLayout::new(context, varied.setting, curves);
-    let saturation = (varied.setting == with_saturation).then(|| saturation(context));
-    present([
-        cost,
-        layout(closed).map(SweepLayout::throughput),
-        layout(curves).map(SweepLayout::latency),
-        saturation.flatten(),
-    ])
+    let mut figures: Vec<Figure> = cost.into_iter().collect();
+    for metric in [Metric::ElectionTime, Metric::DeliveryLatency] {
+        let mut groups = curves.concat();
+        groups.retain(|group| group.leading_metric() == metric);
+        figures.extend(along(context, varied.setting, &groups, &[metric]));
+    }
+    // An open loop that keeps up has the throughput that it was offered.
+    let mut limited = curves.clone();
+    limited.retain(|curve| {
+        !curve[0].is_open() || context.is_sweep() && curve.iter().any(|group| group.is_overloaded())
+    });
+    figures.extend(along(
+        context,
+        varied.setting,
+        &limited.concat(),
+        &[Metric::AchievedPerS],
+    ));
+    figures.extend(along(context, varied.setting, &curves.concat(), LATENCY));
+    if varied.setting == with_saturation {
+        figures.extend(saturation(context));
+    }
+    figures
 }
 
-/// Plots the response time along one curve of a setting.
-pub(super) fn latency_along<'c, 'a>(
-    context: &'c Context<'a>,
-    setting: Setting,
-    curve: Curve<'c, 'a>,
-) -> Option<Figure> {
-    curve.first()?;
-    SweepLayout::new(context, setting, vec![curve]).map(SweepLayout::latency)
+/// Counts the points that have a valid run, or a result that does not need one.
+fn measured_points(curve: &[&Group<'_>]) -> usize {
+    let measured = curve.iter().filter(|group| {
+        let has_errors = group.counting_for(Metric::AchievedPerS).is_some();
+        !group.valid_runs.is_empty() || has_errors || group.has_elections()
+    });
+    measured.count()
 }
 
-/// Plots any metric along the curves of a setting. [`SweepLayout::figure`] describes the `texts`.
-pub(super) fn metric_along<'c, 'a>(
-    context: &'c Context<'a>,
+/// Plots the outage by each setting that varies.
+pub(crate) fn outages(context: &Context<'_>) -> Vec<Figure> {
+    let mut figures = Vec::new();
+    for varied in &context.varied {
+        let mut curves = context.curves(varied);
+        curves.retain(|curve| {
+            curve
+                .iter()
+                .filter(|group| group.has(Metric::Outage))
+                .count()
+                > 1
+        });
+        figures.extend(along(
+            context,
+            varied.setting,
+            &curves.concat(),
+            &[Metric::Outage],
+        ));
+    }
+    figures
+}
+
+/// Returns the file name of a metric's plot by a setting: `throughput-clients`.
+pub(crate) fn name(metric: Metric, setting: Setting) -> String {
+    match metric {
+        Metric::Response(_) => format!("latency-{}", setting.name()),
+        _ => format!("{}-{}", metric.name(), setting.name()),
+    }
+}
+
+/// Plots metrics of some groups by a setting. Many curves get several figures.
+pub(super) fn along(
+    context: &Context<'_>,
     setting: Setting,
-    curves: Vec<Curve<'c, 'a>>,
-    texts: [&str; 4],
-    axis: &str,
-    point: fn(&Group<'_>) -> Point,
-) -> Option<Figure> {
-    let layout = SweepLayout::new(context, setting, curves)?;
-    let quantity = |title: &String| layout.quantity(title, axis, point);
-    let quantities = layout.titles().iter().map(quantity).collect();
-    Some(layout.figure(texts, quantities))
+    groups: &[&Group<'_>],
+    metrics: &[Metric],
+) -> Vec<Figure> {
+    if groups.is_empty() {
+        return Vec::new();
+    }
+    let results = Results::new(context);
+    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(groups));
+    let layout = PlotLayout {
+        x: setting.name().to_owned(),
+        y: metrics.iter().map(|metric| metric.name()).collect(),
+        ..PlotLayout::default()
+    };
+    let subject = match metrics[0] {
+        Metric::Response(_) => "Response time".to_owned(),
+        Metric::ElectionTime => "Median election time".to_owned(),
+        Metric::DeliveryLatency => "Median delivery latency".to_owned(),
+        metric => phrases::capitalised(&metric.head()),
+    };
+    let title = match setting {
+        Setting::Rtt => format!("{subject} by added RTT"),
+        _ => format!("{subject} by {}", setting.names().title),
+    };
+    let figures = draw(&view, &layout, &heading(name(metrics[0], setting), title));
+    figures
+        .into_iter()
+        .map(|figure| figure.noting(shared_settings(context, groups)))
+        .collect()
+}
+
+/// Names the settings that all groups share, and that readers would not assume.
+fn shared_settings(context: &Context<'_>, groups: &[&Group<'_>]) -> Text {
+    let mut shared = phrases::load(context, groups[0], &[]);
+    for group in groups {
+        let own = phrases::load(context, group, &[]);
+        shared.retain(|phrase| own.contains(phrase));
+    }
+    Text::plain(text_if(
+        !shared.is_empty(),
+        format!(" Common to all: {}.", shared.join(", ")),
+    ))
+}
+
+/// Returns no figure if the results lack a metric of the layout.
+pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> Vec<Figure> {
+    let plots = view.plots(layout).unwrap_or_default().into_iter();
+    let figures = plots.enumerate().map(|(nth, mut plot)| {
+        plot.content.heading = heading.clone();
+        Figure {
+            command: plot.command.clone(),
+            ..plot.figure(&numbered(&heading.name, nth))
+        }
+    });
+    figures.collect()
 }
 
 /// Returns the first closed loop that was measured with several numbers of clients, as a curve for each size of the cluster.
@@ -157,189 +240,6 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
     );
     let note = Text::plain(load).then(trials::in_caption(&curves.concat()));
     Some(Figure::from_plot(plot, what).noting(note))
-}
-
-/// The curves of a plot, with their panels and labels.
-struct SweepLayout<'c, 'a> {
-    context: &'c Context<'a>,
-    setting: Setting,
-    curves: Vec<Curve<'c, 'a>>,
-    facets: Facets<'c, 'a>,
-    /// The values of the setting, in the order of the axis.
-    values: Vec<SettingValue>,
-    series: Vec<(String, Colour)>,
-}
-
-impl<'c, 'a> SweepLayout<'c, 'a> {
-    /// Returns `None` without curves.
-    fn new(context: &'c Context<'a>, setting: Setting, curves: Vec<Curve<'c, 'a>>) -> Option<Self> {
-        curves.first()?;
-        let firsts: Vec<&Group<'_>> = curves.iter().map(|curve| curve[0]).collect();
-        let facets = Facets::new(context, setting, &firsts);
-        let groups = curves.iter().flatten();
-        let mut values = distinct(groups.filter_map(|group| setting.of(group.config())));
-        values.sort_by(|one, other| by_value(Some(one), Some(other)));
-        let mut series: Vec<(String, Colour)> = Vec::new();
-        for group in firsts {
-            let label = facets.line(group);
-            if series.iter().all(|(known, _)| *known != label) {
-                series.push((label, facets.colour(group, series.len())));
-            }
-        }
-        Some(SweepLayout {
-            context,
-            setting,
-            curves,
-            facets,
-            values,
-            series,
-        })
-    }
-
-    fn throughput(mut self) -> Figure {
-        let mut quantities = Vec::new();
-        for title in self.titles() {
-            let mut quantity = self.quantity(&title, "throughput (ops/s)", throughput);
-            // The ceiling is that of one HTTP server, which not all systems use.
-            if self.setting != Setting::System {
-                self.add_ceilings(&mut quantity);
-            }
-            quantities.push(quantity);
-        }
-        let has_ceiling = quantities.iter().any(|it| !it.ceilings.is_empty())
-            || self.series.iter().any(|it| it.1 == Colour::Baseline);
-        let what = if has_ceiling && !self.curves[0][0].is_null_system() {
-            "Successful operations of all kinds. The grey ceiling is the same server without consensus or a log."
-        } else {
-            "Successful operations of all kinds."
-        };
-        self.figure(
-            ["throughput", "Throughput", "Operations per second", what],
-            quantities,
-        )
-    }
-
-    fn latency(self) -> Figure {
-        let mut quantities = Vec::new();
-        for title in self.titles() {
-            for (name, metric) in [("p50", Metric::P50), ("p99", Metric::P99)] {
-                let axis = format!("{name} response time (ms)");
-                quantities.push(Quantity {
-                    name: format!("{name} in ms"),
-                    ..self.quantity(&title, &axis, |group| percentile(group, metric))
-                });
-            }
-        }
-        let what = "Percentiles over all operations.";
-        self.figure(
-            ["latency", "Response time", "Response time", what],
-            quantities,
-        )
-    }
-
-    fn titles(&self) -> Vec<String> {
-        distinct(self.curves.iter().map(|curve| self.facets.panel(curve[0])))
-    }
-
-    fn curves_in(&self, title: &str) -> impl Iterator<Item = &Curve<'c, 'a>> {
-        let curves = self.curves.iter();
-        curves.filter(move |curve| self.facets.panel(curve[0]) == title)
-    }
-
-    fn place(&self, group: &Group<'_>) -> usize {
-        let own = self.setting.of(group.config());
-        let place = self.values.iter().position(|it| Some(it) == own.as_ref());
-        place.unwrap_or(self.values.len())
-    }
-
-    fn quantity(&self, title: &str, axis: &str, point: impl Fn(&Group<'_>) -> Point) -> Quantity {
-        let placed = |group: &&Group<'_>| Point {
-            place: self.place(group),
-            ..point(group)
-        };
-        let points = self.series.iter().map(|(label, _)| {
-            let mut curves = self.curves_in(title);
-            let curve = curves.find(|curve| self.facets.line(curve[0]) == *label);
-            curve.into_iter().flatten().map(placed).collect()
-        });
-        Quantity {
-            title: title.to_owned(),
-            axis: axis.to_owned(),
-            points: points.collect(),
-            ..Quantity::default()
-        }
-    }
-
-    /// Adds the baseline to a panel: as a series if the setting changes its load, and otherwise as a level.
-    fn add_ceilings(&mut self, quantity: &mut Quantity) {
-        let context = self.context;
-        let mut lines: Vec<(String, Curve<'c, 'a>)> = Vec::new();
-        for curve in self.curves_in(&quantity.title) {
-            let baselines = curve.iter().filter_map(|it| ceiling(it, &context.groups));
-            let mut baselines: Curve<'c, 'a> = baselines.collect();
-            baselines.dedup();
-            let label = baselines
-                .first()
-                .map(|baseline| self.facets.ceiling(baseline));
-            let label = label.filter(|label| lines.iter().all(|(known, _)| known != label));
-            lines.extend(label.map(|label| (label, baselines)));
-        }
-        if lines.len() > MOST_CEILINGS {
-            return;
-        }
-        for (label, baselines) in lines {
-            if !self.setting.is_load() && self.setting != Setting::ClientRtt {
-                if let sweep::PointValue::Known(value) = throughput(baselines[0]).value {
-                    quantity.ceilings.push(Ceiling { label, value });
-                }
-                continue;
-            }
-            let known = self.series.iter().position(|(known, _)| *known == label);
-            let at = known.unwrap_or_else(|| {
-                self.series.push((label, Colour::Baseline));
-                self.series.len() - 1
-            });
-            let point = |baseline: &&Group<'_>| Point {
-                place: self.place(baseline),
-                value: throughput(baseline).value,
-                trials: Vec::new(),
-            };
-            quantity.points.resize(self.series.len(), Vec::new());
-            quantity.points[at] = baselines.iter().map(point).collect();
-        }
-    }
-
-    /// The texts are the start of the file's name, of the title, of the alternative text and of the caption.
-    fn figure(self, [name, title, alt, what]: [&str; 4], quantities: Vec<Quantity>) -> Figure {
-        let mut names = self.setting.names();
-        if self.setting == Setting::Rtt {
-            (names.title, names.head) = ("added RTT", "added RTT (ms)");
-        }
-        let number = |value: &SettingValue| match value {
-            SettingValue::Number(number) => Some(*number),
-            SettingValue::Word(_) => None,
-        };
-        let numbers: Option<Vec<f64>> = self.values.iter().map(number).collect();
-        let input = sweep::Sweep {
-            heading: heading(
-                format!("{name}-{}", self.setting.name()),
-                format!("{title} by {}", names.title),
-            ),
-            what: format!("{alt} by {}", names.title),
-            axis: names.head.to_owned(),
-            places: self.values.iter().map(SettingValue::to_string).collect(),
-            bars: numbers.is_none(),
-            numbers: numbers.unwrap_or_default(),
-            series: self.series,
-            quantities,
-        };
-        let mut note = trials::in_caption(&self.curves.concat());
-        let common = self.facets.common(self.curves[0][0]);
-        if !common.is_empty() {
-            note = note.then(Text::plain(format!(" Common to all: {common}.")));
-        }
-        Figure::from_plot(sweep::draw(&input), what).noting(note)
-    }
 }
 
 pub(crate) fn throughput(group: &Group<'_>) -> Point {

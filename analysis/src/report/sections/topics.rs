@@ -3,16 +3,17 @@
 use telegraft_formats::settings::Setting;
 
 use super::answers::{Answer, Question};
-use super::results::sweep::Line;
 use super::results::versions::Versions;
 use super::results::{
     actors, capacity, delivery, efficiency, elections, failover, find_max, floor, growth, latency,
     places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems, transports,
 };
 use super::{figures, original, over_time, runs, sweep_figures, threats, workload_figure};
-use crate::lists::present;
-use crate::report::document::{Block, Figure, Section, Text};
+use crate::groups::metric::Metric;
+use crate::lists::distinct;
+use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
+use crate::report::wording::effects::{if_short, pointer};
 use crate::report::wording::phrases::capitalised;
 use crate::report::wording::varied::Varied;
 
@@ -27,8 +28,8 @@ struct Topic {
     content: fn(&Context<'_>, &mut Section),
 }
 
-/// An answer with its rank in the summary, and with its own label if it has one.
-type Ranked = (Rank, Answer, Option<Line>);
+/// An answer with its rank in the summary.
+type Ranked = (Rank, Answer);
 
 /// The order of the answers in the summary. Answers of equal rank keep the order of their topics.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,9 +55,10 @@ const TOPICS: [Topic; 11] = [
         title: "How fast is the cluster?",
         answers: |context, _| {
             [
-                match sweep::peaks(context) {
-                    None => ranked(Rank::Usual, Question::Speed, speed::answer(context)),
-                    peaks => labelled(Rank::Peak, Question::Speed, peaks),
+                if context.is_sweep() {
+                    ranked(Rank::Peak, Question::Speed, [sweep::speed(context)])
+                } else {
+                    ranked(Rank::Usual, Question::Speed, speed::answer(context))
                 },
                 // A search sweeps the rate only to find the limit.
                 ranked(Rank::Subject, Question::Limit, capacity::answer(context)),
@@ -64,12 +66,14 @@ const TOPICS: [Topic; 11] = [
             .concat()
         },
         content: |context, section| {
-            section.figures(capacity::figure(context));
+            section.figures(capacity::figures(context));
             section.table(capacity::table(context));
             section.figures(find_max::figures(context));
             section.figures(workload_figure::figure(context));
             section.figures(over_time::timelines(context, false));
-            section.list(speed::findings(context));
+            if !context.is_sweep() {
+                section.list(speed::findings(context));
+            }
             section.table(transports::table(context));
             section.table(speed::throughput(context));
             section.table(efficiency::table(context));
@@ -103,16 +107,20 @@ const TOPICS: [Topic; 11] = [
         title: "What do more replicas change?",
         answers: |context, all| {
             let rank = swept(all, Setting::Replicas);
-            if context.is_sweep() {
-                return labelled(rank, Question::Replicas, replicas::in_sweep(context));
+            if are_replicas_a_setting(context) {
+                let text = sweep::effects::answer(context, Setting::Replicas);
+                return ranked(rank, Question::Replicas, [text]);
             }
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
         content: |context, section| {
             section.figures(plots(context, |it| it.setting == Setting::Replicas));
-            section.list(replicas::findings(context));
+            if !are_replicas_a_setting(context) {
+                let explanation = replicas::explanation(context.for_answers());
+                section.list(explanation.map(Text::plain).into_iter().collect());
+            }
             section.table(replica_costs::table(context));
-            section.table(replicas::table(context));
+            answer_with(section, replicas::table(context));
         },
     },
     Topic {
@@ -121,7 +129,11 @@ const TOPICS: [Topic; 11] = [
         answers: |context, all| {
             let sweeps = context.swept().filter(|it| it.is_further()).flat_map(|it| {
                 let rank = swept(all, it.setting);
-                labelled(rank, Question::Sweep, sweep::answer(context, it.setting))
+                ranked(
+                    rank,
+                    Question::Sweep,
+                    [sweep::effects::answer(context, it.setting)],
+                )
             });
             let has_no_sweep = swept(context, Setting::Durability) == Rank::Usual;
             let disk = settings::without_syncs(context).filter(|_| has_no_sweep);
@@ -137,14 +149,19 @@ const TOPICS: [Topic; 11] = [
             section.figures(plots(context, |it| it.is_swept && it.is_further()));
             section.figures(floor::figures(context));
             if !context.swept().any(|it| it.setting == Setting::Rtt) {
-                section.figures(floor::round_trip_figure(context.for_answers()));
+                section.figures(floor::round_trip_figure(context));
             }
             section
                 .blocks
-                .extend(sweep::grid(context).map(Block::Table));
+                .extend(sweep::grid::table(context).map(Block::Filed));
+            // A sweep has its effects at the top of the page.
+            let has_effects =
+                context.swept().any(Varied::is_further) || are_replicas_a_setting(context);
+            if has_effects && !context.is_sweep() {
+                section.table(sweep::effects::table(context));
+            }
             section.table(floor::table(context));
-            section.list(settings::findings(context));
-            section.table(settings::table(context));
+            answer_with(section, settings::table(context));
             section.table(settings::read_modes(context));
         },
     },
@@ -179,7 +196,7 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.list(failover::findings(context));
-            section.figures(failover::figures(context));
+            section.figures(sweep_figures::outages(context));
             section.figures(over_time::timelines(context, true));
             section.table(failover::table(context));
         },
@@ -247,40 +264,49 @@ const TOPICS: [Topic; 11] = [
 pub(crate) struct Headline {
     pub(crate) anchor: &'static str,
     pub(crate) answer: Answer,
-    line: Option<Line>,
 }
 
 impl Headline {
     /// Returns a label and the text beside it. [`Question`] cannot grow, so some topics share one.
     pub(crate) fn labelled(&self) -> (String, &str) {
-        let label = match (&self.line, self.anchor) {
-            (Some(line), _) => return (line.label.clone(), &line.text),
-            (_, "places") => "Placement".to_owned(),
-            (_, "growth") => "Log size".to_owned(),
-            (_, "actors" | "elections") => capitalised(self.anchor),
+        let label = match self.anchor {
+            "places" => "Placement".to_owned(),
+            "growth" => "Log size".to_owned(),
+            "actors" | "elections" => capitalised(self.anchor),
             _ => self.answer.label(),
         };
         (label, &self.answer.text)
     }
 }
 
-/// Returns the answers of the summary, the most important one first.
+/// Returns the answers that readers see in a summary. The tables of a sweep stand alone, but for
+/// the finding on a single swept setting.
 pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
+    let own = context.for_answers();
+    if !own.is_sweep() {
+        return all_headlines(context);
+    }
+    let findings = own
+        .swept()
+        .filter_map(|varied| sweep::effects::finding(own, varied.setting));
+    let headlines = findings.map(|text| Headline {
+        anchor: "settings",
+        answer: Answer {
+            question: Question::Sweep,
+            text,
+        },
+    });
+    headlines.collect()
+}
+
+/// Returns the answers of all topics, the most important one first.
+fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
     let mut all = Vec::new();
     for (&Topic { anchor, .. }, answers) in TOPICS.iter().zip(by_topic(context)) {
         let answers = answers
             .into_iter()
             .filter(|(rank, ..)| *rank != Rank::Detail);
-        all.extend(answers.map(|(rank, answer, line)| {
-            (
-                rank,
-                Headline {
-                    anchor,
-                    answer,
-                    line,
-                },
-            )
-        }));
+        all.extend(answers.map(|(rank, answer)| (rank, Headline { anchor, answer })));
     }
     all.sort_by_key(|(rank, ..)| *rank);
     all.into_iter().map(|(_, headline)| headline).collect()
@@ -289,7 +315,7 @@ pub(super) fn headlines(context: &Context<'_>) -> Vec<Headline> {
 /// Returns the same answers for programs, which expect only one on latency.
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let mut answers: Vec<Answer> = Vec::new();
-    for Headline { answer, .. } in headlines(context) {
+    for Headline { answer, .. } in all_headlines(context) {
         let is_same = |it: &&mut Answer| [it.question, answer.question] == [Question::Latency; 2];
         match answers.iter_mut().find(is_same) {
             Some(first) => first.text = format!("{} {}", first.text, answer.text),
@@ -303,8 +329,12 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
     let section = |(topic, answers): (&Topic, Vec<Ranked>)| {
         let mut section = Section::question(topic.anchor, topic.title);
-        let texts = answers.into_iter().map(|(_, it, _)| Text::plain(it.text));
-        section.blocks.extend(texts.map(Block::Answer));
+        let texts = answers
+            .into_iter()
+            .map(|(_, answer)| Text::plain(answer.text));
+        section
+            .blocks
+            .extend(distinct(texts).into_iter().map(Block::Answer));
         let is_of_others = context.data.of_program.is_some() && section.is_empty();
         if is_of_others && !(topic.answers)(context, context).is_empty() {
             let name = context.data.subject.name();
@@ -329,17 +359,39 @@ fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
     if all.iter().flatten().any(is_alone) {
         all.iter_mut().for_each(|answers| answers.retain(is_alone));
     }
+    if context.is_sweep() {
+        for (_, answer) in all.iter_mut().flatten() {
+            if answer.question != Question::Limit {
+                answer.text = if_short(answer.text.clone()).unwrap_or(pointer(TableId::Results));
+            }
+        }
+    }
     all
 }
 
 fn ranked(rank: Rank, question: Question, texts: impl IntoIterator<Item = String>) -> Vec<Ranked> {
-    let answer = |text| (rank, Answer { question, text }, None);
+    let answer = |text| (rank, Answer { question, text });
     texts.into_iter().map(answer).collect()
 }
 
-fn labelled(rank: Rank, question: Question, line: Option<Line>) -> Vec<Ranked> {
-    let text = line.as_ref().map(|line| line.sentence() + &line.load);
-    present([text.map(|text| (rank, Answer { question, text }, line))])
+/// Whether the number of replicas is a setting like any other. Otherwise the results measure what
+/// replication costs in throughput or latency.
+pub(super) fn are_replicas_a_setting(context: &Context<'_>) -> bool {
+    let curves = context.curves_of(Setting::Replicas);
+    let mut metrics = curves.iter().map(|curve| curve[0].leading_metric());
+    let has_cost = metrics.any(|metric| [Metric::AchievedPerS, Metric::P50].contains(&metric));
+    !curves.is_empty() && (context.is_sweep() || !has_cost)
+}
+
+/// Adds a table. If the section has no other finding, it names the table.
+fn answer_with(section: &mut Section, table: Table) {
+    if let Some(id) = table.id()
+        && !table.is_empty()
+        && section.sentences().next().is_none()
+    {
+        section.list(vec![Text::plain(pointer(id))]);
+    }
+    section.table(table);
 }
 
 fn subject_if(is_subject: bool) -> Rank {

@@ -6,7 +6,7 @@ use telegraft_formats::workload::Workload;
 use super::cells::why_not_in_words;
 use super::conditions::Conditions;
 use super::phrases::main_op;
-use super::varied::{Varied, varied};
+use super::varied::{Varied, has_headline, varied};
 use super::{caveats, trials};
 use crate::groups::findings::{Effect, effects};
 use crate::groups::group::{Group, groups};
@@ -22,9 +22,6 @@ use crate::report::wording::phrases::pluralize;
 /// The number of replicas whose results the findings describe, if it was measured: the smallest one
 /// that survives the loss of a replica.
 pub(crate) const USUAL_REPLICAS: usize = 3;
-
-/// The built-in suites that vary settings around one main configuration.
-const SUITES_WITH_HEADLINE: [&str; 5] = ["conditions", "exam", "full", "peers", "places"];
 
 /// A note lists up to this many invalid runs by name. Above that, it only counts them.
 const MOST_NAMED_RUNS: usize = 4;
@@ -122,14 +119,14 @@ impl<'a> Context<'a> {
         self.varied.iter().filter(|varied| varied.is_swept)
     }
 
-    /// Whether the results are a sweep without a main configuration. The answers then cover all rows.
+    /// Whether the results are a sweep without a main configuration. Tables then sum them up.
     pub(crate) fn is_sweep(&self) -> bool {
         self.swept().any(|varied| {
             let first = &self.groups[varied.curves[0][0]];
             varied.is_further()
                 && first.directory() == self.groups.iter().map(Group::directory).min().unwrap_or(0)
                 && !self.source(first).is_search()
-                && !SUITES_WITH_HEADLINE.contains(&first.config().suite.as_str())
+                && !has_headline(first)
         })
     }
 

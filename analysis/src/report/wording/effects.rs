@@ -25,7 +25,7 @@ const VISIBLE_GAP: f64 = 0.02;
 const CAPTION: &str = "Each ratio is the metric after the change, divided by the metric before it.";
 
 const PER_TRIAL: &str =
-    "Ratios are estimated from single trials, so they can differ from the pooled results.";
+    "Ratios are computed per trial, so they can differ from the pooled results.";
 
 const BORDERLINE: &str = "Borderline: not significant once corrected for multiple comparisons.";
 
@@ -205,13 +205,29 @@ pub(crate) fn short_table(all: &[Comparison]) -> Table {
     }
     let mut table = tabulate(&shown);
     table.notes.extend(notes);
-    // A setting and its change are named once for all their rows.
-    for at in (1..table.rows.len()).rev() {
-        let repeated = (0..2).take_while(|&nth| table.rows[at][nth] == table.rows[at - 1][nth]);
-        let repeated = repeated.count();
-        table.rows[at][..repeated].fill(Cell::text(""));
+    if table.position("with").is_some() {
+        table = under_headings(table);
     }
     table.for_readers()
+}
+
+/// Saves two columns: each setting and change become a heading above their rows.
+fn under_headings(mut table: Table) -> Table {
+    let changes = grouped_by(table.rows.drain(..), |row| (row[0].shown(), row[1].shown()));
+    table
+        .columns
+        .splice(..3, [Column::text("change", "change")]);
+    for rows in changes {
+        let mut heading = vec![Cell::text(""); table.columns.len()];
+        heading[0] = Cell::text(format!("{} {}", rows[0][0].shown(), rows[0][1].shown()));
+        table.row(heading);
+        for mut row in rows {
+            let name = Cell::text(format!("  {}", row[2].shown()));
+            row.splice(..3, [name]);
+            table.row(row);
+        }
+    }
+    table
 }
 
 fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
@@ -271,7 +287,8 @@ pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
         _ => format!("lowers {metric} by {} %", percent_off(ratio)),
     };
     let untested = text_if(verdict == Verdict::Untested, "too few trials for a CI");
-    let remarks = join_filled([with.clone(), untested], "; ");
+    let basis = text_if(!row.is_quotient_of_rows(), "computed per trial");
+    let remarks = join_filled([with.clone(), basis, untested], "; ");
     let remarks = text_if(!remarks.is_empty(), format!(" ({remarks})"));
     let [from, to] = row.labels();
     if_short(format!(

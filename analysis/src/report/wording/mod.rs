@@ -6,7 +6,8 @@
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
 //! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | where figures were measured, and what limits them |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
-//! | `colours.rs`, `facets.rs` | colours and panels of plots |
+//! | `effects.rs` | the table of a sweep's effects |
+//! | `colours.rs` | colours of plots |
 
 pub(crate) mod audience;
 pub(crate) mod audit;
@@ -17,7 +18,6 @@ pub(crate) mod conditions;
 pub(crate) mod context;
 pub(crate) mod effects;
 pub(crate) mod english;
-pub(crate) mod facets;
 pub(crate) mod hosts;
 pub(crate) mod phrases;
 pub(crate) mod site;

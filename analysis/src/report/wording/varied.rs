@@ -1,19 +1,26 @@
 //! Finds out from the configurations which settings were varied.
 
-use std::cmp::{Ordering, Reverse};
+use std::cmp::Reverse;
 
-use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::{Setting, Topic};
 
 use crate::groups::differences::share_curve;
 use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::system::is_default;
-use crate::lists::grouped_by_fit;
+use crate::lists::{grouped_by_fit, join_filled};
 
 /// A setting is treated as swept if it varies in at least one of this many configurations. A rarer one is only a side question
 /// of a larger suite.
 const SWEPT_ONE_IN: usize = 3;
+
+/// The built-in suites that vary settings around one main configuration.
+const SUITES_WITH_HEADLINE: [&str; 6] =
+    ["conditions", "elections", "exam", "full", "peers", "places"];
+
+pub(super) fn has_headline(group: &Group<'_>) -> bool {
+    SUITES_WITH_HEADLINE.contains(&group.config().suite.as_str())
+}
 
 /// A setting with several values.
 #[derive(Debug)]
@@ -48,8 +55,8 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
         if let Some(first) = curves.iter().flatten().map(directory).min() {
             let is_in_first = |at: &&usize| directory(at) == first;
             let on_curves = curves.iter().flatten().filter(is_in_first).count();
-            // The section on elections compares such configurations.
-            let is_prelude = |at: &usize| groups[*at].has_elections();
+            // In a built-in suite, the section on elections compares such configurations.
+            let is_prelude = |at: &usize| groups[*at].has_elections() && has_headline(&groups[*at]);
             let is_swept = setting == Setting::Replicas
                 || on_curves * SWEPT_ONE_IN >= compared.iter().filter(is_in_first).count()
                     && !curves.iter().flatten().all(is_prelude);
@@ -106,11 +113,32 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
     curves
 }
 
-/// Orders numbers by size, before words. Words keep their order, which is the user's.
-pub(crate) fn by_value(one: Option<&SettingValue>, other: Option<&SettingValue>) -> Ordering {
-    let number = |value| match value {
-        Some(&SettingValue::Number(number)) => number,
-        _ => f64::INFINITY,
-    };
-    number(one).total_cmp(&number(other))
+/// Names a group's value of a key: `16 clients`, `batch 32`.
+pub(crate) fn phrase(key: Key, group: &Group<'_>) -> String {
+    match key {
+        Key::Of(Setting::Rate) => format!("{} offered", Setting::Rate.value(group.config())),
+        Key::Of(Setting::Build) => format!("the {} build", Setting::Build.amount(group.config())),
+        key => key.phrase(group),
+    }
+}
+
+/// Returns the keys that tell a group from `all` others. A workload implies its own load.
+pub(crate) fn distinguishing(group: &Group<'_>, all: &[&Group<'_>]) -> Vec<Key> {
+    let subject = [Key::Workload, Key::Of(Setting::System)];
+    let mut keys = Key::varying(all);
+    keys.retain(|key| subject.contains(key));
+    let mut similar = all.to_vec();
+    similar.retain(|other| {
+        subject
+            .iter()
+            .all(|key| key.value(other) == key.value(group))
+    });
+    [keys, Key::varying(&similar)].concat()
+}
+
+/// Names a group among `all` others, or its curve `along` a setting.
+pub(crate) fn label_among(group: &Group<'_>, all: &[&Group<'_>], along: Option<Setting>) -> String {
+    let mut keys = distinguishing(group, all);
+    keys.retain(|key| Some(*key) != along.map(Key::Of) && key.value(group).is_some());
+    join_filled(keys.into_iter().map(|key| phrase(key, group)), ", ")
 }

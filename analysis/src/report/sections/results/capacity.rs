@@ -3,15 +3,16 @@
 use telegraft_formats::results::SettingValue;
 use telegraft_formats::settings::Setting;
 
+use super::sweep::command_paths;
 use crate::groups::group::Group;
 use crate::groups::id::in_macro;
 use crate::groups::key::Key;
 use crate::groups::search::{Capacity, capacities};
 use crate::lists::{distinct, grouped_by, join_filled, listed, present, text_if};
 use crate::number::{Number, all_digits};
-use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
-use crate::plots::{Colour, bars};
 use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
+use crate::report::query::{MAX_RATE, PlotLayout, Results, View};
+use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{heading, warning};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalised;
@@ -29,8 +30,8 @@ const COLUMNS: [Column; 4] = [
 pub(super) struct Searched<'a> {
     /// Each has a name that says how it differs from the others. A single one has an empty name.
     pub(super) named: Vec<(String, Capacity<'a>)>,
-    /// The only difference with its values, if it is a number.
-    axis: Option<(Key, Vec<f64>)>,
+    /// The first difference, as `plot` names it.
+    axis: &'static str,
     /// A sentence with the SLO, if all have the same.
     slo: String,
 }
@@ -71,12 +72,12 @@ impl<'a> Searched<'a> {
                 ", ",
             );
         }
-        let numbers: Option<Vec<f64>> = all.iter().map(number).collect();
-        let has_axis = are_unique && keys.len() == 1 && slos.len() == 1;
         Searched {
-            axis: numbers
-                .filter(|_| has_axis)
-                .map(|numbers| (keys[0], numbers)),
+            axis: match keys.first() {
+                Some(key) => key.name(),
+                None if slos.len() > 1 => "slo",
+                None => "directory",
+            },
             slo: match &slos[..] {
                 [slo] if !slo.is_empty() => format!(" SLO: {slo}."),
                 _ => String::new(),
@@ -163,54 +164,20 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 }
 
 /// Plots the highest rates, if there are several.
-pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
-    const AXIS: &str = "highest rate (ops/s)";
-    let Searched { named, axis, slo } = Searched::new(context);
-    named.get(1)?;
-    let heading = heading("capacity", "Highest rate that meets the SLO");
-    let exact = |value| DrawnEstimate {
-        value,
-        interval: None,
+pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
+    let Searched { named, axis, .. } = Searched::new(context);
+    if named.len() < 2 {
+        return Vec::new();
+    }
+    let layout = PlotLayout {
+        x: axis.to_owned(),
+        y: vec![MAX_RATE.to_owned()],
+        ..PlotLayout::default()
     };
-    let mut plot = if let Some((key, numbers)) = axis {
-        let points = named
-            .iter()
-            .enumerate()
-            .map(|(place, (_, capacity))| Point {
-                place,
-                value: match (capacity.rate_per_s(), capacity.cap()) {
-                    (None, _) => PointValue::Unknown,
-                    (Some(rate), None) => PointValue::Known(exact(rate)),
-                    (Some(rate), Some(_)) => PointValue::MoreThan(rate),
-                },
-                trials: if capacity.searches.len() > 1 {
-                    capacity.rates_per_s()
-                } else {
-                    Vec::new()
-                },
-            });
-        sweep::draw(&Sweep {
-            heading,
-            what: format!("Highest rate by {}", key.head()),
-            axis: key.head().to_owned(),
-            places: numbers.iter().copied().map(all_digits).collect(),
-            numbers,
-            bars: false,
-            series: vec![(String::new(), Colour::Hue(0))],
-            quantities: vec![Quantity {
-                axis: AXIS.to_owned(),
-                points: vec![points.collect()],
-                ..Quantity::default()
-            }],
-        })
-    } else {
-        let rows = named.iter().filter_map(|(name, capacity)| {
-            let bound = text_if(capacity.cap().is_some(), " (lower bound)");
-            Some((format!("{name}{bound}"), exact(capacity.rate_per_s()?)))
-        });
-        bars::draw(&heading, AXIS, &rows.collect::<Vec<_>>())
-    };
-    // A median of searches has no confidence interval, so the note on whiskers does not apply.
-    plot.caption.clear();
-    Some(Figure::from_plot(plot, CAPTION).noting(Text::plain(slo)))
+    let results = Results::new(context);
+    sweep_figures::draw(
+        &View::new(&results, command_paths(context)),
+        &layout,
+        &heading("capacity", TableId::Capacity.title()),
+    )
 }

@@ -9,20 +9,15 @@ use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
 use crate::number::{Number, count, sig3, spread};
-use crate::plots::sweep::{self, Point, PointValue, Quantity};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
-use crate::report::sections::sweep_figures::metric_along;
-use crate::report::wording::cells::{self, estimate, heading, rounded};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::wording::cells::{self, estimate, rounded};
 use crate::report::wording::context::{Context, USUAL_REPLICAS, of_first_directory};
-use crate::report::wording::facets::Facets;
 use crate::report::wording::phrases::{self, ended_with_load, replicas};
-use crate::report::wording::varied::Varied;
+use crate::report::wording::varied::label_among;
 use crate::stats::{self, Estimate};
 
 const CAPTION: &str =
     "The longest time without a successful write after a fault, measured at the clients.";
-const PLOT_CAPTION: &str = "The longest time without a successful write (mean over trials).";
-const PLOT_AXIS: &str = "write outage (ms)";
 
 /// Follows the caption if writes continued in a trial.
 const OUTAGES: &str = " *Outages*: the trials that lost their leader, or in which this time clearly exceeded the gaps before the fault.";
@@ -248,12 +243,6 @@ fn answered<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     of_first_directory(measured(context), |set| set[0].directory())
 }
 
-/// Names the settings that distinguish a group from the others.
-fn label(context: &Context<'_>, group: &Group<'_>, all: &[&Group<'_>]) -> String {
-    // Timed elections follow the load, so they are the one setting that cannot matter.
-    Facets::new(context, Setting::Elections, all).title(group, String::new())
-}
-
 /// Describes a group's faults. It adds the settings, if the same faults were measured with others too.
 pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut similar = answered(context).concat();
@@ -261,7 +250,7 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
     faults(group)
         + &text_if(
             similar.len() > 1,
-            format!(" ({})", label(context, group, &similar)),
+            format!(" ({})", label_among(group, &similar, None)),
         )
 }
 
@@ -358,7 +347,7 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
                 election_ms(group.config()).map(|[min, max]| format!("{name}{min}–{max} ms")),
             );
         } else {
-            notes.push(label(context, group, groups));
+            notes.push(label_among(group, groups, None));
         }
         notes.extend(early_leader_ms(group).map(|ms| format!("new leader after {} ms", sig3(ms))));
         text + &text_if(!notes.is_empty(), format!(" ({})", notes.join("; ")))
@@ -400,7 +389,7 @@ fn new_leader(group: &Group<'_>) -> String {
 
 /// Returns a further sentence if the clients' time limit may explain an outage. A killed replica closes its connections, so
 /// no client waits for it.
-fn client_limit(group: &Group<'_>) -> Option<String> {
+pub(super) fn client_limit(group: &Group<'_>) -> Option<String> {
     let limit = group.config().attempt_limit_ms?;
     let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
     let may_hang =
@@ -413,85 +402,4 @@ fn client_limit(group: &Group<'_>) -> Option<String> {
             count(limit)
         )
     })
-}
-
-/// Plots the outage by system, and by each other setting that varies.
-pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let by_setting = |varied: &Varied| {
-        let mut curves = context.curves(varied);
-        curves.retain(|curve| curve.iter().filter_map(|group| outage_ms(group)).count() > 1);
-        let texts = [
-            "failover",
-            "Write outage",
-            "Write outage after a fault",
-            PLOT_CAPTION,
-        ];
-        metric_along(context, varied.setting, curves, texts, PLOT_AXIS, point)
-    };
-    let settings = context
-        .varied
-        .iter()
-        .filter(|varied| varied.setting != Setting::System);
-    by_system(context)
-        .into_iter()
-        .chain(settings.filter_map(by_setting))
-        .collect()
-}
-
-fn point(group: &Group<'_>) -> Point {
-    Point {
-        value: match outage_ms(group) {
-            Some(outage) if unended(group) > 0 => PointValue::MoreThan(outage.value),
-            outage => cells::estimate_in_plot(outage),
-        },
-        trials: by_trial(group),
-        ..Point::default()
-    }
-}
-
-/// Plots the outages of systems side by side; `None` unless several systems had the same faults.
-fn by_system(context: &Context<'_>) -> Option<Figure> {
-    let mut sets = measured(context);
-    sets.retain(|set| set.len() > 1);
-    let firsts: Vec<&Group<'_>> = sets.iter().map(|set| set[0]).collect();
-    let facets = Facets::new(context, Setting::System, &firsts);
-    let rows = || sets.iter().flatten().map(|group| group.config());
-    let places = distinct(rows().map(|row| row.system.to_string()));
-    let point = |group: &&Group<'_>| {
-        Some(Point {
-            place: places
-                .iter()
-                .position(|name| name == group.config().system.as_str())?,
-            ..point(group)
-        })
-    };
-    let panel = |set: &Vec<&Group<'_>>| {
-        let fault = faults(set[0]);
-        Quantity {
-            title: facets.title(set[0], fault),
-            axis: PLOT_AXIS.to_owned(),
-            points: vec![set.iter().filter_map(point).collect()],
-            ..Quantity::default()
-        }
-    };
-    let timeouts = distinct(rows().filter_map(|row| {
-        let limit = row.attempt_limit_ms.map_or(String::new(), |ms| {
-            format!(", retry timeout {} ms", count(ms))
-        });
-        let timeout = election_timeout(row)?;
-        Some(format!(" {}: {timeout}{limit}.", row.system))
-    }));
-    let input = sweep::Sweep {
-        heading: heading("failover-system", "Write outage by system"),
-        what: "Write outage after a fault by system".to_owned(),
-        axis: "system".to_owned(),
-        bars: true,
-        series: vec![(String::new(), facets.colour(firsts.first()?, 0))],
-        quantities: sets.iter().map(panel).collect(),
-        places,
-        ..sweep::Sweep::default()
-    };
-    Some(
-        Figure::from_plot(sweep::draw(&input), PLOT_CAPTION).noting(Text::plain(timeouts.concat())),
-    )
 }

@@ -10,14 +10,14 @@ use crate::groups::group::Group;
 use crate::input::op::SEND;
 use crate::input::run::P50;
 use crate::input::system::has_system_file;
-use crate::lists::{evenly, span};
+use crate::lists::{evenly, join_filled, span};
 use crate::number::sig3;
 use crate::plots::{self, Colour, MOST_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
 use crate::report::wording::context::{Context, USUAL_REPLICAS, of_first_directory};
-use crate::report::wording::facets::Facets;
+use crate::report::wording::varied::label_among;
 use crate::report::wording::{english, phrases, trials};
 
 const CAPTION: &str = "\
@@ -174,7 +174,7 @@ fn table_of(
 /// do not say how the program uses its disk.
 pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut curves = context.curves_of(Setting::Rtt);
-    curves.retain(|curve| has_system_file(curve[0].config()));
+    curves.retain(|curve| has_system_file(curve[0].config()) && context.is_subject(curve[0]));
     let rank = |it: &Group<'_>| {
         (
             it.config().replicas != USUAL_REPLICAS,
@@ -187,7 +187,10 @@ pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'
 
 /// Plots the response times of [`by_round_trip`].
 pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
-    sweep_figures::latency_along(context, Setting::Rtt, by_round_trip(context))
+    let curve = by_round_trip(context);
+    sweep_figures::along(context, Setting::Rtt, &curve, sweep_figures::LATENCY)
+        .into_iter()
+        .next()
 }
 
 /// Says how far a single client's sends are above the floor, or else how they grow with the round trip.
@@ -243,10 +246,12 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         }
     }
     let bases: Vec<&Group<'_>> = curves.iter().map(|(base, ..)| *base).collect();
-    let facets = Facets::new(context, Setting::Rtt, &bases);
     let series = curves.into_iter().enumerate();
     let series = series.map(|(nth, (base, what, points))| plots::floor::Series {
-        label: facets.title(base, format!("slower {what}")),
+        label: join_filled(
+            [label_among(base, &bases, None), format!("slower {what}")],
+            ", ",
+        ),
         colour: Colour::Hue(nth),
         points,
     });

@@ -6,7 +6,6 @@ use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
 use super::sharing;
-use super::sweep::{self, Line};
 use crate::groups::differences::{same_but, same_but_replicas};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -14,12 +13,11 @@ use crate::groups::pairing::{Difference, difference, in_same_trials};
 use crate::input::op::Op;
 use crate::lists::{listed, present, text_if};
 use crate::number::{Number, signed_percent};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::sections::preconditions::Claim;
 use crate::report::wording::cells;
 use crate::report::wording::context::{Context, USUAL_REPLICAS, kind_of_trials};
 use crate::report::wording::phrases::{self, PER_SECOND, ended_comparison, main_op};
-use crate::report::wording::site;
 
 const UNDERSTATED: &str = "CPU limits may understate the drop";
 
@@ -82,34 +80,6 @@ pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<C
     ratios.chain(found.map(cells::own_figures)).collect()
 }
 
-/// Says how the throughput and the p99 of a group differ from those of `base`, if that is known. `change` names the
-/// `changed` settings with both values. The end of the sentence has what the two groups share.
-pub(crate) fn comparison(
-    context: &Context<'_>,
-    [group, base]: [&Group<'_>; 2],
-    change: &str,
-    changed: &[Setting],
-) -> Option<Text> {
-    let [rate, p99] =
-        [Metric::OkPerS, Metric::P99].map(|it| difference(group, base, main_op(group), it));
-    let ratios = [p99.or(rate)?];
-    let rate = rate.map(|rate| phrases::lower_or_higher(rate, PER_SECOND, ""));
-    let rate = rate.map(|change| format!("throughput is {change}"));
-    let p99 = p99.map(|p99| format!("p99 is {}", phrases::latency(p99)));
-    let effect = rate
-        .into_iter()
-        .chain(p99)
-        .reduce(|rate, p99| format!("{rate}, and {p99}"))?;
-    let mut shared = vec![group.config().workload.clone()];
-    if !changed.contains(&Setting::Replicas) {
-        shared.push(phrases::replicas(context, group));
-    }
-    let said = [changed, &context.constant(group, &[Setting::MessageBytes])].concat();
-    shared.extend(phrases::load(context, group, &said));
-    let text = format!("{change}, {effect}");
-    Some(Text::plain(ended_comparison(&text, &shared, &ratios)))
-}
-
 /// Returns the clusters that differ from `usual` only in their number of replicas, from the smallest. There are at least two.
 pub(crate) fn sizes_of<'c, 'a>(
     context: &'c Context<'a>,
@@ -158,20 +128,6 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
         first = format!("{first} {others}");
     }
     Some(first + &remarks(context, &curves, WithShares::of(&curves)))
-}
-
-/// Gives the smallest and the largest effect of the replicas in a sweep.
-pub(crate) fn in_sweep(context: &Context<'_>) -> Option<Line> {
-    let mut line = sweep::answer(context, Setting::Replicas)?;
-    // With added delays, CPU contention on one curve does not explain the largest effect.
-    let has_limits = context
-        .groups
-        .iter()
-        .any(|group| group.config().cpus().is_some());
-    if has_limits || !context.data.runs.iter().any(site::is_simulated) {
-        line.text += &remarks(context, &curves(context), None);
-    }
-    Some(line)
 }
 
 /// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or is empty.
@@ -442,19 +398,4 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c
     };
     let groups = context.select(|group| !group.is_null_system() && !group.is_stress());
     groups.into_iter().filter_map(with_base).collect()
-}
-
-/// Explains the answer, and then has a sentence for each workload and number of replicas.
-pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let pairs = pairs(context).into_iter();
-    let sentences = pairs.filter_map(|(group, base)| {
-        let change = format!(
-            "with {} instead of {}",
-            phrases::replicas(context, group),
-            base.config().replicas
-        );
-        comparison(context, [group, base], &change, &[Setting::Replicas])
-    });
-    let explanation = explanation(context.for_answers()).map(Text::plain);
-    explanation.into_iter().chain(sentences).collect()
 }

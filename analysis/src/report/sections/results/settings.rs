@@ -4,7 +4,7 @@ use telegraft_formats::results::{LogStorage, Operation};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Kind;
 
-use super::replicas::{RATIO_COLUMNS, comparison, ratio_cells};
+use super::replicas::{RATIO_COLUMNS, ratio_cells};
 use crate::groups::differences::{changed, same_but};
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -12,10 +12,10 @@ use crate::groups::pairing::difference;
 use crate::groups::settings::Aspect;
 use crate::input::op::Op;
 use crate::input::run::{P50, P99};
-use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells::{self, estimate};
 use crate::report::wording::context::{Context, kind_of_trials};
-use crate::report::wording::{english, phrases};
+use crate::report::wording::phrases;
 
 const READ_CAPTION: &str = "\
 `linearizable`: the leader confirms its leadership with one round of heartbeats for all waiting \
@@ -32,8 +32,6 @@ pub(crate) struct SettingChange<'c, 'a> {
     pub(crate) base: &'c Group<'a>,
     /// Names the change in macros and in the keys of write-ups, so its words never change.
     pub(crate) id: String,
-    /// Whether network or disk are slower. A plot shows these pairs.
-    is_condition: bool,
 }
 
 /// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
@@ -50,9 +48,9 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
         let candidates = earlier
             .filter(|base| same_but(group, base, &free))
             .filter_map(|base| {
-                let changed: Vec<_> = changed(&group.settings, &base.settings).collect();
+                let changed = changed(&group.settings, &base.settings);
                 // The number of connections follows the number of clients in a closed loop.
-                let named = changed.iter().filter(|(it, ..)| *it != Aspect::Connections);
+                let named = changed.filter(|(aspect, ..)| *aspect != Aspect::Connections);
                 let named: Vec<String> = named
                     .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
                     .collect();
@@ -61,7 +59,6 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
                         group,
                         base,
                         id: named.join(", "),
-                        is_condition: changed.iter().any(|(it, ..)| it.is(Setting::is_condition)),
                     };
                     (named.len(), pair)
                 })
@@ -180,25 +177,4 @@ pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
         common.extend(phrases::load(context, usual, &[]));
         Some(phrases::ended_comparison(&text, &common, &[found]))
     })
-}
-
-/// Returns a sentence for each compared setting. The experiments that have sections of their own get none, unless there are
-/// no others.
-pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let mut pairs = pairs(context);
-    pairs.retain(|pair| !pair.is_condition);
-    if !pairs.iter().all(|pair| context.has_own_section(pair.group)) {
-        pairs.retain(|pair| !context.has_own_section(pair.group));
-    }
-    let sentences = pairs.into_iter().filter_map(|pair| {
-        let (own, other) = (pair.group.config(), pair.base.config());
-        let differs = |it: &Setting| it.of(own).zip(it.of(other)).is_some_and(|(a, b)| a != b);
-        let changed: Vec<Setting> = Setting::further().filter(differs).collect();
-        let change = match changed.as_slice() {
-            [] => format!("with {}", pair.id),
-            changed => english::change(changed, own, other),
-        };
-        comparison(context, [pair.group, pair.base], &change, &changed)
-    });
-    sentences.collect()
 }

@@ -7,17 +7,18 @@ use telegraft_formats::workload::counted;
 
 use super::rows::{Row, groups};
 use crate::groups::group::Group;
+use crate::groups::key::Key;
 use crate::input::op::ALL;
-use crate::input::system::has_system_file;
+use crate::input::system::{has_system_file, is_default};
 use crate::lists::{distinct, grouped_by, listed, text_if};
 use crate::report::sections::left_out::Hidden;
 use crate::report::sections::results::latency::with_late_generator;
 use crate::report::sections::results::speed::share_of_ceiling;
 use crate::report::sections::results::systems::synced;
-use crate::report::sections::results::{replicas, stress};
+use crate::report::sections::results::{elections, replicas, stress, sweep};
 use crate::report::sections::{disturbed, own_program, warnings};
 use crate::report::wording::context::Context;
-use crate::report::wording::{phrases, trials};
+use crate::report::wording::{phrases, trials, varied};
 use crate::stats::MIN_TRIALS;
 
 /// What a fact is about.
@@ -67,11 +68,23 @@ const SEEN: &str =
 
 /// Explains the table, and names the settings that it has no columns for.
 pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
-    let groups = groups(context);
+    let mut groups = groups(context);
+    let mut hidden = Hidden::of(context).map(|hidden| format!("{hidden}; see the full report"));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
-    let columns: Vec<Setting> = settings.map(|it| it.setting).collect();
+    let mut columns: Vec<Setting> = settings.map(|column| column.setting).collect();
+    if context.is_sweep() {
+        // Its table has every configuration, and names what varies.
+        groups = sweep::groups(context);
+        hidden = None;
+        columns = Key::varying(&groups)
+            .into_iter()
+            .filter_map(Key::setting)
+            .collect();
+    } else if elections::is_the_subject(context) {
+        // The table of elections has a row for each timeout.
+        columns.push(Setting::ElectionTimeout);
+    }
     let has_seen = rows.iter().any(|row| row.seen_p50 != LatencyUs::None);
-    let hidden = Hidden::of(context).map(|it| format!("{it}; see the full report"));
     let left_out = [warnings::few_invalid(context), hidden];
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
@@ -110,6 +123,22 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
             usual.extend(settings);
         } else {
             exceptions.push(format!("{}: {}", rows(&own, groups), settings.join(", ")));
+        }
+    }
+    if context.is_sweep() {
+        // Its table has no column for what all rows share.
+        let varying = Key::varying(groups);
+        let subject = [
+            Key::Workload,
+            Key::Of(Setting::Replicas),
+            Key::Of(Setting::Rate),
+        ];
+        let shared = subject.into_iter().filter(|key| {
+            !varying.contains(key) && groups.iter().all(|group| key.value(group).is_some())
+        });
+        usual.splice(..0, shared.map(|key| varied::phrase(key, groups[0])));
+        if !varying.contains(&Key::Of(Setting::System)) && !is_default(groups[0].config()) {
+            usual.insert(0, groups[0].config().system.to_string());
         }
     }
     usual.extend(defaults(context, groups, columns));
@@ -236,7 +265,7 @@ fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let shares = Vec::from_iter(groups.iter().filter_map(share));
     let has_own = shares.iter().any(|it| it.has_own_figures);
     let paired = text_if(has_own, "; percentages use paired trials only");
-    (!shares.is_empty()).then(|| format!("{CEILING}{paired}"))
+    (!shares.is_empty() && !context.is_sweep()).then(|| format!("{CEILING}{paired}"))
 }
 
 fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {

@@ -3,8 +3,8 @@
 use self::Shown::{AllBut, Only};
 use super::Summary;
 use super::facts::{Fact, facts};
-use crate::lists::{distinct, present};
-use crate::report::document::{Column, ColumnKind, Table, TableId, Text};
+use crate::lists::distinct;
+use crate::report::document::{Column, ColumnKind, Document, Table, TableId, Text};
 use crate::report::sections::answers::Question::{
     self, Conditions, Disk, Failover, Latency, Limit, Replicas, Speed, Sweep,
 };
@@ -16,6 +16,7 @@ use crate::report::sections::topics::{self, Headline};
 use crate::report::sections::warnings;
 use crate::report::wording::audience::Audience;
 use crate::report::wording::context::Context;
+use crate::report::wording::effects;
 
 type MakeTable = fn(&Context<'_>) -> Table;
 
@@ -85,8 +86,10 @@ const SECOND_TABLES: [(Question, MakeTable, Shown); 12] = [
 pub(crate) struct Layout {
     /// So many warnings, the last ones, stand under the main table. The others stand above it.
     pub(crate) warnings_below: usize,
-    /// The table on what the results are mainly about, unless the main table has all of that.
-    pub(crate) second_table: Option<Table>,
+    /// Takes the place of the summary's rows in a sweep.
+    pub(crate) results: Option<Table>,
+    /// The tables on what the results are mainly about, unless the main table has all of that.
+    pub(crate) further_tables: Vec<Table>,
     /// The notes with a warning mark that only the other tables have.
     pub(crate) marked_notes: Vec<Text>,
     pub(crate) headlines: Vec<Headline>,
@@ -94,23 +97,49 @@ pub(crate) struct Layout {
 }
 
 impl Layout {
-    pub(crate) fn new(context: &Context<'_>, summary: &Summary) -> Self {
+    pub(crate) fn new(context: &Context<'_>, summary: &Summary, document: &Document) -> Self {
         let headlines = topics::headlines(context);
-        let of_answer = |it: &Headline| tables_on(it.answer.question, context.for_answers());
-        let mut tables = present([sweep::grid(context)]);
-        tables.extend(headlines.iter().flat_map(of_answer));
-        // The main table lacks what a sweep of faults is about.
-        tables.sort_by_key(|table| !context.is_sweep() || table.id() != Some(TableId::Failover));
-        let mut marked_notes = distinct(tables.iter().flat_map(|it| it.notes.clone()));
-        marked_notes.retain(|it| it.is_marked() && !tables[0].notes.contains(it));
+        let mut results = None;
+        let mut tables = Vec::new();
+        let mut marked_notes = Vec::new();
+        if context.is_sweep() {
+            results = document.table(TableId::Results).map(with_leading_interval);
+            tables.extend(document.table(TableId::Saturation).cloned());
+            tables.push(effects::short_table(&sweep::effects::comparisons(context)));
+            tables.retain(|table| !table.is_empty());
+        } else {
+            for headline in &headlines {
+                tables.extend(tables_on(headline.answer.question, context.for_answers()));
+            }
+            if topics::are_replicas_a_setting(context) {
+                tables.retain(|table| table.id() != Some(TableId::ReplicaCosts));
+            }
+            marked_notes = distinct(tables.iter().flat_map(|table| table.notes.clone()));
+            marked_notes.retain(|note| note.is_marked() && !tables[0].notes.contains(note));
+            tables.truncate(1);
+        }
         Layout {
             warnings_below: warnings::under_table(context, Audience::User).len(),
-            second_table: tables.into_iter().next(),
+            results,
+            further_tables: tables,
             marked_notes,
             facts: facts(context, &summary.rows),
             headlines,
         }
     }
+}
+
+/// Keeps only the first confidence interval, because a terminal has no room for more.
+fn with_leading_interval(table: &Table) -> Table {
+    let mut table = table.for_readers();
+    let intervals = table
+        .columns
+        .iter_mut()
+        .filter(|column| column.kind == ColumnKind::Interval);
+    for column in intervals.skip(1) {
+        column.page_only = true;
+    }
+    table
 }
 
 /// Returns the tables on a question that have rows.

@@ -11,7 +11,7 @@ use crate::groups::id;
 use crate::input::op::seen;
 use crate::input::run::{P50, P99};
 use crate::input::system::with_replicas;
-use crate::lists::distinct;
+use crate::lists::{distinct, join_filled, text_if};
 use crate::report::document::{BEYOND_TIMEOUT, Cell, Column, Table, TableId, Text};
 use crate::report::sections::results::speed::share_of_ceiling;
 use crate::report::sections::results::systems;
@@ -71,6 +71,9 @@ pub struct Row {
     /// The figures of the only run, if it was interrupted. They are not valid, so only the tables for readers have them.
     #[serde(skip)]
     pub(crate) interrupted: Option<Interrupted>,
+    /// Why the results need a mark; mostly unknown.
+    #[serde(skip)]
+    pub(crate) remark: Cell,
 }
 
 /// What a run had measured when it was interrupted.
@@ -201,6 +204,8 @@ fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
     let curves = swept.flat_map(|varied| context.curves(varied));
+    // The load before elections is only a prelude.
+    let curves = curves.filter(|curve| !curve[0].has_elections());
     distinct(curves.chain(usual_curves(context)).flatten())
 }
 
@@ -253,9 +258,22 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             directory: has_twins.then(|| context.source(group).name.clone()),
             is_usual: usual.contains(&group),
             interrupted: Interrupted::of(group, &shown),
+            remark: remark(group),
         }
     };
     groups.iter().map(row).collect()
+}
+
+/// Marks a row that was overloaded, or whose results come from only a part of its trials.
+fn remark(group: &Group<'_>) -> Cell {
+    let valid = format!("{}/{} valid", group.valid_runs.len(), group.runs.len());
+    let is_partial = cells::has_many_invalid(group) && group.runs.len() > 1;
+    let parts = [
+        text_if(group.is_overloaded(), "overloaded"),
+        text_if(is_partial, valid),
+    ];
+    let text = join_filled(parts, ", ");
+    Cell::text(&text).marked().only_if(!text.is_empty())
 }
 
 /// Returns the rows as a table. It names the system only if there are others than the default.
@@ -279,6 +297,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     columns.extend(shown.map(|it| Column::percentile("", it.0)));
     columns.push(Column::text("audit", "audit"));
     columns.push(Column::text("interrupted", "interrupted"));
+    columns.push(Column::text("remark", "remark"));
     let mut table = Table::new(TableId::Summary, Text::default(), &columns);
     let others = rows
         .iter()
@@ -304,7 +323,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
             }),
         ]);
         cells.extend((0..row.percentiles.len()).map(|nth| marked(row.percentile(nth))));
-        cells.extend([row.audit.cell(), row.interruption()]);
+        cells.extend([row.audit.cell(), row.interruption(), row.remark]);
         let at = table.rows.len();
         table.usual_rows.extend(row.is_usual.then_some(at));
         table.set_rates.extend(row.open_loop.then_some(at));

@@ -1,0 +1,135 @@
+//! The effect of each setting on the leading metric.
+
+use telegraft_formats::results::SettingValue;
+use telegraft_formats::settings::Setting;
+
+use super::{command_paths, label};
+use crate::groups::findings::judged_by;
+use crate::groups::group::Group;
+use crate::groups::metric::Metric;
+use crate::groups::pairing::{difference, share_directory};
+use crate::input::op::ALL;
+use crate::lists::{distinct, grouped_by, join_filled, text_if};
+use crate::report::document::{Table, TableId};
+use crate::report::query::{Results, TableLayout, View};
+use crate::report::wording::context::Context;
+use crate::report::wording::effects::{self, Comparison, Curve, Ratio};
+
+/// A comparison, with what `table --relative-to` needs to repeat it.
+struct Effect<'c> {
+    comparison: Comparison,
+    metric: Metric,
+    baseline: &'c Group<'c>,
+}
+
+fn of_setting<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
+    let curves = context.curves_of(setting);
+    let judged = curves.iter().flat_map(|curve| judged_by(curve, setting));
+    judged
+        .flat_map(|(metric, points)| along(context, setting, metric, &points))
+        .collect()
+}
+
+fn along<'c>(
+    context: &Context<'_>,
+    setting: Setting,
+    metric: Metric,
+    points: &[&'c Group<'c>],
+) -> Vec<Effect<'c>> {
+    let [first, _, ..] = points else {
+        return Vec::new();
+    };
+    let wider: Vec<_> = points
+        .iter()
+        .map(|group| group.counting_for(metric))
+        .collect();
+    let counted = |at: usize| wider[at].as_ref().unwrap_or(points[at]);
+    let is_interleaved = points
+        .iter()
+        .all(|group| share_directory(&group.runs, &first.runs));
+    let unpaired = text_if(!is_interleaved, "across directories");
+    let is_number =
+        |group: &&Group<'_>| matches!(setting.of(group.config()), Some(SettingValue::Number(_)));
+    let curve = Curve {
+        setting: setting.name().replace('-', " "),
+        metric: metric.head(),
+        with: join_filled([label(context, first, Some(setting)), unpaired], ", "),
+        is_numeric: setting == Setting::ElectionTimeout || points.iter().any(is_number),
+        points: (0..points.len())
+            .map(|at| point(counted(at), setting, metric))
+            .collect(),
+    };
+    let comparisons = curve.comparisons(|from, to| {
+        let found = difference(counted(to), counted(from), ALL, metric)?;
+        Some(Ratio {
+            mean: found.mean,
+            noise: found.noise,
+        })
+    });
+    let effects = comparisons.into_iter().map(|comparison| Effect {
+        baseline: points[comparison.from],
+        comparison,
+        metric,
+    });
+    effects.collect()
+}
+
+/// A value that is unknown or only a bound becomes 0, which has no ratio.
+fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
+    let measured = group.measure(ALL, metric);
+    let value = match measured.figure.known() {
+        Some(estimate) if !measured.is_lower_bound => estimate.value,
+        _ => 0.0,
+    };
+    (setting.amount(group.config()), value)
+}
+
+/// Returns the comparisons of all varied settings.
+pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
+    let all = context
+        .varied
+        .iter()
+        .flat_map(|varied| of_setting(context, varied.setting));
+    all.map(|effect| effect.comparison).collect()
+}
+
+pub(crate) fn table(context: &Context<'_>) -> Table {
+    let results = Results::new(context);
+    let view = View::new(&results, command_paths(context));
+    let mut commands = Vec::new();
+    let mut comparisons = Vec::new();
+    for setting in context.varied.iter().map(|varied| varied.setting) {
+        let effects = of_setting(context, setting);
+        let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
+        for same in grouped_by(&effects, |effect| baseline(effect)) {
+            let layout = TableLayout {
+                metrics: distinct(same.iter().map(|effect| effect.metric.name())),
+                ..TableLayout::default()
+            };
+            let relative = view.relative_to(setting.name(), &baseline(same[0]));
+            commands.push(relative.table_command(&layout));
+        }
+        comparisons.extend(effects.into_iter().map(|effect| effect.comparison));
+    }
+    Table {
+        command: commands.join("\n"),
+        ..effects::table(&comparisons)
+    }
+}
+
+/// Words the effect of a setting, unless a sweep has others.
+pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String> {
+    if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
+        return None;
+    }
+    let effects = of_setting(context, setting).into_iter();
+    effects::finding(&effects.map(|effect| effect.comparison).collect::<Vec<_>>())
+}
+
+/// Returns the finding on a setting, or else names the table that stands for it.
+pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
+    if of_setting(context, setting).is_empty() {
+        return effects::pointer(TableId::Results);
+    }
+    finding(context, setting).unwrap_or_else(|| effects::pointer(TableId::Effects))
+}

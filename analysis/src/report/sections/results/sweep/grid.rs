@@ -1,0 +1,76 @@
+//! A sweep as a grid. Only files and JSON have it, with keys that differ from those of `table`.
+
+use std::cmp::Reverse;
+
+use crate::groups::differences::share_curve;
+use crate::groups::group::Group;
+use crate::groups::key::Key;
+use crate::input::op::ALL;
+use crate::lists::{distinct, grouped_by_fit};
+use crate::report::document::{Cell, Column, Table, TableId, interned};
+use crate::report::wording::cells;
+use crate::report::wording::context::Context;
+use crate::report::wording::varied::{Varied, distinguishing, phrase};
+
+/// Returns the main metric of a sweep over several keys. The setting with the fewest values has the columns.
+pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
+    let widest = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
+    let across = context
+        .swept()
+        .min_by_key(|varied| (widest(varied), Reverse(varied.setting)));
+    let setting = across.filter(|_| context.is_sweep())?.setting;
+    let value = |group: &Group<'_>| setting.of(group.config());
+    let mut groups = context
+        .select(|group| !group.is_null_system() && !group.has_faults() && value(group).is_some());
+    if !groups.iter().all(|group| group.is_open()) {
+        groups.retain(|group| !group.is_open());
+    }
+    let metric = groups.first()?.main_metric();
+    let mut heads = groups.clone();
+    heads.sort_by(|a, b| Key::Of(setting).order(a, b));
+    let heads = grouped_by_fit(heads, |same, group| value(same[0]) == value(group));
+    let all = super::groups(context);
+    let mut keys = distinct(groups.iter().flat_map(|group| distinguishing(group, &all)));
+    keys.retain(|key| *key != Key::Of(setting));
+    let mut columns: Vec<_> = keys
+        .iter()
+        .map(|key| Column::text(key.column_key(), key.head()))
+        .collect();
+    for same in &heads {
+        let id = value(same[0])?
+            .to_string()
+            .replace(',', "")
+            .replace([' ', '/', '–'], "_");
+        let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
+        let head = phrase(Key::Of(setting), same[0]);
+        columns.push(Column::number(interned(key), interned(head), ""));
+    }
+    let mut table = context.table(
+        TableId::Sweep,
+        "Each cell is one configuration.",
+        &groups,
+        &columns,
+    );
+    let title = format!("Grid of {} ({})", metric.head(), metric.unit());
+    table.own_title = Some(interned(title));
+    let rows = grouped_by_fit(groups, |row, group| {
+        share_curve(row[0], group, setting, &context.groups)
+            && row.iter().all(|other| value(other) != value(group))
+    });
+    for row in rows {
+        let ids = keys
+            .iter()
+            .map(|key| Some(Cell::text(key.value(row[0])?.to_string())));
+        let results = heads.iter().map(|same| {
+            let group = row.iter().find(|group| same.contains(group))?;
+            let [cell, _] = cells::measurement(&group.measure(ALL, metric));
+            Some(cell.marked_if(cells::has_many_invalid(group)))
+        });
+        table.row(
+            ids.chain(results)
+                .map(|cell| cell.unwrap_or(Cell::Unknown))
+                .collect(),
+        );
+    }
+    (table.rows.len() > 1 && !keys.is_empty()).then_some(table)
+}

@@ -1,0 +1,167 @@
+//! The tables that sum up a sweep. They interpret nothing, because the experiment is the user's.
+//!
+//! | file | table |
+//! |---|---|
+//! | `mod.rs` | the results: a row for each configuration |
+//! | `saturation.rs` | the saturation point of each curve in a sweep of rates |
+//! | `effects.rs` | the effect of each setting |
+//! | `grid.rs` | one metric, with a column for each value of a setting |
+
+pub(crate) mod effects;
+pub(crate) mod grid;
+mod saturation;
+
+use std::path::Path;
+
+use telegraft_formats::settings::Setting;
+
+use super::failover;
+use crate::groups::findings::peaks;
+use crate::groups::group::Group;
+use crate::groups::key::Key;
+use crate::groups::metric::Metric;
+use crate::input::run::{P50, P99, missed};
+use crate::lists::{distinct, grouped_by, join_filled, present, text_if};
+use crate::number::sig3;
+use crate::report::document::{ColumnKind, Table, TableId, Text};
+use crate::report::query::{Results, TableLayout, View};
+use crate::report::sections::sweep_figures;
+use crate::report::wording::context::Context;
+use crate::report::wording::effects::pointer;
+use crate::report::wording::varied::label_among;
+
+/// Returns the tables of a sweep's summary.
+pub(crate) fn tables(context: &Context<'_>) -> Vec<Table> {
+    let mut tables = present([results(context)]);
+    tables.extend([saturation::table(context), effects::table(context)]);
+    tables.retain(|table| !table.is_empty());
+    tables
+}
+
+/// Returns the configurations of a sweep. Beside a cluster, `null` only provides the ceiling.
+pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
+    let only_null = context.groups.iter().all(Group::is_null_system);
+    context.select(|group| group.is_null_system() == only_null && !group.is_stress())
+}
+
+/// Returns the directories as the printed commands name them. A report stays true when its results
+/// are moved, so the commands run in the only directory, or beside several.
+pub(crate) fn command_paths(context: &Context<'_>) -> Vec<String> {
+    let paths: Vec<&Path> = context
+        .data
+        .sources
+        .iter()
+        .map(|source| &*source.path)
+        .collect();
+    let are_siblings = distinct(paths.iter().map(|path| path.parent())).len() == 1;
+    let spell = |path: &&Path| match path.file_name() {
+        _ if paths.len() == 1 => ".".to_owned(),
+        Some(name) if are_siblings => format!("./{}", name.display()),
+        _ => path.display().to_string(),
+    };
+    paths.iter().map(spell).collect()
+}
+
+fn results(context: &Context<'_>) -> Option<Table> {
+    let groups = groups(context);
+    let mut metrics: Vec<Metric> = groups.iter().map(|group| group.leading_metric()).collect();
+    metrics.push(Metric::AchievedPerS);
+    let percentiles = context.data.percentiles_or(&[P50, P99]);
+    metrics.extend(percentiles.into_iter().map(Metric::Response));
+    if groups
+        .iter()
+        .flat_map(|group| &group.runs)
+        .any(|run| run.total(missed) > 0)
+    {
+        metrics.push(Metric::ErrorRate);
+    }
+    metrics.retain(|metric| groups.iter().any(|group| group.has(*metric)));
+
+    // The main setting comes last, so that the rows of each of its curves follow each other.
+    let main = Key::Of(context.swept().next()?.setting);
+    let mut keys = Key::varying(&groups);
+    keys.retain(|key| groups.iter().all(|group| key.value(group).is_some()));
+    keys.sort_by_key(|key| *key == main);
+    let layout = TableLayout {
+        rows: keys.iter().map(|key| key.name().to_owned()).collect(),
+        metrics: distinct(metrics).into_iter().map(Metric::name).collect(),
+        ..TableLayout::default()
+    };
+    let results = Results::new(context);
+    let view = View::new(&results, command_paths(context)).covering(&results.rows_of(&groups));
+    let shown = view.table(&layout).ok()?;
+    let mut table = Table {
+        name: TableId::Results.into(),
+        own_title: None,
+        command: shown.command,
+        ..shown.content
+    };
+    // Text columns name a row, in write-ups and in each part of a wide table.
+    for column in &mut table.columns {
+        if Key::all().any(|key| key.column_key() == column.key) {
+            column.kind = ColumnKind::Text;
+        }
+    }
+    table.notes.extend(fault_notes(context, &groups));
+    Some(table)
+}
+
+/// Names the faults that the outages follow, and their rows if these differ in them.
+fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
+    let with_outage = groups
+        .iter()
+        .filter(|group| group.has(Metric::Outage) && !group.valid_runs.is_empty());
+    let kinds = grouped_by(with_outage, |group| {
+        (failover::faults(group), failover::is_outage(group))
+    });
+    let mut notes = Vec::new();
+    for same in &kinds {
+        let mut note = format!(
+            "Write outage: the longest gap between writes after {}",
+            failover::faults(same[0])
+        );
+        if !failover::is_outage(same[0]) {
+            note += "; writes continued as before";
+        }
+        if kinds.len() > 1 {
+            let rows = same.iter().map(|group| label(context, group, None));
+            note += &format!(" ({})", join_filled(rows, "; "));
+        }
+        notes.push(Text::plain(note + "."));
+    }
+    let limit = groups
+        .iter()
+        .find_map(|group| failover::client_limit(group));
+    notes.extend(limit.map(|text| Text::plain(text).trim_start()));
+    notes
+}
+
+/// Names a group, or its curve `along` a setting.
+fn label(context: &Context<'_>, group: &Group<'_>, along: Option<Setting>) -> String {
+    let groups = groups(context);
+    let has_pools = groups
+        .iter()
+        .any(|other| other.runs[0].pool() != group.runs[0].pool());
+    let directory = text_if(has_pools, format!("in {}", context.source(group).name));
+    join_filled([label_among(group, &groups, along), directory], ", ")
+}
+
+/// Gives the highest throughput of a sweep of closed loops, or else names the table that has it.
+pub(crate) fn speed(context: &Context<'_>) -> String {
+    match &peaks(&context.groups)[..] {
+        [peak] if peak.group.leading_metric() == Metric::AchievedPerS => format!(
+            "The highest throughput of the valid runs is {} ops/s ({}).",
+            sig3(peak.throughput.value),
+            label(context, peak.group, None)
+        ),
+        _ if saturation::table(context).is_empty() => pointer(TableId::Results),
+        _ => pointer(TableId::Saturation),
+    }
+}
+
+/// Names the figure of the leading metric by the main swept setting.
+pub(crate) fn figure_name(context: &Context<'_>) -> Option<String> {
+    let varied = context.swept().next()?;
+    let metric = context.groups[varied.curves[0][0]].leading_metric();
+    Some(sweep_figures::name(metric, varied.setting))
+}

@@ -1,0 +1,55 @@
+//! The saturation point and the peak throughput of each curve in a sweep of rates.
+
+use telegraft_formats::settings::Setting;
+
+use super::label;
+use crate::groups::findings::Saturation;
+use crate::number::Number;
+use crate::report::document::{Cell, Column, Table, TableId, Text};
+use crate::report::wording::context::Context;
+
+const CAPTION: &str = "\
+The cluster saturates between the highest offered rate that it sustained, and the next rate that \
+overloaded it. *Peak*: the highest throughput at any rate.";
+
+const UNSATURATED: &str =
+    "Without an overloaded rate, the sustained rate and the peak are lower bounds.";
+
+const COLUMNS: [Column; 4] = [
+    Column::text("with", "with"),
+    Column::number("sustained_per_s", "highest sustained rate", "ops/s"),
+    Column::number("overloaded_per_s", "overloaded at", "ops/s"),
+    Column::number("peak_per_s", "peak", "ops/s"),
+];
+
+pub(super) fn table(context: &Context<'_>) -> Table {
+    let mut curves = context.curves_of(Setting::Rate);
+    // After a fault, a cluster falls behind at any rate.
+    curves.retain(|curve| !curve[0].has_faults());
+    let mut table = context.table(TableId::Saturation, CAPTION, &curves.concat(), &COLUMNS);
+    // The results have the note on invalid runs.
+    table.notes.clear();
+    for curve in &curves {
+        let found = Saturation::find(curve);
+        let name = match label(context, curve[0], Some(Setting::Rate)) {
+            name if name.is_empty() => curve[0].config().workload.clone(),
+            name => name,
+        };
+        table.row(vec![
+            Cell::text(name),
+            rate(found.sustained_per_s),
+            rate(found.overloaded_per_s),
+            Cell::number(found.peak_per_s),
+        ]);
+        if found.overloaded_per_s.is_none() {
+            table.notes = vec![Text::plain(UNSATURATED)];
+        }
+    }
+    table
+}
+
+fn rate(per_s: Option<f64>) -> Cell {
+    per_s
+        .map(Number::setting)
+        .map_or(Cell::Unknown, Cell::Number)
+}
