@@ -105,6 +105,7 @@ impl QueryArgs {
     }
 
     fn query(&self) -> Result<Query, Failure> {
+        self.user_table.check_paths(&self.paths)?;
         let existing = self.paths.iter().filter(|path| path.exists());
         let (own, results): (Vec<_>, Vec<_>) = existing.partition(|path| is_user_table(path));
         if !results.is_empty() && (!own.is_empty() || self.user_table.is_given()) {

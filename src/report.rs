@@ -146,6 +146,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
             "--baseline is only for criterion's directory",
         ));
     }
+    args.csv.check_paths(&args.directories)?;
     // With this export, a file that is no `runs.csv` is a log of histograms.
     if let Some(table) = args.directories.iter().find(|it| is_user_table(it)) {
         if matches!(args.export, Some(Export::HdrPercentiles)) {

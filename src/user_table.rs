@@ -1,5 +1,8 @@
 //! The options for a user's own CSV files.
 
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::PathBuf;
+
 use telegraft_formats::run_table::{Choices, RowKind};
 
 use crate::exit::Failure;
@@ -39,6 +42,26 @@ enum Decimal {
 impl UserTableArgs {
     pub(crate) fn is_given(&self) -> bool {
         !self.columns.is_empty() || self.each_row.is_some() || self.decimal.is_some()
+    }
+
+    /// Refuses a directory or a pipe beside these options, which are for regular files.
+    pub(crate) fn check_paths(&self, paths: &[PathBuf]) -> Result<(), Failure> {
+        if !self.is_given() {
+            return Ok(());
+        }
+        for path in paths {
+            let cause = match path.metadata().map(|metadata| metadata.file_type()) {
+                Ok(kind) if kind.is_dir() => {
+                    "is a directory, but --columns, --each-row and --decimal are only for your own CSV files: name the files, as in DIR/*.csv"
+                }
+                Ok(kind) if kind.is_fifo() || kind.is_char_device() => {
+                    "is a pipe or a device, but a CSV file is read more than once: save it to a file first"
+                }
+                _ => continue,
+            };
+            return Err(Failure::usage(format!("{} {cause}", path.display())));
+        }
+        Ok(())
     }
 
     pub(crate) fn choices(&self) -> Result<Choices, Failure> {

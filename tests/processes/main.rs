@@ -18,6 +18,7 @@ mod criterion;
 mod damage;
 mod disk_full;
 mod divergence;
+mod drawn_tables;
 mod elections;
 mod exam;
 mod failed_runs;

@@ -42,6 +42,17 @@ impl Reported {
         fs::read_to_string(self.dir.path().join("mine-report").join(name)).expect(&self.text)
     }
 
+    /// Runs a command beside the report, and returns stdout and stderr.
+    fn then(&self, arguments: &str) -> String {
+        let words = shlex::split(arguments).expect(arguments);
+        let output = Command::new(BINARY)
+            .current_dir(&self.dir)
+            .args(words)
+            .output()
+            .expect("the program runs");
+        String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+    }
+
     pub(crate) fn says(&self, words: &str) {
         assert!(self.text.contains(words), "no {words:?} in {}", self.text);
     }
@@ -72,7 +83,7 @@ fn each_spelling_of_a_table_gives_the_same_figures() {
     ] {
         let done = report(table, options);
         assert_eq!(done.file("tables/summary.csv"), expected, "{table}");
-        done.says("from 1,200 to 900 ops/s: −25 % (untested)");
+        done.says("replicas 3 → 5 0.750 untested");
         assert!(done.file("plots/by-replicas.svg").contains("900 at 5"));
         let page = done.file("report.md");
         assert!(
@@ -146,7 +157,9 @@ fn labels_stay_text() {
     assert!(csv.lines().all(|it| !it.starts_with('=')), "{csv}");
     assert!(!done.file("report.html").contains("<i>"));
     assert!(!done.file("tables/summary.tex").contains("\\evil"));
-    assert!(!done.file("report.md").replace("\\<", "").contains("<i>"));
+    // Markdown shows a fenced command as it is.
+    let prose: String = done.file("report.md").split("\n```").step_by(2).collect();
+    assert!(!prose.replace("\\<", "").contains("<i>"));
 }
 
 #[test]
@@ -173,12 +186,12 @@ fn the_cells_decide_whether_a_column_is_a_setting() {
             "run,memory,note,tps\n1,7 MB,cold,9\n-,n/a,warm,8\n",
             "2 runs of 1 conf",
         ),
-        ("nice,tps\n5,9\n-5,8\n", "From nice -5 to nice 5"),
+        ("nice,tps\n5,9\n-5,8\n", "nice -5 → 5"),
         ("p50_ms\n.5\n.7\n", "2 runs of 1 conf"),
     ] {
         report(table, &[]).says(expected);
     }
-    report(",tps\n1,100\n2,200\n", &["--columns", "replicas=unnamed1"]).says("to 2 replicas");
+    report(",tps\n1,100\n2,200\n", &["--columns", "replicas=unnamed1"]).says("replicas 1 → 2");
 }
 
 #[test]
@@ -263,7 +276,7 @@ fn settings_are_found_in_any_order_of_columns() {
         ),
         (
             "rpc_latency_ms,tps\n0,900\n10,700\n50,500",
-            "From rpc_latency_ms 0 to rpc_latency_ms 50",
+            "rpc_latency_ms 0 → 50",
         ),
         (
             "run,k,tps\n1,2,90\n2,2,91\n3,7,95\n4,7,96",
@@ -281,7 +294,7 @@ fn settings_are_found_in_any_order_of_columns() {
         ("job_id,tps\nf3a9c1,90\nb77e02,91", "2 runs of 1 conf"),
         (
             "threads,connections,tps\n1,1,90\n4,100,540",
-            "From connections 1, threads 1 to connections 100, threads 4",
+            "connections/threads 1/1 → 100/4",
         ),
         (
             "clients,users,tps\n1,5,90\n8,50,99",
@@ -309,7 +322,7 @@ fn rates_far_apart_are_a_curve_or_get_a_warning() {
     curve.says("6 runs of 6 configurations");
     curve.says("add --columns rate=\"qps\"");
     let plot = curve.file("plots/by-load.svg");
-    assert!(plot.contains("system a: 5.00 at 100, 9.00 at 400, 900 at 800"));
+    assert!(plot.contains("a: 5.00 at 100, 9.00 at 400, 900 at 800"));
     let trials = report(table, &["--columns", "rate=qps"]);
     trials.says("6 runs of 2 configurations");
     trials.says("differ 180-fold in \"p99_ms\", with system a");
@@ -359,10 +372,10 @@ fn errors_stand_beside_the_rate_and_beside_the_winner() {
         );
         done.says("Operations failed in 1 of 2 configurations");
         done.says(&format!("retry 1 900 {bad}"));
-        done.says("There were errors with way retry.");
+        done.says("lock → retry⚠");
     }
     let faults = report("failed_nodes,tps\n0,400\n1,300\n", &[]);
-    faults.says("From failed_nodes 0 to failed_nodes 1");
+    faults.says("failed_nodes 0 → 1");
 }
 
 #[test]
@@ -419,16 +432,15 @@ fn constant_columns_are_conditions_and_keep_their_fields() {
 }
 
 #[test]
-fn sentences_name_the_peak_or_the_best_and_the_worst() {
-    report("clients,tps\n1,100\n8,700\n64,300\n", &[])
-        .says("It peaks at 700 ops/s, with 8 clients.");
+fn effects_stop_at_a_peak_and_long_names_stay_whole() {
+    report("clients,tps\n1,100\n8,700\n64,300\n", &[]).says("1 → 8 7.00 untested 8 → 64 0.429");
     let names = ["first", "quick", "slow", "last"].map(|it| format!("{it}-of-some-long-names"));
     let rows = names
         .iter()
         .zip([50, 26, 900, 70])
         .map(|(name, ns)| format!("{name},{ns}\n"));
     let done = report(&format!("case,mean_ns\n{}", String::from_iter(rows)), &[]);
-    done.says("lowest with case quick-of-some-long-names (0.0260 µs), and highest with case slow-");
+    done.says("quick-of-some-long-names 1 0.0260");
     assert!(done.file("tables/summary.csv").contains("mean_ms"));
     let plot = done.file("plots/by-label1.svg");
     assert!(
@@ -451,4 +463,93 @@ fn a_name_in_a_printed_option_stays_text_for_a_shell() {
     let table = "\"$(a), b\",tps\n1,5\n8,7\n";
     report(table, &[]).says("--columns ignore='$(a), b'");
     report(table, &["--columns", "ignore=$(a), b"]).says("2 runs of 1 conf");
+}
+
+#[test]
+fn printed_commands_show_the_values_of_the_report() {
+    let done = report(
+        "my k;the speed\n1;1.200\n8;3.400\n",
+        &["--columns", "rate=the speed", "--decimal", "comma"],
+    );
+    let page = done.file("report.md");
+    let command = |kind: &str| {
+        let (_, rest) = page.split_once(&format!("telegraft {kind}")).expect(&page);
+        format!("{kind}{}", rest.split(['`', '\n']).next().unwrap())
+    };
+    assert!(done.then(&command("table")).contains("3,400"));
+    done.then(&(command("plot") + " --out mine-report/again.svg"));
+    for plot in ["again.svg", "plots/by-label1.svg"] {
+        assert!(done.file(plot).contains("1,200 at 1, 3,400 at 8"));
+    }
+}
+
+#[test]
+fn columns_named_like_our_own_metrics_and_settings_keep_their_meaning() {
+    let done = report(
+        "role,time,tps,cpu,memory\ncache,10,90,0.731,517\ncache,60,70,0.457,633\ndb,10,50,0.219,719\n",
+        &[],
+    );
+    let input = "mine.csv --columns label=time --where role=cache";
+    let table = done.then(&format!(
+        "table {input} --rows role,time --metric cpu,memory --no-ci --format csv"
+    ));
+    assert!(
+        table.contains("cache,10,0.731,517,\ncache,60,0.457,633,\n"),
+        "{table}"
+    );
+    done.then(&format!(
+        "plot {input} --x time --y memory --out mine-report/time.svg"
+    ));
+    assert!(done.file("time.svg").contains("517 at 10, 633 at 60"));
+}
+
+#[test]
+fn warnings_cover_only_the_selected_requests() {
+    let done = report("op,latency_ms\nput,4\nput,-1\nget,2\nget,3\n", &[]);
+    for (op, has_failed) in [("put", true), ("get", false)] {
+        let table = done.then(&format!(
+            "table mine.csv --each-row request --where op={op}"
+        ));
+        assert!(table.contains("Requests per configuration: 2."), "{table}");
+        assert_eq!(table.contains("failed: 1 request"), has_failed, "{table}");
+    }
+}
+
+#[test]
+fn input_that_is_no_csv_file_with_a_header_gets_its_cause() {
+    let done = report("1,1,4.5\n2,1,4.7\n", &[]);
+    fs::write(done.dir.path().join("log.csv.gz"), [0x1f, 0x8b, 8, 0]).unwrap();
+    for (input, cause) in [
+        ("mine.csv", "Add a first line"),
+        ("log.csv.gz", "gzip -d"),
+        (".", "is a directory"),
+        ("/dev/stdin", "is a pipe"),
+    ] {
+        for command in ["report", "table"] {
+            let text = done.then(&format!("{command} {input} --each-row request"));
+            assert!(text.contains(cause), "{text}");
+        }
+    }
+}
+
+#[test]
+fn settings_that_change_together_make_one_line() {
+    let done = report("clients,threads,tps\n1,2,100\n8,4,700\n", &[]);
+    assert!(
+        done.file("plots/by-clients.svg")
+            .contains("100 at 1, 700 at 8")
+    );
+}
+
+#[test]
+fn the_cdf_of_a_log_ends_at_the_share_of_successes() {
+    let done = report("latency_ms\n4\n2\ntimeout\n4\n", &[]);
+    let said = done.then("plot mine.csv --each-row request --cdf --out cdf.json");
+    let text = fs::read_to_string(done.dir.path().join("cdf.json")).expect(&said);
+    let plot: serde_json::Value = serde_json::from_str(&text).unwrap();
+    let points = plot["points"].as_array().expect(&text).iter();
+    let points: Vec<_> = points
+        .map(|point| ["x", "y"].map(|axis| point[axis].as_f64().unwrap()))
+        .collect();
+    assert_eq!(points, [[2.0, 25.0], [4.0, 75.0]]);
 }

@@ -35,7 +35,9 @@ impl ForeignReport {
             [only] => only.file_name().unwrap_or_default().display().to_string(),
             several => format!("{} files", several.len()),
         };
-        ForeignReport::new(paths, user_table::compose(&table, &name))
+        let files = paths.iter().map(|path| path.display().to_string());
+        let inputs = files.chain(choices.arguments()).collect();
+        ForeignReport::new(paths, user_table::compose(&table, &name, inputs))
     }
 
     /// Reads criterion's directory at `path`, and compares it with the `baseline` of this name.

@@ -60,7 +60,13 @@ impl Query {
         arrange: impl FnOnce(Selection<'_>) -> Result<Output, QueryError>,
     ) -> Result<Output, QueryError> {
         if let Some(choices) = &self.choices {
-            let table = user_table::read(&self.paths, choices)?;
+            let mut choices = choices.clone();
+            for filter in &self.filters {
+                choices
+                    .filters
+                    .push((filter.setting.clone(), filter.values.clone()));
+            }
+            let table = user_table::read(&self.paths, &choices)?;
             let dataset = UserDataset::new(&table);
             return arrange(Selection::new(&dataset, &dataset.dimensions(), self)?);
         }

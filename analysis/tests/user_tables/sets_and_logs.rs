@@ -84,7 +84,7 @@ fn an_error_names_its_file() {
 fn request_logs_need_a_choice_and_give_exact_percentiles() {
     type Extra = (&'static str, fn(usize) -> String);
     let extras: [Extra; 10] = [
-        ("retries", |at| usize::from(at % 9 == 0).to_string()),
+        ("retries", |at| (at % 9).saturating_sub(6).to_string()),
         ("ramp", |at| (at / 3).min(4).to_string()),
         ("iteration", |at| at.to_string()),
         ("seq", |at| at.to_string()),
@@ -211,7 +211,6 @@ fn a_chosen_decimal_mark_leaves_unambiguous_files_alone() {
         column(&report(&files, &choices).unwrap(), "p99_ms"),
         "2.451 9.125"
     );
-    assert!(warnings(&plain("tps,p99_ms\n9,\"9,125\"\n")).contains("--decimal comma"));
 }
 
 #[test]
@@ -247,4 +246,63 @@ fn running_means_seconds_and_timeouts_do_not_disturb_a_log() {
             [count, "4"]
         );
     }
+}
+
+#[test]
+fn measured_columns_show_the_decimal_mark() {
+    for table in [
+        "version;tps;p99\n3.5;1.200;2,5ms\n",
+        "nodes;tps;hits\n3;1.200;0,7312\n3;1.200;0,7345\n",
+        "tps,p99_ms\n\"1,200\",2.451\n",
+        "tps;p99_ms\n1.200;1.002,5\n",
+    ] {
+        assert_eq!(column(&plain(table), "ops_per_s"), "1200", "{table}");
+    }
+    for table in ["version;tps\n3.5;1.200\n", "tps;errors\n9;1.200\n"] {
+        let error = report(&[("t.csv", table)], &Choices::default()).unwrap_err();
+        assert!(error.contains("--decimal"), "{error}");
+    }
+}
+
+#[test]
+fn a_log_may_be_cut_anywhere_in_its_last_line() {
+    for (header, line) in [
+        ("op,latency_ms,ok", "\"put\",12.5,true"),
+        ("op,latency", "put,12.5ms"),
+    ] {
+        for length in 1..=line.len() {
+            let log = format!("{header}\n{line}\n{line}\n{}", &line[..length]);
+            let read = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap();
+            let is_cut = length < line.len();
+            assert_eq!(
+                column(&read, "requests"),
+                if is_cut { "2" } else { "3" },
+                "{log}"
+            );
+            assert_eq!(warnings(&read).contains("cut off"), is_cut, "{log}");
+        }
+    }
+    let read = report(
+        &[("t.csv", "latency_ms\n12\n1")],
+        &each_row(RowKind::Request),
+    )
+    .unwrap();
+    assert!(warnings(&read).contains("may be cut off"));
+}
+
+#[test]
+fn a_bad_latency_with_digits_is_no_failed_request() {
+    for cell in ["12x", "E503", "-1x", "1e99"] {
+        let log = format!("latency_ms\n4\n{cell}\n4\n");
+        let error = report(&[("t.csv", &log)], &each_row(RowKind::Request)).unwrap_err();
+        assert!(error.contains("line 3"), "{error}");
+    }
+}
+
+#[test]
+fn of_two_medians_the_percentile_is_the_p50() {
+    assert_eq!(
+        column(&plain("median_ms,50% (ms)\n118.5,120\n"), "p50_ms"),
+        "120"
+    );
 }

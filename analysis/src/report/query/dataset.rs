@@ -33,6 +33,11 @@ pub(crate) trait Dataset {
         true
     }
 
+    /// Names the latency of [`Dataset::distribution`]. A request log may have several.
+    fn latency_name(&self) -> String {
+        "latency".to_owned()
+    }
+
     /// Returns the value of each trial, if a report's plot shows them.
     fn trials(&self, _row: Row, _metric: &MetricInfo) -> Vec<f64> {
         Vec::new()

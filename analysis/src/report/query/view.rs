@@ -149,6 +149,7 @@ impl Shown<Sweep> {
         name.clone_into(&mut self.content.heading.name);
         let mut figure = Figure::from_plot(sweep::draw(&self.content), "");
         figure.caption = self.caption;
+        figure.command = self.command;
         for note in self.notes {
             figure = figure.noting(Text::plain(" ").then(note));
         }

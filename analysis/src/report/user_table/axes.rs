@@ -74,8 +74,10 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
     }
     let mut ordered = Vec::from_iter(&table.configurations);
     ordered.retain(|rows| !is_numeric(setting) || setting.numbers[rows[0]].is_some());
-    let value = |rows: &[usize]| setting.numbers[rows[0]].unwrap_or(f64::INFINITY);
-    ordered.sort_by(|one, other| value(one).total_cmp(&value(other)));
+    // Words have the same order in every curve: that of their first rows.
+    let mut ordered = grouped_by(ordered, |rows| &setting.texts[rows[0]]).concat();
+    let ranks = setting.ranks();
+    ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let curves = grouped_by(ordered, |rows| {
         Vec::from_iter(others.iter().map(|it| &it.texts[rows[0]]))
     });

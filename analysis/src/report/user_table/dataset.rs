@@ -1,19 +1,30 @@
 //! A user's table as the input of `telegraft table` and `telegraft plot`.
 
-use telegraft_formats::results::SettingValue;
+use telegraft_formats::results::{Percentile, SettingValue};
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
-use super::figures::{Measure, columns, has_percentages, head, measures, other_measures, phrase};
+use super::figures::{
+    Measure, columns, head, latency_names, measures, other_measures, outcome_measures, phrase,
+    plain_units,
+};
 use super::notes;
+use crate::groups::metric::parse_percentile;
 use crate::lists::{span, text_if};
 use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::dataset::{
-    Annotations, Dataset, Dimension, Level, MetricInfo, MetricKind, Reading, Role, Row, same_name,
+    Annotations, Dataset, Dimension, Distribution, Level, MetricInfo, MetricKind, Reading, Role,
+    Row, same_name,
 };
-use crate::report::wording::units::{Unit, Units};
-use crate::stats::Estimate;
+use crate::report::wording::units::Units;
+use crate::stats::{Estimate, Sample};
+
+/// The metrics that count the requests of a log.
+pub(super) const REQUESTS: &str = "requests";
+pub(super) const WITHOUT_LATENCY: &str = "without_latency";
+
+const MAXIMUM: Percentile = Percentile::per_mille(1000);
 
 pub(crate) struct UserDataset<'t> {
     table: &'t RunTable,
@@ -22,84 +33,73 @@ pub(crate) struct UserDataset<'t> {
 
 impl<'t> UserDataset<'t> {
     pub(crate) fn new(table: &'t RunTable) -> Self {
-        let outcomes = columns(table, Meaning::is_outcome)
-            .into_iter()
-            .map(|column| Measure {
-                column,
-                name: one_line(&column.name),
-                stem: format!("outcome_{}", one_line(&column.name)),
-                units: Units::only(Unit(
-                    if has_percentages(column) { "%" } else { "" },
-                    "",
-                    1.0,
-                )),
-            });
         let all = measures(table)
             .into_iter()
-            .chain(outcomes)
+            .chain(outcome_measures(table))
             .chain(other_measures(table));
-        let described = all.map(|measure| {
-            let info = MetricInfo {
-                name: measure.name.clone(),
-                key: measure.units.columns(&measure.stem, "", "95")[0]
-                    .key
-                    .to_owned(),
-                head: measure.name.clone(),
-                unit: measure.units.symbol(),
-                is_default: true,
-                kind: if measure.column.meaning.is_latency() {
-                    MetricKind::Latency
-                } else if measure.column.meaning != Meaning::Rate
-                    && measure
-                        .column
-                        .numbers
-                        .iter()
-                        .flatten()
-                        .all(|number| number.fract() == 0.0)
-                {
-                    MetricKind::Count
-                } else {
-                    MetricKind::Other
-                },
-                of_runs: None,
-            };
-            (info, measure)
-        });
         UserDataset {
             table,
-            measures: described.collect(),
+            measures: all
+                .map(|measure| (measure_info(&measure), measure))
+                .collect(),
         }
     }
 
     fn measure(&self, metric: &MetricInfo) -> Option<&Measure<'t>> {
-        Some(
-            &self
-                .measures
-                .iter()
-                .find(|(info, _)| info.key == metric.key)?
-                .1,
-        )
+        let (_, measure) = self
+            .measures
+            .iter()
+            .find(|(info, _)| info.key == metric.key)?;
+        Some(measure)
     }
-}
 
-impl Dataset for UserDataset<'_> {
-    fn dimensions(&self) -> Vec<Dimension> {
-        let level = |column: &Column, rows: &[usize]| {
-            let mut level =
-                Level::word(Some(&column.texts[rows[0]]).filter(|text| !text.is_empty())?);
-            if let Some(number) = column.numbers[rows[0]] {
-                (level.value, level.rank) = (SettingValue::Number(number), number);
-                level.phrase = phrase(&[column], rows);
+    /// Returns the latency columns of a request log, the main one first.
+    fn logged(&self) -> impl Iterator<Item = &Measure<'t>> {
+        let measures = self.measures.iter().map(|(_, measure)| measure);
+        measures.filter(|measure| !measure.column.latencies.is_empty())
+    }
+
+    /// Reads a name such as `p75` or `commit max`.
+    fn percentile(&self, name: &str) -> Option<(&Measure<'t>, Percentile)> {
+        let (series, statistic) = name.rsplit_once([' ', '-', '_']).unwrap_or(("", name));
+        let measure = self
+            .logged()
+            .find(|measure| series.is_empty() || same_name(&measure.column.series, series))?;
+        Some((measure, parse_percentile(statistic)?))
+    }
+
+    /// Returns a value of a request log that is in no column.
+    fn log_value(&self, row: Row, metric: &MetricInfo) -> Option<f64> {
+        let requests = self.table.requests.as_ref()?;
+        match metric.key.as_str() {
+            REQUESTS => Some(requests.counts[row] as f64),
+            WITHOUT_LATENCY => Some(requests.without_latency[row] as f64),
+            _ => {
+                let (measure, percentile) = self.percentile(&metric.name)?;
+                let ms = measure.column.latencies[row].percentile(percentile)?;
+                Some(measure.units.value(ms))
             }
-            Some(level)
-        };
-        let dimension = |column: &Column| Dimension {
+        }
+    }
+
+    fn sample(&self, row: Row, metric: &MetricInfo) -> Option<Sample> {
+        match self.measure(metric) {
+            Some(measure) => measure.sample(&self.table.configurations[row]),
+            None => Sample::geometric_mean(&[self.log_value(row, metric)?]),
+        }
+    }
+
+    fn dimension(&self, column: &Column) -> Dimension {
+        let ranks = column.ranks();
+        let first_rows = self.table.configurations.iter().map(|rows| rows[0]);
+        // The prefix keeps a user's name apart from our keys, and from spreadsheet formulas.
+        let prefix = text_if(
+            matches!(column.meaning, Meaning::Label | Meaning::Load),
+            "label_",
+        );
+        Dimension {
             name: one_line(&column.name),
-            // The prefix keeps a user's name apart from our keys, and from the formulas of spreadsheets.
-            key: text_if(
-                matches!(column.meaning, Meaning::Label | Meaning::Load),
-                "label_",
-            ) + &head(column),
+            key: prefix + &head(column),
             head: head(column),
             role: match column.meaning {
                 _ if column.basis == Basis::Follows => Role::Tiebreak,
@@ -108,56 +108,160 @@ impl Dataset for UserDataset<'_> {
                 _ => Role::Plain,
             },
             setting: None,
-            levels: self
-                .table
-                .configurations
-                .iter()
-                .map(|rows| level(column, rows))
+            levels: first_rows
+                .map(|row| level(column, row, ranks[row]))
                 .collect(),
-        };
-        columns(self.table, Meaning::is_setting)
-            .into_iter()
-            .map(dimension)
-            .collect()
+        }
     }
+}
 
+fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
+    let text = &column.texts[row];
+    if text.is_empty() {
+        return None;
+    }
+    let mut level = Level {
+        rank,
+        ..Level::word(text)
+    };
+    if let Some(number) = column.numbers[row] {
+        level.value = SettingValue::Number(number);
+    }
+    // Digits alone say nothing in a legend.
+    if column.numbers[row].is_some() || !text.contains(char::is_alphabetic) {
+        level.phrase = phrase(&[column], &[row]);
+    }
+    Some(level)
+}
+
+fn info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
+    MetricInfo {
+        name: name.to_owned(),
+        key: units.columns(stem, "", "95")[0].key.to_owned(),
+        head: name.to_owned(),
+        unit: units.symbol(),
+        is_default: false,
+        kind,
+        of_runs: None,
+    }
+}
+
+fn measure_info(measure: &Measure<'_>) -> MetricInfo {
+    let mut numbers = measure.column.numbers.iter().flatten();
+    let kind = match measure.column.meaning {
+        Meaning::Rate => MetricKind::Other,
+        meaning if meaning.is_latency() => MetricKind::Latency,
+        _ if numbers.all(|number| number.fract() == 0.0) => MetricKind::Count,
+        _ => MetricKind::Other,
+    };
+    MetricInfo {
+        is_default: true,
+        ..info(&measure.name, &measure.stem, measure.units, kind)
+    }
+}
+
+fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
+    let (name, stem) = latency_names(measure.column, &percentile.name(), &percentile.key());
+    info(&name, &stem, measure.units, MetricKind::Latency)
+}
+
+impl Dataset for UserDataset<'_> {
     fn row_count(&self) -> usize {
         self.table.configurations.len()
     }
 
+    fn dimensions(&self) -> Vec<Dimension> {
+        let settings = columns(self.table, Meaning::is_setting).into_iter();
+        settings.map(|column| self.dimension(column)).collect()
+    }
+
     fn metrics(&self) -> Vec<MetricInfo> {
-        self.measures.iter().map(|(info, _)| info.clone()).collect()
+        let mut metrics: Vec<_> = self.measures.iter().map(|(info, _)| info.clone()).collect();
+        metrics.extend(
+            self.logged()
+                .map(|measure| percentile_info(measure, MAXIMUM)),
+        );
+        if self.table.requests.is_some() {
+            for name in [REQUESTS, WITHOUT_LATENCY] {
+                metrics.push(info(name, name, plain_units(""), MetricKind::Count));
+            }
+        }
+        metrics
     }
 
     fn metric(&self, name: &str) -> Option<MetricInfo> {
-        let mut measures = self.measures.iter();
-        let (info, _) = measures.find(|(info, measure)| {
+        let in_column = self.measures.iter().find(|(info, measure)| {
             same_name(&info.name, name) || same_name(&measure.column.name, name)
-        })?;
-        Some(info.clone())
+        });
+        if let Some((info, _)) = in_column {
+            return Some(info.clone());
+        }
+        self.table.requests.as_ref()?;
+        if let Some((measure, percentile)) = self.percentile(name) {
+            return Some(percentile_info(measure, percentile));
+        }
+        let name = if same_name(name, "count") {
+            REQUESTS
+        } else {
+            name
+        };
+        self.metrics()
+            .into_iter()
+            .find(|info| same_name(&info.name, name))
     }
 
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
+        let estimate = match self.measure(metric) {
+            Some(measure) => measure.shown(&self.table.configurations[row]),
+            None => self.log_value(row, metric).map(|value| Estimate {
+                value,
+                interval: None,
+                trials: 1,
+            }),
+        };
         Some(Reading {
-            estimate: self.measure(metric)?.shown(&self.table.configurations[row]),
+            estimate,
             flags: Vec::new(),
         })
     }
 
     fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate> {
-        let sample = |row: Row| {
-            self.measure(metric)?
-                .sample(&self.table.configurations[row])
-        };
+        let divisor = self.sample(baseline, metric)?;
         Some(
-            sample(row)?
-                .divided_by(&sample(baseline)?, false)
+            self.sample(row, metric)?
+                .divided_by(&divisor, false)
                 .estimate(1.0),
         )
     }
 
-    fn warnings(&self, _rows: &[Row]) -> Vec<String> {
-        let warnings = [notes::warnings(self.table), notes::guesses(self.table, &[])].concat();
+    fn trials(&self, row: Row, metric: &MetricInfo) -> Vec<f64> {
+        let Some(measure) = self.measure(metric) else {
+            return Vec::new();
+        };
+        let stored = measure.column.numbers_in(&self.table.configurations[row]);
+        stored
+            .into_iter()
+            .map(|value| measure.units.value(value))
+            .collect()
+    }
+
+    fn latency_name(&self) -> String {
+        let main = self.logged().next();
+        main.map_or_else(String::new, |main| {
+            latency_names(main.column, "latency", "").0
+        })
+    }
+
+    fn distribution(&self, row: Row) -> Option<Distribution> {
+        Some(Distribution {
+            steps: self.logged().next()?.column.latencies[row].steps(),
+            failed: self.table.requests.as_ref()?.without_latency[row] as u64,
+        })
+    }
+
+    fn warnings(&self, rows: &[Row]) -> Vec<String> {
+        let selected = self.table.select(rows);
+        let warnings = [notes::warnings(&selected), notes::guesses(self.table, &[])].concat();
         warnings.iter().map(Text::terminal).collect()
     }
 

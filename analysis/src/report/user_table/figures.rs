@@ -29,7 +29,7 @@ pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&
     found
 }
 
-/// Returns the figures that have a value. The first is the main one, which the sentences compare.
+/// Returns the figures that have a value. The first is the main one.
 pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     let mut figures = columns(table, Meaning::is_figure);
     figures.retain(|it| it.numbers.iter().any(Option::is_some));
@@ -41,34 +41,23 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
         .flat_map(|it| it.numbers.iter().flatten().copied());
     let time = Units::suiting(MS, &[NS, US, MS], times, LEAST_SHOWN);
     let measure = |column: &'t Column| {
-        let Column {
-            meaning,
-            series,
-            name,
-            ..
-        } = column;
-        let (series, key) = (one_line(series), one_line(series).replace(' ', "_"));
-        let statistic = meaning.to_string().replace('.', "");
-        let rate = |symbol| Units::only(Unit(symbol, "", 1.0));
-        let (name, stem, units) = match (meaning, series.is_empty()) {
-            (Meaning::Rate, true) => (
-                "throughput".to_owned(),
-                "ops_per_s".to_owned(),
-                rate("ops/s"),
-            ),
+        let own_name = one_line(&column.name);
+        let statistic = column.meaning.to_string();
+        let (name, stem) = match column.meaning {
+            Meaning::Rate if column.series.is_empty() => {
+                ("throughput".to_owned(), "ops_per_s".to_owned())
+            }
             // The further words may say what it counts, so it keeps its name.
-            (Meaning::Rate, false) if rates.len() == 1 && column.basis != Basis::Guessed => {
-                (one_line(name), "ops_per_s".to_owned(), rate(""))
+            Meaning::Rate if rates.len() == 1 && column.basis != Basis::Guessed => {
+                (own_name, "ops_per_s".to_owned())
             }
-            (Meaning::Rate, false) => {
-                (one_line(name), format!("rate_{}", one_line(name)), rate(""))
-            }
-            (_, true) => (meaning.to_string(), statistic, time),
-            (_, false) => (
-                format!("{series} {meaning}"),
-                format!("{statistic}_{key}"),
-                time,
-            ),
+            Meaning::Rate => (own_name.clone(), format!("rate_{own_name}")),
+            _ => latency_names(column, &statistic, &statistic.replace('.', "")),
+        };
+        let units = match column.meaning {
+            Meaning::Rate if column.series.is_empty() => plain_units("ops/s"),
+            Meaning::Rate => plain_units(""),
+            _ => time,
         };
         Measure {
             column,
@@ -80,23 +69,50 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     figures.into_iter().map(measure).collect()
 }
 
-/// Returns the unknown numbers that vary, under their own names.
+/// Adds a column's series to the name and the key of a statistic: `read p99` and `p99_read`.
+pub(super) fn latency_names(column: &Column, name: &str, key: &str) -> (String, String) {
+    match one_line(&column.series).as_str() {
+        "" => (name.to_owned(), key.to_owned()),
+        series => (
+            format!("{series} {name}"),
+            format!("{key}_{}", series.replace(' ', "_")),
+        ),
+    }
+}
+
+/// Returns a unit that is never converted, and is not part of a key.
+pub(super) fn plain_units(symbol: &'static str) -> Units {
+    Units::only(Unit(symbol, "", 1.0))
+}
+
+/// Returns the errors and successes.
+pub(super) fn outcome_measures(table: &RunTable) -> Vec<Measure<'_>> {
+    let outcomes = columns(table, Meaning::is_outcome).into_iter();
+    outcomes
+        .map(|column| under_own_name(column, "outcome"))
+        .collect()
+}
+
+/// Returns the unknown numbers that vary.
 pub(super) fn other_measures(table: &RunTable) -> Vec<Measure<'_>> {
     let others = table
         .columns
         .iter()
         .filter(|column| column.is_other_metric());
-    let measures = others.map(|column| {
-        let name = one_line(&column.name);
-        let needs_unit = has_percentages(column) && !name.contains('%');
-        Measure {
-            column,
-            stem: format!("other_{name}"),
-            name,
-            units: Units::only(Unit(if needs_unit { "%" } else { "" }, "", 1.0)),
-        }
-    });
-    measures.collect()
+    others
+        .map(|column| under_own_name(column, "other"))
+        .collect()
+}
+
+fn under_own_name<'t>(column: &'t Column, key_prefix: &str) -> Measure<'t> {
+    let name = one_line(&column.name);
+    let needs_unit = has_percentages(column) && !name.contains('%');
+    Measure {
+        column,
+        stem: format!("{key_prefix}_{name}"),
+        name,
+        units: plain_units(if needs_unit { "%" } else { "" }),
+    }
 }
 
 fn order(figure: &Column) -> (bool, &str, Meaning) {

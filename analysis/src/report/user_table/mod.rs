@@ -1,51 +1,34 @@
 //! The report of a table that Telegraft has not written. It says only what the table holds.
 
 mod axes;
+mod comparisons;
 mod dataset;
 mod figures;
 mod notes;
 mod plots;
-mod sentences;
+mod tables;
 
 use std::path::{Path, PathBuf};
 
-use telegraft_formats::run_table::{Choices, Meaning, RunTable};
+use telegraft_formats::run_table::{Choices, RunTable};
 
 use crate::AnalysisError;
 use crate::input::locate::unreadable;
 use crate::lists::{distinct, grouped_by};
-use crate::report::document::text::{one_line, shortened};
+use crate::report::document::text::shortened;
 use crate::report::document::{
-    Block, Cell, Column, ColumnKind, Document, OPEN_PLOTS, Section, Table, Text, interned,
+    Block, Cell, Column, ColumnKind, Document, MARK, OPEN_PLOTS, Section, Table, TableId, Text,
 };
 use crate::report::output::own_files;
+use crate::report::query::View;
+use crate::report::wording::effects;
 use crate::report::wording::phrases::pluralize;
 pub(super) use dataset::UserDataset;
-use figures::{Measure, columns, has_percentages, head, measures, other_measures, outcome_cell};
-use sentences::Sentences;
+use figures::{measures, varied};
 
-use crate::number::mean;
-
-const SINGLE: &str =
-    "Each configuration has one trial. Confidence intervals and significance tests need three.";
-
-const REPEATED: &str = "\
-Rows with the same settings are trials. Latencies are geometric means over trials, and other metrics are means. Confidence \
-intervals (CI) and significance tests need three trials.";
-
-const REQUESTS: &str = "\
-Mean and percentiles of all requests in a configuration. A p99 needs 100 requests, and a p99.9 needs 1,000. Requests are not \
-independent trials, so there are no confidence intervals.";
-
-const OTHERS: &str = "Numeric columns with an unknown meaning. Each value is the mean over trials.";
-
-/// The most unknown metrics beside the results. More of them get a table of their own.
-const MOST_OTHERS: usize = 2;
+const HAD_ERRORS: &str = "marks a configuration in which operations failed.";
 
 const COLUMNS: &str = "`--columns` changes this, as in `rate=NAME,label=NAME,ignore=NAME`.";
-
-/// The most sentences on curves that the summary has. More of them are only in their section.
-const MOST_SENTENCES: usize = 8;
 
 /// The most width of the settings in a terminal. If they need more, they get a table of their own.
 const WIDEST_SETTINGS: usize = 56;
@@ -81,161 +64,100 @@ fn is_description(path: &Path) -> bool {
     statistics.iter().all(|it| names.contains(it))
 }
 
-/// Returns the report of the table in the file `name`, and what a terminal shows of it.
-pub(super) fn compose(table: &RunTable, name: &str) -> (Document, Vec<Block>) {
-    let (figures, axes) = (measures(table), axes::axes(table));
-    // No rate is the main one among several, so each gets its sentences.
-    let rates = figures
-        .iter()
-        .filter(|it| it.column.meaning == Meaning::Rate)
-        .count();
-    let main = Vec::from_iter(
-        figures[..rates.max(1)]
-            .iter()
-            .map(|figure| Sentences { table, figure }),
-    );
-    let along = main
-        .iter()
-        .flat_map(|of| axes.iter().flat_map(move |it| of.along(it)));
-    let mut sentences = Vec::from_iter(along.map(Text::plain));
-    let mut effects = Section::new("effects", "Effect of each setting");
-    if sentences.len() > MOST_SENTENCES {
-        effects.list(std::mem::take(&mut sentences));
-    }
-    if sentences.is_empty() {
-        sentences.extend(main.iter().filter_map(Sentences::overall).map(Text::plain));
-    }
-    let mut results = results(table, &figures);
-    let others = add_other_metrics(table, &mut results);
+/// Returns the report of the table in the file `name`, and what a terminal shows of it. `inputs`
+/// are the arguments with which a command reads the table.
+pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Document, Vec<Block>) {
+    let dataset = UserDataset::new(table);
+    let view = View::new(&dataset, inputs);
+    let figures = measures(table);
+    let axes = axes::axes(table);
+    let mut plots = plots::plots(table, &view, &axes, &figures);
+
     let rows = match &table.requests {
         Some(requests) => pluralize(requests.counts.iter().sum(), "request"),
         None => pluralize(table.runs(), "run"),
     };
-    let mut plots = plots::plots(table, &axes, &figures);
     let mut lead = Section::new("", "");
     lead.blocks.push(Block::Answer(Text::plain(format!(
         "The table has {rows} of {}.",
         pluralize(table.configurations.len(), "configuration")
     ))));
     lead.warnings(notes::warnings(table));
+    let mut printed = lead.blocks.clone();
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
-    let conditions =
-        (!results.conditions.is_empty()).then(|| format!("Conditions: {}.", results.conditions));
-    lead.table(results);
-    lead.blocks.extend(others.map(Block::Table));
-    lead.list(sentences);
-    lead.list(notes::guesses(table, &axes));
-    lead.list(Vec::from_iter(conditions.map(Text::plain)));
+    for results in tables::results(table, &view, &figures) {
+        printed.extend(narrow(&results));
+        lead.table(results);
+    }
+    add_effects(
+        table,
+        &comparisons::compare(table, &axes, &figures),
+        &mut lead,
+        &mut printed,
+    );
+
+    let mut remarks = Section::new("", "");
+    remarks.list(notes::guesses(table, &axes));
+    let conditions = notes::conditions(table);
+    if !conditions.is_empty() {
+        remarks.list(vec![Text::plain(format!("Conditions: {conditions}."))]);
+    }
+    printed.extend(remarks.blocks.clone());
+    printed.push(Block::Table(understood_in_short(table)));
+    lead.blocks.extend(remarks.blocks);
     lead.figures(plots);
-    let narrowed = lead.blocks.iter().flat_map(|block| match block {
-        Block::Table(results) => narrow(results),
-        other => vec![other.clone()],
-    });
-    let printed = narrowed
-        .chain([Block::Table(understood_in_short(table))])
-        .collect();
     let rows = table
         .columns
         .iter()
-        .map(|it| [it.name.clone(), it.understood()]);
+        .map(|column| [column.name.clone(), column.understood()]);
     lead.folded(
         "How the columns were read",
         vec![Block::Table(understood(distinct(rows).into_iter()))],
     );
-    let mut document = Document::new(format!("Results in {name}"), lead.blocks);
-    document.section(effects);
-    (document, printed)
+    (
+        Document::new(format!("Results in {name}"), lead.blocks),
+        printed,
+    )
 }
 
-fn results(table: &RunTable, figures: &[Measure<'_>]) -> Table {
-    let settings = columns(table, Meaning::is_setting);
-    let mut outcomes = columns(table, Meaning::is_outcome);
-    outcomes.retain(|it| !it.is_condition());
-    let mut heads = Vec::new();
-    for it in &settings {
-        let name = interned(head(it));
-        let column = match it.meaning {
-            // The prefix keeps a user's name apart from our keys, and from the formulas of spreadsheets.
-            Meaning::Label => Column::text(interned(format!("label_{name}")), name),
-            Meaning::Load => Column::text("load_per_s", name),
-            _ => Column::text(name, name),
-        };
-        heads.push(if it.is_condition() {
-            column.data_only()
-        } else {
-            column
-        });
+/// Adds the table of effects. Only runs without errors that vary one setting get a sentence too: a
+/// label in a request log may be an operation or an outcome.
+fn add_effects(
+    table: &RunTable,
+    compared: &[effects::Comparison],
+    lead: &mut Section,
+    printed: &mut Vec<Block>,
+) {
+    if compared.is_empty() {
+        return;
     }
-    let (count, caption) = match table.requests {
-        Some(_) => ("requests", REQUESTS),
-        None if table.configurations.len() < table.runs() => ("trials", REPEATED),
-        None => ("trials", SINGLE),
-    };
-    heads.push(Column::number(count, count, ""));
-    let lacking = table
-        .requests
-        .as_ref()
-        .map(|requests| &requests.without_latency);
-    let lacking = lacking.filter(|counts| counts.iter().any(|count| *count > 0));
-    heads.extend(lacking.map(|_| Column::number("without_latency", "no latency", "")));
-    for (nth, it) in figures.iter().enumerate() {
-        let mut columns = it.units.columns(&it.stem, &it.name, "95");
-        columns[1].page_only = nth > 0;
-        heads.extend(columns);
-        // Errors stand beside the main figure.
-        heads.extend(outcomes.iter().filter(|_| nth == 0).map(|it| {
-            let name = one_line(&it.name);
-            let needs_unit = has_percentages(it) && !name.contains('%');
-            let unit = if needs_unit { "%" } else { "" };
-            Column::number(interned(format!("outcome_{name}")), interned(name), unit)
-        }));
-    }
-    let mut results = Table::new("summary", Text::plain(caption), &heads);
-    results.conditions = notes::conditions(table);
-    for rows in &table.configurations {
-        let mut row = Vec::from_iter(settings.iter().map(|it| match it.numbers[rows[0]] {
-            // The file may have another decimal mark.
-            Some(load) if it.meaning == Meaning::Load => Cell::text(load.to_string()),
-            _ => Cell::text(&it.texts[rows[0]]),
-        }));
-        let requests = table
-            .requests
-            .as_ref()
-            .map(|requests| requests.counts[rows[0]]);
-        row.push(Cell::count(requests.unwrap_or(rows.len()) as u64));
-        row.extend(lacking.map(|counts| Cell::count(counts[rows[0]] as u64)));
-        for (nth, it) in figures.iter().enumerate() {
-            row.extend(it.units.cells(it.estimate(rows)));
-            let beside = outcomes.iter().filter(|_| nth == 0);
-            row.extend(beside.map(|it| outcome_cell(mean(&it.numbers_in(rows)))));
+    let mut whole = effects::table(compared);
+    let mut short = effects::short_table(compared);
+    let has_errors = table
+        .configurations
+        .iter()
+        .any(|rows| comparisons::has_errors(table, rows));
+    if has_errors {
+        for effects in [&mut whole, &mut short] {
+            effects
+                .notes
+                .push(Text::plain(format!("{MARK} {HAD_ERRORS}")));
         }
-        results.row(row);
     }
-    results.without_empty_columns()
-}
+    // A terminal shows only the caption of a table.
+    let mut caption = vec![format!("{}.", short.title()), short.caption.terminal()];
+    caption.extend(short.notes.drain(..).map(|note| note.terminal()));
+    short.caption = Text::plain(caption.join(" "));
+    printed.push(Block::Table(short));
 
-/// Adds the unknown metrics to the `results`, or returns a table of them if they are many.
-fn add_other_metrics(table: &RunTable, results: &mut Table) -> Option<Table> {
-    let others = other_measures(table);
-    let mut own = (others.len() > MOST_OTHERS).then(|| Table {
-        name: "other-metrics",
-        caption: Text::plain(OTHERS),
-        ..results
-            .clone()
-            .without_columns(|column, _| column.kind != ColumnKind::Text)
-    });
-    let target = own.as_mut().unwrap_or(results);
-    for other in others {
-        for (row, trials) in target.rows.iter_mut().zip(&table.configurations) {
-            row.push(outcome_cell(mean(&other.column.numbers_in(trials))));
-        }
-        target.columns.push(Column::number(
-            interned(other.stem),
-            interned(other.name),
-            other.units.symbol(),
-        ));
+    let is_simple = varied(table).len() == 1 && table.requests.is_none() && !has_errors;
+    if is_simple && let Some(finding) = effects::finding(compared) {
+        printed.push(Block::List(vec![Text::plain(&finding)]));
+        lead.list(vec![Text::plain(finding)]);
+    } else {
+        lead.list(vec![Text::plain(effects::pointer(TableId::Effects))]);
     }
-    own
+    lead.table(whole);
 }
 
 /// Returns the results for a terminal. Settings that leave no room for the figures get a table of their own.

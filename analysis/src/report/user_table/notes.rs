@@ -25,7 +25,7 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     marked(errors(table))
         .chain(marked(doubtful_outcomes(table)))
         .chain(may_be_requests(table))
-        .chain(doubtful_latencies(table))
+        .chain(unused_elapsed(table))
         .chain(repeated_trials(table))
         .chain(far_apart(table))
         .chain(of_lines)
@@ -49,6 +49,10 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
             ),
             Meaning::Rate => ("the throughput. If it is not", Meaning::Ignore),
             Meaning::Trial => ("the trial number. If it is a setting", Meaning::Label),
+            _ if it.is_from_path && it.basis == Basis::Guessed => (
+                "a setting, because its numbers have gaps. If they number the trials",
+                Meaning::Trial,
+            ),
             _ if table.requests.is_some() => ("a label. To pool its requests", Meaning::Ignore),
             _ if counts_up(it) => ("a setting. If it numbers the trials", Meaning::Trial),
             _ => ("a setting. If it is not", Meaning::Ignore),
@@ -154,41 +158,14 @@ fn may_be_requests(table: &RunTable) -> Option<Text> {
     table.may_be_requests.then(|| text.then(cure))
 }
 
-/// Warns of latencies that may be read from the wrong column, or 1,000 times too high.
-fn doubtful_latencies(table: &RunTable) -> Vec<Text> {
-    let warning = |column: &Column| {
-        let mut cells = column.texts.iter().zip(&column.lines);
-        let is_grouped = |(text, line): (&String, &Line)| {
-            line.decimal == Some('.')
-                && text
-                    .split_once(',')
-                    .is_some_and(|(_, rest)| rest.len() == 3)
-        };
-        let (fact, condition, cure) =
-            if table.requests.is_some() && column.is_unknown() && column.name == "elapsed" {
-                (
-                    "is not used",
-                    " If it is the response time, as in JMeter's logs",
-                    option(Meaning::Latency, &column.name),
-                )
-            } else if column.meaning.is_latency()
-                && cells.next().is_some_and(is_grouped)
-                && cells.all(is_grouped)
-            {
-                (
-                    "is read with commas between thousands",
-                    " If they are decimal marks",
-                    "--decimal comma".to_owned(),
-                )
-            } else {
-                return None;
-            };
-        Some(
-            cells::warning(format!("{:?} {fact}.", column.name))
-                .then(advice(condition.to_owned(), cure)),
-        )
-    };
-    table.columns.iter().filter_map(warning).collect()
+/// Warns if the latency of a log may be read from the wrong column.
+fn unused_elapsed(table: &RunTable) -> Option<Text> {
+    table.requests.as_ref()?;
+    let mut unused = table.columns.iter().filter(|column| column.is_unknown());
+    let name = &unused.find(|column| column.name == "elapsed")?.name;
+    let condition = " If it is the response time, as in JMeter's logs".to_owned();
+    let cure = advice(condition, option(Meaning::Latency, name));
+    Some(cells::warning(format!("{name:?} is not used.")).then(cure))
 }
 
 /// Warns if a trial number repeats within a configuration, because a setting may have been missed.
@@ -241,11 +218,17 @@ fn far_apart(table: &RunTable) -> Option<Text> {
     } else {
         "from 0 upwards".to_owned()
     };
-    let text = cells::warning(format!(
+    let mut text = cells::warning(format!(
         "Rows that are averaged as trials differ {how} in {:?}{}.",
         figure.name,
         with(table, rows)
     ));
+    let mut lines = rows.iter().map(|row| &figure.lines[*row]);
+    if let Some(line) = lines.find(|line| line.lacks_line_break) {
+        text = text.then(Text::plain(format!(
+            " Line {line} has no line break, so it may be cut off."
+        )));
+    }
     if let [rate] = columns(table, |it| it == Meaning::Rate)[..]
         && rate.spread_in(rows) >= RATES_APART
         && figures.len() > 1
@@ -292,15 +275,31 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
 /// Counts the lines that are not runs, and those that lack a value.
 fn left_out(table: &RunTable) -> Vec<String> {
     let mut found = Vec::new();
-    if !table.other_lines.is_empty() {
-        let lines = counted_lines(&table.other_lines);
+    if !table.skipped.remarks.is_empty() {
+        let lines = counted_lines(&table.skipped.remarks);
         found.push(format!(
             "Skipped as a total, a comment or a repeated header: {lines}. To keep a label such as \"sum\", name its column with --columns label=NAME."
         ));
     }
+    if !table.skipped.cut_off.is_empty() {
+        let lines = counted_lines(&table.skipped.cut_off);
+        found.push(format!(
+            "Skipped because the end of the file is cut off: {lines}."
+        ));
+    }
     if let Some(requests) = &table.requests {
-        let lacking: usize = requests.without_latency.iter().sum();
-        found.extend((lacking > 0).then(|| format!("The mean and percentiles omit {} without a latency. If these timed out, the tail is understated.", pluralize(lacking, "request"))));
+        if !requests.unterminated.is_empty() {
+            let lines = counted_lines(&requests.unterminated);
+            found.push(format!(
+                "Read without a final line break, so the latency may be cut off: {lines}."
+            ));
+        }
+        if let failed @ 1.. = requests.without_latency.iter().sum() {
+            found.push(format!(
+                "Counted as failed: {} whose latency is missing, negative or a word. The mean and percentiles omit them, so the tail may be understated.",
+                pluralize(failed, "request")
+            ));
+        }
         return found;
     }
     let gaps = |it: &&Column| {
@@ -310,7 +309,7 @@ fn left_out(table: &RunTable) -> Vec<String> {
         Vec::from_iter(
             (0..table.runs())
                 .filter(lacks)
-                .map(|at| it.lines[at].clone()),
+                .map(|at| it.lines[at].to_string()),
         )
     };
     let mut needed = columns(table, |it| it.is_figure() || it.is_setting());
@@ -330,28 +329,29 @@ fn left_out(table: &RunTable) -> Vec<String> {
 
 /// Warns of labels that differ only in case, accents or a final point, and of equal numbers such as `4` and `4.0`.
 fn misspelt(table: &RunTable) -> Vec<String> {
-    let alike =
-        |label: &Column| {
-            let cells = table
-                .configurations
-                .iter()
-                .map(|rows| (&label.texts[rows[0]], label.numbers[rows[0]]));
-            let plain = |(text, number): &(&String, Option<f64>)| match number {
-                Some(number) => number.to_string(),
-                None => deunicode::deunicode(text.trim_end_matches('.')).to_lowercase(),
-            };
-            let groups = grouped_by(cells, plain).into_iter();
-            let texts = groups
-                .map(|same| distinct(same.iter().map(|it| it.0)))
-                .filter(|it| it.len() > 1);
-            Vec::from_iter(texts.map(|it| {
-                format!("The labels {it:?} look alike, but are separate configurations.")
-            }))
-        };
-    columns(table, Meaning::is_setting)
-        .into_iter()
-        .flat_map(alike)
-        .collect()
+    let mut warnings = Vec::new();
+    for setting in columns(table, Meaning::is_setting) {
+        let labels = table
+            .configurations
+            .iter()
+            .map(|rows| &setting.texts[rows[0]]);
+        for alike in grouped_by(labels, |label| simplified(label)) {
+            let alike = distinct(alike);
+            if alike.len() > 1 {
+                warnings.push(format!(
+                    "The labels {alike:?} look alike, but are separate configurations."
+                ));
+            }
+        }
+    }
+    warnings
+}
+
+fn simplified(label: &str) -> String {
+    match label.replace(',', ".").parse::<f64>() {
+        Ok(number) => number.to_string(),
+        Err(_) => deunicode::deunicode(label.trim_end_matches('.')).to_lowercase(),
+    }
 }
 
 /// Names the columns that may be settings, although the trials of a configuration differ in them.

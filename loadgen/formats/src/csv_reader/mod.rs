@@ -127,9 +127,9 @@ impl<R: Read> CsvFile<R> {
         (self.head.line, &self.head.names)
     }
 
-    /// Returns the decimal mark of the file's numbers.
-    pub(crate) fn decimal_mark(&self) -> number::DecimalMark {
-        self.head.decimal
+    /// Returns the byte between fields.
+    pub(crate) fn separator(&self) -> u8 {
+        self.head.separator
     }
 
     /// Returns the next row that is not blank, with the number of its first line; none at the end.

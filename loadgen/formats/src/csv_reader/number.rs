@@ -25,6 +25,22 @@ pub(crate) fn shown_mark(field: &str) -> DecimalMark {
     number.then(|| field.chars().find(|c| MARKS.contains(c)))?
 }
 
+/// Returns the only decimal mark with which a text is a number. Unlike [`shown_mark`], it trusts
+/// thousands separators too, so the text must be meant as a number: `10.100.200.250` needs a comma.
+pub(crate) fn required_mark(text: &str) -> DecimalMark {
+    let last = text.bytes().rposition(|byte| matches!(byte, b'.' | b','))?;
+    let before = text[..last].trim_start_matches('-');
+    if is_thousands(before, &text[last + 1..]) || real(text, None).is_err() {
+        return None;
+    }
+    let mark = char::from(text.as_bytes()[last]);
+    if before.contains(mark) {
+        MARKS.into_iter().find(|other| *other != mark)
+    } else {
+        Some(mark)
+    }
+}
+
 /// Whether a point or comma between `whole` and `fraction` could be a thousands separator.
 fn is_thousands(whole: &str, fraction: &str) -> bool {
     (1..=3).contains(&whole.len()) && !whole.starts_with('0') && fraction.len() == 3

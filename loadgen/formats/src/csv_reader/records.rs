@@ -32,10 +32,12 @@ pub(super) struct Records<R> {
     line: u64,
     /// The current record's fields without separators and quotation marks.
     fields: Vec<u8>,
-    /// The content of `fields` as UTF-8 text, once the record is checked.
+    /// The current record's fields as UTF-8 text, once the record is checked.
     decoded: String,
     /// The end of each field in `fields`, and later in `decoded`.
     ends: Vec<usize>,
+    /// The bytes between two fields in `decoded`: 1 if it still has the separators, else 0.
+    gap: usize,
     /// The number of fields.
     count: usize,
     /// Whether a line break ends the current record.
@@ -45,9 +47,10 @@ pub(super) struct Records<R> {
 /// The fields of a record.
 #[derive(Clone, Copy)]
 pub(super) struct Record<'r> {
-    /// All fields, without anything between them.
+    /// All fields, with `gap` bytes between them.
     pub(super) text: &'r str,
     ends: &'r [usize],
+    gap: usize,
     /// Whether the record ends with a line break.
     pub(super) closed: bool,
 }
@@ -65,6 +68,7 @@ impl<R: Read> Records<R> {
             fields: Vec::new(),
             decoded: String::new(),
             ends: vec![0; MAX_FIELDS],
+            gap: 0,
             count: 0,
             closed: false,
         }
@@ -80,6 +84,14 @@ impl<R: Read> Records<R> {
             return Ok(None);
         }
         let line = self.line;
+        // The parser gets the first line, from which it strips a further byte-order mark.
+        if line > 1
+            && let Some(bytes) = self.split_plain_line()
+        {
+            self.next += bytes;
+            self.skip_line()?;
+            return Ok(Some((line, Ok(()))));
+        }
         let bytes = self.parse()?;
         let read = self.check(bytes);
         if read.is_ok() {
@@ -98,8 +110,39 @@ impl<R: Read> Records<R> {
         Record {
             text: &self.decoded,
             ends: &self.ends[..self.count],
+            gap: self.gap,
             closed: self.closed,
         }
+    }
+
+    /// Reads the line at `next` without the parser, which takes much longer. Returns its length, or
+    /// `None` unless it is in memory, within the limits, in UTF-8 and free of quotation marks.
+    fn split_plain_line(&mut self) -> Option<usize> {
+        let rest = &self.text[self.next..];
+        let rest = &rest[..rest.len().min(MAX_RECORD_BYTES)];
+        let ends = &mut self.ends[..MAX_FIELDS - 1];
+        let separator = self.separator;
+        let mut count = 0;
+        for (at, &byte) in rest.iter().enumerate() {
+            if byte == separator {
+                *ends.get_mut(count)? = at;
+                count += 1;
+            } else if byte > b'"' {
+                continue;
+            } else if byte == b'"' {
+                return None;
+            } else if matches!(byte, b'\n' | b'\r') {
+                *ends.get_mut(count)? = at;
+                str::from_utf8(&rest[..at])
+                    .ok()?
+                    .clone_into(&mut self.decoded);
+                self.count = count + 1;
+                self.gap = 1;
+                self.closed = true;
+                return Some(at);
+            }
+        }
+        None
     }
 
     /// Decodes the current record. Each field has its own encoding, so that a damaged message does not
@@ -108,6 +151,7 @@ impl<R: Read> Records<R> {
         let ends = &mut self.ends[..self.count];
         let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
         self.decoded.clear();
+        self.gap = 0;
         if let Ok(text) = str::from_utf8(bytes)
             && ends.iter().all(|end| text.is_char_boundary(*end))
         {
@@ -167,12 +211,18 @@ impl<R: Read> Records<R> {
     /// Returns the byte at this distance from `next`; none after the end of the input.
     fn peek(&mut self, ahead: usize) -> io::Result<Option<u8>> {
         if self.next + ahead == self.text.len() && !self.at_end {
-            self.text.drain(..self.next);
-            self.next = 0;
-            let more = (&mut self.input).take(READ_BYTES);
-            self.at_end = { more }.read_to_end(&mut self.text)? == 0;
+            self.refill()?;
         }
         Ok(self.text.get(self.next + ahead).copied())
+    }
+
+    #[cold]
+    fn refill(&mut self) -> io::Result<()> {
+        self.text.drain(..self.next);
+        self.next = 0;
+        let mut more = (&mut self.input).take(READ_BYTES);
+        self.at_end = more.read_to_end(&mut self.text)? == 0;
+        Ok(())
     }
 
     /// Skips a record.
@@ -274,7 +324,9 @@ impl<'r> Record<'r> {
         let Some(end) = self.ends.get(at) else {
             return "";
         };
-        let start = at.checked_sub(1).map_or(0, |before| self.ends[before]);
+        let start = at
+            .checked_sub(1)
+            .map_or(0, |before| self.ends[before] + self.gap);
         &self.text[start..*end]
     }
 

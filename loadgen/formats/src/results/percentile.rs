@@ -32,6 +32,11 @@ impl Percentile {
         }
     }
 
+    /// The nearest rank among `count` samples, from 1.
+    pub(crate) fn rank(self, count: u64) -> u64 {
+        (count * self.per_million.clamp(1, 1_000_000)).div_ceil(1_000_000)
+    }
+
     /// For example `p99.9` or `max`.
     pub fn name(self) -> String {
         match self.per_million {

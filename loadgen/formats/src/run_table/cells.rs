@@ -3,7 +3,7 @@
 use super::choices::Choices;
 use super::column::Column;
 use super::error::Refusal;
-use super::files::{Line, Source};
+use super::files::{Line, Skipped, Source};
 use super::long_form;
 use super::names::{Meaning, unit};
 
@@ -32,8 +32,7 @@ const FINAL_TOTALS: [&str; 2] = ["aggregated", "overall"];
 pub(super) struct Cells {
     pub(super) columns: Vec<Column>,
     pub(super) header_line: Line,
-    /// The lines that have a total, a remark or the header again.
-    pub(super) other_lines: Vec<Line>,
+    pub(super) skipped: Skipped,
 }
 
 impl Cells {
@@ -41,7 +40,7 @@ impl Cells {
         Cells {
             columns,
             header_line: sources[0].header_line.clone(),
-            other_lines: Vec::new(),
+            skipped: Skipped::default(),
         }
     }
 }
@@ -55,7 +54,7 @@ pub(super) fn read(
     let (mut rows, mut bytes) = (0, 0);
     for source in sources {
         let first = rows;
-        source.for_each_row(&mut cells.other_lines, |row, line| {
+        source.for_each_row(&mut cells.skipped, |row, line| {
             for (column, text) in cells.columns.iter_mut().zip(row) {
                 column.push(text, line);
                 bytes += text.len();
@@ -78,7 +77,10 @@ pub(super) fn read(
         };
         if cells.columns.iter().any(ends_with_total) {
             rows -= 1;
-            cells.other_lines.push(cells.columns[0].lines[rows].clone());
+            cells
+                .skipped
+                .remarks
+                .push(cells.columns[0].lines[rows].clone());
             for column in &mut cells.columns {
                 column.texts.pop();
                 column.lines.pop();

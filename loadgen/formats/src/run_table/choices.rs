@@ -27,6 +27,8 @@ pub struct Choices {
     pub each_row: Option<RowKind>,
     /// The decimal mark. Without it, the numbers of each file must reveal it.
     pub decimal: Option<char>,
+    /// The setting and the value of each `--where`. They select the metric of a log with several.
+    pub filters: Vec<(String, String)>,
 }
 
 impl FromStr for Choices {
@@ -56,6 +58,36 @@ impl FromStr for Choices {
 }
 
 impl Choices {
+    /// Returns `--each-row`, `--columns` and `--decimal` with their values, not quoted.
+    pub fn arguments(&self) -> Vec<String> {
+        let each_row = self.each_row.map(|kind| match kind {
+            RowKind::Request => "request",
+            RowKind::Trial => "trial",
+        });
+        let pairs = self
+            .names
+            .iter()
+            .map(|(meaning, name)| format!("{meaning}={name}"));
+        let pairs: Vec<String> = pairs
+            .chain(self.unit.map(|unit| format!("unit={unit}")))
+            .collect();
+        let columns = (!pairs.is_empty()).then(|| pairs.join(","));
+        let decimal = self
+            .decimal
+            .map(|mark| if mark == ',' { "comma" } else { "point" });
+        let mut arguments = Vec::new();
+        for (option, value) in [
+            ("--each-row", each_row),
+            ("--columns", columns.as_deref()),
+            ("--decimal", decimal),
+        ] {
+            if let Some(value) = value {
+                arguments.extend([option.to_owned(), value.to_owned()]);
+            }
+        }
+        arguments
+    }
+
     /// Returns the meaning that the user has given to a column.
     pub(super) fn of(&self, name: &str) -> Option<Meaning> {
         let mut named = self.names.iter().filter(|it| !it.1.is_empty());

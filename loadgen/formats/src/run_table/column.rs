@@ -1,14 +1,21 @@
 //! A column with its cells, and what the cells reveal about it.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::iter::zip;
+use std::sync::Arc;
 
 use super::cells::UNNAMED;
 use super::error::Refusal;
 use super::files::Line;
+use super::latencies::Latencies;
 use super::names::{Meaning, Unit, Words, is_in, is_missing, unit};
-use crate::csv_reader::number::{real, whole};
+use super::{pick, spelling};
+use crate::csv_reader::number::{DecimalMark, real, whole};
 use crate::csv_reader::{Cause, shown};
+
+/// No rate or latency is this large, and sums of smaller numbers stay finite.
+const TOO_LARGE: f64 = 1e18;
 
 /// Why a column has its meaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +51,10 @@ pub struct Column {
     pub numbers: Vec<Option<f64>>,
     /// The line of each cell.
     pub lines: Vec<Line>,
+    /// If this is the mean of a request log: the latencies behind each row.
+    pub latencies: Vec<Arc<Latencies>>,
+    /// Whether its labels are names that look like numbers.
+    pub(super) has_names: bool,
     /// Whether the paths of the files have these values.
     pub is_from_path: bool,
     /// The unit of the cells that have none.
@@ -66,6 +77,8 @@ impl Column {
             texts: Vec::new(),
             numbers: Vec::new(),
             lines: Vec::new(),
+            latencies: Vec::new(),
+            has_names: false,
             is_from_path: false,
             unit: None,
             is_metric: false,
@@ -77,6 +90,65 @@ impl Column {
     pub(super) fn push(&mut self, text: &str, line: &Line) {
         self.texts.push(text.to_owned());
         self.lines.push(line.clone());
+    }
+
+    /// Returns the column with only these rows.
+    pub(super) fn select(&self, rows: &[usize]) -> Column {
+        Column {
+            name: self.name.clone(),
+            series: self.series.clone(),
+            texts: pick(&self.texts, rows),
+            numbers: pick(&self.numbers, rows),
+            lines: pick(&self.lines, rows),
+            latencies: pick(&self.latencies, rows),
+            ..*self
+        }
+    }
+
+    /// Returns a sort key for each row of a setting. Words have equal keys, and so keep their order.
+    pub fn ranks(&self) -> Vec<f64> {
+        // A shell lists `run_1000_rps` before `run_500_rps`.
+        let has_numbered_paths = self.is_from_path
+            && self.has_text()
+            && self
+                .texts
+                .iter()
+                .all(|text| text.contains(char::is_numeric));
+        if !self.has_names && !has_numbered_paths {
+            return self
+                .numbers
+                .iter()
+                .map(|number| number.unwrap_or(f64::INFINITY))
+                .collect();
+        }
+        let keys: Vec<_> = self
+            .texts
+            .iter()
+            .map(|text| spelling::natural_key(text))
+            .collect();
+        let mut sorted = keys.clone();
+        sorted.sort();
+        keys.iter()
+            .map(|key| sorted.partition_point(|other| other < key) as f64)
+            .collect()
+    }
+
+    /// Whether its name, or `--columns`, says that it has results.
+    pub(super) fn is_result(&self) -> bool {
+        self.meaning > Meaning::Ignore || self.meaning == Meaning::Load
+    }
+
+    /// Whether it has results or other measurements. The labels must have been found.
+    pub(super) fn is_measured(&self) -> bool {
+        let words = self.words();
+        let is_statistic =
+            self.is_unknown() && !self.has_text() && (words.is_of_figure() || words.is_secondary());
+        // Versions and timestamps under an unknown name have a point, and only grow.
+        let may_be_label =
+            self.numbers.is_sorted() && self.texts.iter().any(|text| text.contains('.'));
+        self.is_result()
+            || is_statistic
+            || self.is_other_metric() && !may_be_label && !words.is_clock()
     }
 
     pub(super) fn words(&self) -> Words {
@@ -162,7 +234,7 @@ impl Column {
             &self.name.to_lowercase(),
         );
         is_in("fail failed error crashed timeout", &text)
-            || is_verdict && is_in("false no 0", &text)
+            || is_verdict && !self.is_flag && is_in("false no 0", &text)
             || counts_errors && is_in("true yes", &text)
             || words.has("status code")
                 && !self.name.contains(char::is_numeric)
@@ -231,62 +303,107 @@ impl Column {
         };
         self.numbers = zip(&self.texts, &self.lines).map(number).collect();
         self.texts = zip(&self.texts, &self.lines)
-            .map(|(text, line)| self.normal_text(text, line))
+            .map(|(text, line)| self.normal_text(text, line.decimal).into_owned())
             .collect();
         first_error.map_or(Ok(()), Err)
     }
 
     /// `3.0` replicas are `3`, but the label `1.10` is not `1.1`.
-    pub(super) fn normal_text(&self, text: &str, line: &Line) -> String {
+    pub(super) fn normal_text<'t>(&self, text: &'t str, decimal: DecimalMark) -> Cow<'t, str> {
         if self.is_flag {
-            return if is_negative(text) { "no" } else { "yes" }.to_owned();
+            return if means_no(text) { "no" } else { "yes" }.into();
         }
         if matches!(self.meaning, Meaning::Replicas | Meaning::Clients)
-            && let Ok(count) = whole(text, line.decimal)
+            && (text.starts_with('0') || !text.bytes().all(|byte| byte.is_ascii_digit()))
+            && let Ok(count) = whole(text, decimal)
         {
-            return count.to_string();
+            return count.to_string().into();
         }
-        text.to_owned()
+        text.into()
     }
 
-    /// Returns the number in a cell. Only a count, a load and a figure must be one, and a figure may be missing.
-    pub(super) fn number(&self, text: &str, line: &Line) -> Result<Option<f64>, Refusal> {
+    /// Returns the number in a cell. Only a count, a load and a figure must be one, and a figure
+    /// may be missing.
+    fn number(&self, text: &str, line: &Line) -> Result<Option<f64>, Refusal> {
         let decimal = if self.is_from_path {
             Some('.')
         } else {
             line.decimal
         };
-        let bad = |cause| match cause {
-            Cause::Ambiguous(text) => Refusal::DecimalMark(line.clone(), self.name.clone(), text),
-            cause => Refusal::Cell(line.clone(), self.name.clone(), cause),
-        };
-        let amount = |text: &str| match real(text, decimal).map_err(bad)? {
-            number if (0.0..1e18).contains(&number) => Ok(number),
-            _ => Err(bad(Cause::OutOfRange(shown(text)))),
-        };
+        let bad = |cause| self.bad_cell(cause, line);
         Ok(match self.meaning {
             Meaning::Replicas | Meaning::Clients => Some(whole(text, decimal).map_err(bad)? as f64),
-            Meaning::Load if !is_missing(text) => Some(amount(text)?),
-            other if !other.is_figure() => {
-                let number = real(text.trim_end_matches('%').trim_end(), decimal);
-                number.ok().filter(|it| it.is_finite())
-            }
             _ if is_missing(text) => None,
-            Meaning::Rate => Some(amount(text)?),
+            Meaning::Load | Meaning::Rate => Some(amount(text, decimal).map_err(bad)?),
+            other if other.is_latency() => Some(self.latency_ms(text, line, decimal)?),
             _ => {
-                let digits = text.trim_end_matches(char::is_alphabetic);
-                let own = unit(&text[digits.len()..]).filter(|_| !digits.is_empty());
-                let number = amount(own.map_or(text, |_| digits))?;
-                let unit = own.or(self.unit);
-                let unit = unit.ok_or_else(|| Refusal::NoUnit(line.clone(), self.name.clone()));
-                Some(unit?.to_ms(number))
+                let number = real(text.trim_end_matches('%').trim_end(), decimal);
+                number.ok().filter(|number| number.is_finite())
             }
         })
     }
+
+    /// Returns the latency of a request in ms; `None` if the cell is negative or has no digits.
+    pub(super) fn request_latency(
+        &self,
+        text: &str,
+        line: &Line,
+        decimal: DecimalMark,
+    ) -> Result<Option<f64>, Refusal> {
+        if !text.starts_with(|first: char| first.is_ascii_digit()) {
+            // The sign does not depend on the decimal mark.
+            let is_negative = real(split_unit(text).0, Some('.')).is_ok_and(|number| number < 0.0);
+            if is_negative || !text.contains(char::is_numeric) || is_missing(text) {
+                return Ok(None);
+            }
+        }
+        match self.latency_ms(text, line, decimal) {
+            Err(Refusal::Cell(line, name, cause)) => Err(Refusal::RequestCell(line, name, cause)),
+            other => other.map(Some),
+        }
+    }
+
+    fn latency_ms(&self, text: &str, line: &Line, decimal: DecimalMark) -> Result<f64, Refusal> {
+        let (digits, own_unit) = split_unit(text);
+        let number = amount(digits, decimal).map_err(|cause| self.bad_cell(cause, line))?;
+        match own_unit.or(self.unit) {
+            Some(unit) => Ok(unit.to_ms(number)),
+            None => Err(Refusal::NoUnit(line.clone(), self.name.clone())),
+        }
+    }
+
+    fn bad_cell(&self, cause: Cause, line: &Line) -> Refusal {
+        match cause {
+            Cause::Ambiguous(text) => Refusal::DecimalMark(line.clone(), self.name.clone(), text),
+            cause => Refusal::Cell(line.clone(), self.name.clone(), cause),
+        }
+    }
 }
 
-fn is_negative(text: &str) -> bool {
-    is_missing(text) || is_in("false no 0 0.0 ok nil <nil>", &text.to_lowercase())
+/// Parses a rate or a time. The result has no sign, even if the text is `-0`.
+fn amount(text: &str, decimal: DecimalMark) -> Result<f64, Cause> {
+    match real(text, decimal)? {
+        number if (0.0..TOO_LARGE).contains(&number) => Ok(number.abs()),
+        _ => Err(Cause::OutOfRange(shown(text))),
+    }
+}
+
+/// Splits `2.3ms` into its number and its unit. Any other text stays whole.
+fn split_unit(text: &str) -> (&str, Option<Unit>) {
+    let (digits, letters) = text.split_at(text.trim_end_matches(char::is_alphabetic).len());
+    if !letters.is_empty()
+        && !text.starts_with(char::is_alphabetic)
+        && let Some(unit) = unit(letters)
+    {
+        return (digits, Some(unit));
+    }
+    (text, None)
+}
+
+/// Whether a cell in a column of errors says that there was none.
+pub(super) fn means_no(text: &str) -> bool {
+    let words = ["false", "no", "0", "0.0", "ok", "nil", "<nil>"];
+    is_missing(text) || words.iter().any(|word| word.eq_ignore_ascii_case(text))
 }
 
 /// Groups the rows of a table that agree in the `keys`, in the order of the file.

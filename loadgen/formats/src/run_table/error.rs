@@ -6,7 +6,7 @@ use strum::VariantNames as _;
 
 use super::choices::option;
 use super::files::Line;
-use super::names::Meaning;
+use super::names::{Meaning, Unit};
 use crate::csv_reader::Cause;
 
 const READS: &str = "`telegraft report` reads a table with one row per run, such as replicas,clients,ops_per_s,p50_ms";
@@ -20,6 +20,10 @@ pub struct TableError(#[from] Refusal);
 pub(super) enum Refusal {
     #[error("cannot read {0:?}: {1}")]
     Io(PathBuf, std::io::Error),
+    #[error("{0:?} is compressed: unpack it with {1} -d")]
+    Compressed(PathBuf, &'static str),
+    #[error("{0:?} is a ZIP archive: unpack it. If it is a workbook (.xlsx, .ods), save it as CSV")]
+    Zip(PathBuf),
     #[error("{0:?} is given twice")]
     SameFile(PathBuf),
     #[error("{0:?} has no data rows: leave it out")]
@@ -48,7 +52,9 @@ pub(super) enum Refusal {
     TwoRates(String, String),
     #[error("--columns gives the meaning {0} to two columns: make one a label")]
     TwoChosen(Meaning),
-    #[error("line {0} has numbers where the header should be. {READS}")]
+    #[error(
+        "line {0} has numbers where the header should be. Add a first line that names each column, with names such as clients, ops_per_s or latency_ms"
+    )]
     NoHeader(Line),
     #[error(
         "the metric names are in column {0:?}, so rows and columns seem to be swapped. {READS}"
@@ -79,9 +85,22 @@ pub(super) enum Refusal {
     )]
     Requests(String),
     #[error(
-        "found no column with the latency of each request. Name it with --columns latency=NAME"
+        "found no column with the latency of each request. Name it with --columns latency=NAME. The columns are: {0}"
     )]
-    NoRequestLatency,
+    NoRequestLatency(String),
+    #[error("line {0}, column {1:?}: {2}. Correct the cell, or empty it if the request failed")]
+    RequestCell(Line, String, Cause),
+    #[error(
+        "it has a row for each metric, so it is no request log until you select one. Column {column:?} has metrics such as {metrics}. If all are latencies of different requests, add {option}. If {metric:?} is the latency in {unit}, run this, or `plot` with the same options: telegraft table {arguments}",
+        option = option(Meaning::Label, .column)
+    )]
+    MetricRows {
+        column: String,
+        metrics: String,
+        metric: String,
+        unit: Unit,
+        arguments: String,
+    },
     #[error(
         "the labels {1:?} split the requests into more than {0} configurations. Drop one with --columns ignore=NAME"
     )]
@@ -105,6 +124,8 @@ pub(super) enum Refusal {
     TooMany(usize, &'static str),
     #[error("it has more than {0} {1}. Remove the columns that the report does not need")]
     TooWide(usize, &'static str),
-    #[error("line {0}: a name or a label has more than {1} characters. Shorten it")]
+    #[error(
+        "line {0}: a name or a label has more than {1} characters. Shorten it, or leave a column of labels out with --columns ignore=NAME"
+    )]
     TooLong(Line, usize),
 }

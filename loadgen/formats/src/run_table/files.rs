@@ -3,7 +3,8 @@
 use std::collections::HashSet;
 use std::fmt;
 use std::fs::File;
-use std::io::Read;
+use std::io::{Cursor, Read};
+use std::iter::zip;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -14,8 +15,9 @@ use super::error::Refusal;
 use super::names::{Meaning, Words};
 use super::{long_form, paths};
 use crate::csv_reader::number::DecimalMark;
-use crate::csv_reader::{self, CsvFile, Failure, normal_name};
+use crate::csv_reader::{self, Cause, CsvFile, Failure, normal_name};
 use crate::workload::printable;
+use crate::workload::trace::other_format::{OtherFormat, START_BYTES};
 
 /// Begins the name of a column from the paths, if a header has that name too.
 pub(super) const PATH_PREFIX: &str = "path_";
@@ -29,13 +31,32 @@ const TOTALS: [&str; 9] = [
 ];
 
 /// The line from which a cell comes.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default)]
 pub struct Line {
-    number: u64,
+    pub(super) number: u64,
+    /// The position of the file among all files.
+    pub(super) source: usize,
     /// The name of the file, if there are several.
     file: Option<Arc<str>>,
-    /// The decimal mark of the file.
-    pub decimal: DecimalMark,
+    /// The decimal mark of the cell.
+    pub(super) decimal: DecimalMark,
+    /// Whether the file ends within this line.
+    pub lacks_line_break: bool,
+}
+
+/// The lines that are no data.
+#[derive(Clone, Debug, Default)]
+pub struct Skipped {
+    /// Totals, comments and repeated headers.
+    pub remarks: Vec<Line>,
+    /// Last lines that their writer did not finish.
+    pub cut_off: Vec<Line>,
+}
+
+impl PartialEq for Line {
+    fn eq(&self, other: &Line) -> bool {
+        self.source == other.source && self.number == other.number
+    }
 }
 
 impl fmt::Display for Line {
@@ -49,11 +70,12 @@ impl fmt::Display for Line {
 
 /// A file whose header has been read.
 pub(super) struct Source<'a> {
-    path: &'a Path,
-    choices: &'a Choices,
+    pub(super) path: &'a Path,
+    pub(super) choices: &'a Choices,
+    pub(super) is_comma_separated: bool,
     pub(super) header_line: Line,
     /// The position of each of the file's columns among all columns.
-    positions: Vec<usize>,
+    pub(super) positions: Vec<usize>,
     /// A row with only the values from the path.
     blank_row: Vec<String>,
 }
@@ -73,8 +95,15 @@ pub(super) fn open<'a>(
         if path.canonicalize().is_ok_and(|path| !seen.insert(path)) {
             return Err(Refusal::SameFile(path.clone()));
         }
-        let name = (paths.len() > 1).then(|| printable(&path.to_string_lossy()).into());
-        let (file, header_line) = open_file(path, name, choices)?;
+        let mut header_line = Line {
+            source: sources.len(),
+            file: (paths.len() > 1).then(|| printable(&path.to_string_lossy()).into()),
+            ..Line::default()
+        };
+        let file = open_file(path, &mut header_line, choices)?;
+        if is_data(file.head().1, choices) {
+            return Err(Refusal::NoHeader(header_line));
+        }
         let mut positions = Vec::new();
         for (name, nth) in file.head().1.iter().zip(1..) {
             // A column without a name gets one, so that messages and `--columns` can refer to it.
@@ -95,6 +124,7 @@ pub(super) fn open<'a>(
         sources.push(Source {
             path,
             choices,
+            is_comma_separated: file.separator() == b',',
             header_line,
             positions,
             blank_row: Vec::new(),
@@ -119,31 +149,49 @@ pub(super) fn open<'a>(
     Ok((sources, columns))
 }
 
+/// Opens a file, and moves `line` to its header.
 fn open_file(
     path: &Path,
-    name: Option<Arc<str>>,
+    line: &mut Line,
     choices: &Choices,
-) -> Result<(CsvFile<impl Read + use<>>, Line), Refusal> {
-    let is_alone = name.is_none();
-    let line = |number, decimal| Line {
-        number,
-        file: name,
-        decimal,
-    };
-    let input = File::open(path).map_err(Failure::Io);
-    match input.and_then(|input| csv_reader::open_by(input, &|cells| header_score(cells, choices)))
-    {
-        Ok(file) => {
-            // Among several files, the option is meant for the ambiguous ones.
-            let forced = choices
-                .decimal
-                .filter(|_| is_alone || file.decimal_mark().is_none());
-            let header_line = line(file.head().0, forced.or(file.decimal_mark()));
-            Ok((file, header_line))
+) -> Result<CsvFile<impl Read + use<>>, Refusal> {
+    let unreadable = |error| Refusal::Io(path.to_owned(), error);
+    let input = File::open(path).map_err(unreadable)?;
+    let mut start = Vec::new();
+    (&input)
+        .take(START_BYTES)
+        .read_to_end(&mut start)
+        .map_err(unreadable)?;
+    match OtherFormat::of_bytes(&start) {
+        Some(OtherFormat::Compressed(tool)) => {
+            return Err(Refusal::Compressed(path.to_owned(), tool));
         }
-        Err(Failure::Io(error)) => Err(Refusal::Io(path.to_owned(), error)),
-        Err(Failure::Line(number, wrong)) => Err(Refusal::Line(line(number, None), wrong.cause)),
+        Some(OtherFormat::Zip) => return Err(Refusal::Zip(path.to_owned())),
+        _ => {}
     }
+    match csv_reader::open_by(Cursor::new(start).chain(input), &|cells| {
+        header_score(cells, choices)
+    }) {
+        Ok(file) => {
+            line.number = file.head().0;
+            Ok(file)
+        }
+        Err(Failure::Io(error)) => Err(unreadable(error)),
+        Err(Failure::Line(number, wrong)) => {
+            line.number = number;
+            Err(Refusal::Line(line.clone(), wrong.cause))
+        }
+    }
+}
+
+/// Whether the best candidate for a header is a row of data.
+fn is_data(cells: &[String], choices: &Choices) -> bool {
+    cells.iter().any(|cell| is_number(cell) || is_time(cell))
+        && !cells.iter().any(|cell| names_figure(cell, choices))
+}
+
+fn names_figure(cell: &str, choices: &Choices) -> bool {
+    choices.meaning(cell).is_some_and(Meaning::is_figure)
 }
 
 /// A title may have a known word too, but it has fewer cells than the header. So may a row of data, but it has numbers.
@@ -156,6 +204,11 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     let is_known = |cell: &&String| {
         !begins_number(cell) && (choices.meaning(cell).is_some() || long_form::is_value(cell))
     };
+    // A failed request such as `error,failed` has known words and no number.
+    let names_values = |cell: &String| names_figure(cell, choices) || long_form::is_value(cell);
+    if choices.each_row == Some(RowKind::Request) && !cells.iter().any(names_values) {
+        return (0, cells.len());
+    }
     // Below `metric,value`, a row without a value has no number, and all its other cells may be known names.
     let least = long_form::value_column(cells, choices).map_or(0, |_| cells.len() - 1);
     (
@@ -165,59 +218,57 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
 }
 
 impl Source<'_> {
-    /// Calls `visit` with a cell for each column. Adds the lines with a total, a remark or the header again to `skipped`.
+    pub(super) fn is_alone(&self) -> bool {
+        self.header_line.file.is_none()
+    }
+
+    /// Returns the decimal mark of a setting, if no cell shows it.
+    pub(super) fn usual_mark(&self) -> DecimalMark {
+        self.is_comma_separated.then_some('.')
+    }
+
+    /// Calls `visit` for each row of data, with a cell for each column.
     pub(super) fn for_each_row(
         &self,
-        skipped: &mut Vec<Line>,
+        skipped: &mut Skipped,
         mut visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let (mut file, mut line) =
-            open_file(self.path, self.header_line.file.clone(), self.choices)?;
-        let header = file.head().1.to_vec();
-        let is_long_form = long_form::value_column(&header, self.choices).is_some();
-        let is_open = |at: &usize| self.choices.of(&header[*at]) != Some(Meaning::Label);
-        let open: Vec<usize> = (0..header.len()).filter(is_open).collect();
-        let is_figure = |at: &usize| {
-            self.choices
-                .meaning(&header[*at])
-                .is_some_and(Meaning::is_figure)
-        };
-        let figures: Vec<usize> = (0..header.len()).filter(is_figure).collect();
+        let mut line = self.header_line.clone();
+        let mut file = open_file(self.path, &mut line, self.choices)?;
+        let remarks = RemarkFinder::new(self, file.head().1);
+        let blank_row: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
         let mut has_rows = false;
         while let Some((number, row)) = file
             .next()
             .map_err(|error| Refusal::Io(self.path.to_owned(), error))?
         {
             line.number = number;
-            let row = row.map_err(|wrong| Refusal::Line(line.clone(), wrong.cause))?;
-            let cells: Vec<&str> = (0..header.len()).map(|at| row.text(at).trim()).collect();
-            let is_total = open.iter().any(|at| is_total(cells[*at], is_long_form));
-            // A row such as `overhead,+3%,-5%` compares other rows.
-            let is_relative = figures.len() > 1
-                && figures
-                    .iter()
-                    .all(|at| cells[*at].ends_with(['%', 'x', '×']));
-            // `put,` is a request without a latency.
-            let is_request = self.choices.each_row == Some(RowKind::Request)
-                && row.check_width().is_ok()
-                && !row.text(0).starts_with('#');
-            if is_total || is_relative || is_remark(&cells) && !is_request || cells == header {
-                skipped.push(line.clone());
-                if skipped.len() > MAX_SKIPPED {
+            let row = match row {
+                Ok(row) => row,
+                Err(wrong) => {
+                    skipped.add_if_cut_off(&line, wrong.cause)?;
+                    continue;
+                }
+            };
+            line.lacks_line_break = row.lacks_line_break();
+            let mut cells = blank_row.clone();
+            for (at, position) in self.positions.iter().enumerate() {
+                cells[*position] = trimmed(row.text(at));
+            }
+            let width = row.check_width();
+            if remarks.is_remark(&cells, &width) {
+                skipped.remarks.push(line.clone());
+                if skipped.remarks.len() > MAX_SKIPPED {
                     return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
                 }
-                continue;
+            } else if let Err(cause) = width {
+                skipped.add_if_cut_off(&line, cause)?;
+            } else {
+                visit(&cells, &line)?;
+                has_rows = true;
             }
-            row.check_width()
-                .map_err(|cause| Refusal::Line(line.clone(), cause))?;
-            let mut all: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
-            for (position, cell) in self.positions.iter().zip(cells) {
-                all[*position] = cell;
-            }
-            visit(&all, &line)?;
-            has_rows = true;
         }
-        if has_rows || line.file.is_none() {
+        if has_rows || self.is_alone() {
             Ok(())
         } else {
             Err(Refusal::EmptyFile(self.path.to_owned()))
@@ -225,17 +276,96 @@ impl Source<'_> {
     }
 }
 
-fn is_remark(cells: &[&str]) -> bool {
-    let mut cells = cells.iter();
-    let is_text = cells.next().is_none_or(|it| !begins_number(it));
-    is_text && cells.all(|it| it.is_empty())
+/// Like `str::trim`, but decodes no characters in the usual case.
+fn trimmed(cell: &str) -> &str {
+    let is_visible = |byte: Option<&u8>| byte.is_some_and(u8::is_ascii_graphic);
+    if is_visible(cell.as_bytes().first()) && is_visible(cell.as_bytes().last()) {
+        cell
+    } else {
+        cell.trim()
+    }
+}
+
+impl Skipped {
+    /// Skips a last line that is cut off, and refuses any other bad line.
+    fn add_if_cut_off(&mut self, line: &Line, cause: Cause) -> Result<(), Refusal> {
+        if cause != Cause::HalfWritten {
+            return Err(Refusal::Line(line.clone(), cause));
+        }
+        self.cut_off.push(line.clone());
+        Ok(())
+    }
+}
+
+/// Recognizes totals, comments and the repeated header in one file.
+struct RemarkFinder<'s> {
+    source: &'s Source<'s>,
+    header: Vec<String>,
+    is_long_form: bool,
+    /// The positions of the columns in which `sum` is a total, and not a label.
+    may_have_totals: Vec<usize>,
+    /// The positions of the rates and latencies.
+    figures: Vec<usize>,
+}
+
+impl<'s> RemarkFinder<'s> {
+    fn new(source: &'s Source<'s>, header: &[String]) -> Self {
+        let mut finder = RemarkFinder {
+            source,
+            header: header.to_vec(),
+            is_long_form: long_form::value_column(header, source.choices).is_some(),
+            may_have_totals: Vec::new(),
+            figures: Vec::new(),
+        };
+        for (name, &position) in zip(header, &source.positions) {
+            if source.choices.of(name) != Some(Meaning::Label) {
+                finder.may_have_totals.push(position);
+            }
+            if names_figure(name, source.choices) {
+                finder.figures.push(position);
+            }
+        }
+        finder
+    }
+
+    /// `width` says whether the row has as many fields as the header.
+    fn is_remark(&self, cells: &[&str], width: &Result<(), Cause>) -> bool {
+        let mut in_file = self.source.positions.iter().map(|at| cells[*at]);
+        let is_header = in_file.clone().eq(&self.header);
+        let first = in_file.next().unwrap_or_default();
+        // `put,` is a request without a latency.
+        let is_request = self.source.choices.each_row == Some(RowKind::Request)
+            && matches!(width, Ok(()) | Err(Cause::HalfWritten))
+            && !first.starts_with('#');
+        let is_comment = !is_request && !begins_number(first) && in_file.all(str::is_empty);
+        // A row such as `overhead,+3%,-5%` compares other rows.
+        let is_relative = self.figures.len() > 1
+            && self
+                .figures
+                .iter()
+                .all(|at| cells[*at].ends_with(['%', 'x', '×']));
+        is_header
+            || is_comment
+            || is_relative
+            || self
+                .may_have_totals
+                .iter()
+                .any(|at| is_total(cells[*at], self.is_long_form))
+    }
 }
 
 /// In a table of `metric,value`, `mean` names a figure.
 fn is_total(cell: &str, is_long_form: bool) -> bool {
-    // This test is cheap, and nearly all cells fail it.
-    let mut pieces = cell.split(|it: char| !it.is_alphanumeric());
-    if !pieces.any(|piece| TOTALS.iter().any(|it| it.eq_ignore_ascii_case(piece))) {
+    // These two tests are cheap, and nearly all cells fail one.
+    if cell.bytes().any(|byte| byte.is_ascii_digit()) {
+        return false;
+    }
+    let mut pieces = cell.as_bytes().split(|byte| !byte.is_ascii_alphabetic());
+    if !pieces.any(|piece| {
+        TOTALS
+            .iter()
+            .any(|word| piece.eq_ignore_ascii_case(word.as_bytes()))
+    }) {
         return false;
     }
     let words = Words::of(cell);

@@ -14,6 +14,7 @@ use super::cells::{UNNAMED, is_number};
 use super::column::{Basis, Column, groups, groups_by};
 use super::error::Refusal;
 use super::names::{Meaning, is_missing};
+use super::spelling;
 
 /// The most settings that vary. The report compares along each.
 pub(super) const MAX_SETTINGS: usize = 32;
@@ -307,6 +308,7 @@ fn is_planned(column: &Column) -> bool {
     let is_short = |it: &f64| it.fract() == 0.0 || digits(*it).len() <= 3;
     is_round(column)
         || recurs(column)
+        || spelling::has_names(column)
         || is_sweep(column) && column.numbers.iter().flatten().all(is_short)
 }
 

@@ -10,8 +10,8 @@ use super::files::Line;
 use super::names::{self, Meaning, Words};
 use crate::csv_reader::{Cause, normal_name};
 
-const VALUES: [&str; 4] = ["value", "val", "result", "score"];
-const METRICS: [&str; 4] = ["metric", "metric_name", "measure", "measurement"];
+pub(super) const VALUES: [&str; 4] = ["value", "val", "result", "score"];
+pub(super) const METRICS: [&str; 4] = ["metric", "metric_name", "measure", "measurement"];
 const UNITS: [&str; 2] = ["unit", "units"];
 
 /// The first rows are enough to show what a column has.

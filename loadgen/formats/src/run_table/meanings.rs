@@ -7,8 +7,9 @@ use super::choices::{Choices, RowKind};
 use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::files::PATH_PREFIX;
-use super::long_form::{is_value, metric_column};
+use super::long_form::{VALUES, metric_column};
 use super::names::{Meaning, Words, is_missing, unit};
+use super::paths::are_trial_numbers;
 use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
@@ -17,7 +18,7 @@ const MOST_RATES: usize = 3;
 
 pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal> {
     let columns = &mut cells.columns;
-    let all = printable(&Vec::from_iter(columns.iter().map(|it| shown(&it.name))).join(", "));
+    let all = list_names(columns);
     let mut names = HashSet::from([String::new()]);
     for column in columns.iter_mut() {
         if !names.insert(normal_name(&column.name)) {
@@ -40,8 +41,6 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     check_units(columns)?;
     if columns.iter().any(|it| it.meaning.is_figure()) {
         Ok(())
-    } else if columns.iter().any(|it| is_number(&it.name)) {
-        Err(Refusal::NoHeader(cells.header_line.clone()))
     } else {
         let has_metrics = columns.iter().any(|it| it.is_metric);
         Err(match metric_column(columns, choices) {
@@ -50,13 +49,23 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
             }
             _ => match columns.iter().rfind(|it| {
                 it.words().unit().is_some() && !it.words().has("per")
-                    || choices.each_row == Some(RowKind::Request) && is_value(&it.name)
+                    || choices.each_row == Some(RowKind::Request)
+                        && VALUES.iter().any(|word| it.words().has(word))
             }) {
                 Some(time) => Refusal::OnlyTimes(time.name.clone(), all),
+                None if choices.each_row == Some(RowKind::Request) => {
+                    Refusal::NoRequestLatency(all)
+                }
                 None => Refusal::NoFigure(all),
             },
         })
     }
+}
+
+/// Lists the columns for a message.
+pub(super) fn list_names(columns: &[Column]) -> String {
+    let names: Vec<String> = columns.iter().map(|column| shown(&column.name)).collect();
+    printable(&names.join(", "))
 }
 
 /// Gives a column the meaning that it has without regard to the others.
@@ -72,7 +81,13 @@ fn name_alone(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
         column.basis = Basis::Chosen;
     } else if column.is_from_path {
         if choices.meaning(column.name.trim_start_matches(PATH_PREFIX)) == Some(Meaning::Trial) {
-            (column.meaning, column.basis) = (Meaning::Trial, Basis::Guessed);
+            // Seeds are arbitrary numbers.
+            column.meaning = if are_trial_numbers(&column.texts) || words.has("seed") {
+                Meaning::Trial
+            } else {
+                Meaning::Label
+            };
+            column.basis = Basis::Guessed;
         } else if column.meaning > Meaning::Trial {
             column.meaning = Meaning::Label;
         }
@@ -199,14 +214,25 @@ fn settle_latencies(columns: &mut [Column]) {
     }
 }
 
-/// Figures that would have the same name in the report keep their own names.
+/// Figures that would have the same name in the report keep their own names. Of `median` and
+/// `50%`, which a tool may round differently, the percentile remains the p50.
 fn name_series(columns: &mut [Column]) {
-    let key = |it: &Column| (it.meaning, it.series.clone());
-    let keys = Vec::from_iter(columns.iter().map(key));
-    for column in columns.iter_mut().filter(|it| it.meaning.is_figure()) {
-        if keys.iter().filter(|it| **it == key(column)).count() > 1 {
-            column.series = normal_name(&column.name);
-        }
+    let is_percentile = |column: &Column| column.words().percentile().is_some();
+    let has_rival = |column: &Column| {
+        columns.iter().any(|other| {
+            other.name != column.name
+                && other.meaning == column.meaning
+                && other.series == column.series
+                && (column.meaning != Meaning::P50
+                    || is_percentile(other)
+                    || !is_percentile(column))
+        })
+    };
+    let renamed: Vec<usize> = (0..columns.len())
+        .filter(|at| columns[*at].meaning.is_figure() && has_rival(&columns[*at]))
+        .collect();
+    for at in renamed {
+        columns[at].series = normal_name(&columns[at].name);
     }
 }
 

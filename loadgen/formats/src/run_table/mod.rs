@@ -2,10 +2,11 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `files.rs`, `paths.rs` | the rows of the files, and the labels in their paths |
-//! | `requests.rs` | request logs |
+//! | `files.rs`, `paths.rs`, `path_fields.rs` | the rows of the files, and the labels in their paths |
+//! | `survey.rs`, `request_labels.rs`, `requests.rs`, `latencies.rs` | request logs, step by step |
+//! | `metric_rows.rs` | logs with a row for each metric |
 //! | `cells.rs`, `long_form.rs` | the cells of a file, also of one with the columns `metric,value` |
-//! | `column.rs` | a column and its numbers |
+//! | `column.rs`, `decimal.rs`, `spelling.rs` | a column, its decimal mark, and whether it has numbers |
 //! | `names.rs`, `choices.rs` | what names usually mean, and what `--columns` says |
 //! | `meanings.rs`, `labels.rs` | the meaning of each column: by its name, and then by its cells |
 //! | `error.rs` | errors |
@@ -13,14 +14,21 @@
 mod cells;
 mod choices;
 mod column;
+mod decimal;
 mod error;
 mod files;
 mod labels;
+mod latencies;
 mod long_form;
 mod meanings;
+mod metric_rows;
 mod names;
+mod path_fields;
 mod paths;
+mod request_labels;
 mod requests;
+mod spelling;
+mod survey;
 
 use std::iter::zip;
 use std::path::PathBuf;
@@ -31,8 +39,11 @@ pub use column::{Basis, Column};
 use column::{groups, groups_by};
 use error::Refusal;
 pub use error::TableError;
-pub use files::Line;
+use files::Source;
+pub use files::{Line, Skipped};
 pub use labels::{LATENCIES_APART, RATES_APART};
+pub use latencies::Latencies;
+use metric_rows::MetricRows;
 pub use names::Meaning;
 use names::Words;
 pub use requests::Requests;
@@ -53,8 +64,8 @@ pub struct RunTable {
     pub columns: Vec<Column>,
     /// The indexes of the rows of each configuration.
     pub configurations: Vec<Vec<usize>>,
-    /// The lines that have a total, a remark or the header again.
-    pub other_lines: Vec<Line>,
+    /// The lines that are no data.
+    pub skipped: Skipped,
     /// Present if the files are request logs. The table then has one row per configuration.
     pub requests: Option<Requests>,
     /// Whether the rows are read as trials, although they have bare latencies and the user has not said so.
@@ -69,17 +80,23 @@ impl RunTable {
     pub fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, TableError> {
         let (sources, columns) = files::open(paths, choices)?;
         Ok(match choices.each_row {
-            Some(RowKind::Request) => requests::read(&sources, columns, choices),
-            _ => read_trials(cells::read(&sources, columns, choices)?, choices),
+            Some(RowKind::Request) => requests::read(&sources, &columns, choices),
+            _ => read_trials(&sources, columns, choices),
         }?)
     }
 
     fn new(
         mut columns: Vec<Column>,
-        other_lines: Vec<Line>,
+        skipped: Skipped,
         requests: Option<Requests>,
     ) -> Result<RunTable, Refusal> {
         labels::mark_following_paths(&mut columns);
+        for column in &mut columns {
+            if column.meaning == Meaning::Label && spelling::has_names(column) {
+                column.has_names = true;
+                column.numbers.fill(None);
+            }
+        }
         if columns
             .iter()
             .filter(|it| it.meaning > Meaning::Ignore)
@@ -102,10 +119,33 @@ impl RunTable {
         Ok(RunTable {
             columns,
             configurations,
-            other_lines,
+            skipped,
             requests,
             may_be_requests: false,
         })
+    }
+
+    /// Returns the table with only the configurations at these positions.
+    pub fn select(&self, configurations: &[usize]) -> RunTable {
+        let mut rows = pick(&self.configurations, configurations).concat();
+        rows.sort_unstable();
+        rows.dedup();
+        let columns: Vec<Column> = self
+            .columns
+            .iter()
+            .map(|column| column.select(&rows))
+            .collect();
+        RunTable {
+            configurations: groups_by(&columns, Meaning::is_setting),
+            columns,
+            skipped: self.skipped.clone(),
+            requests: self.requests.clone().map(|requests| Requests {
+                counts: pick(&requests.counts, &rows),
+                without_latency: pick(&requests.without_latency, &rows),
+                ..requests
+            }),
+            may_be_requests: self.may_be_requests,
+        }
     }
 
     /// Returns the rows that have the same settings and the same trial number, in groups of several.
@@ -125,10 +165,36 @@ impl RunTable {
     }
 }
 
-fn read_trials(mut cells: cells::Cells, choices: &Choices) -> Result<RunTable, Refusal> {
-    meanings::assign(&mut cells, choices)?;
+/// Returns the items at these positions. An empty list stays empty.
+fn pick<T: Clone>(items: &[T], positions: &[usize]) -> Vec<T> {
+    positions
+        .iter()
+        .filter_map(|at| items.get(*at).cloned())
+        .collect()
+}
+
+fn read_trials(
+    sources: &[Source<'_>],
+    columns: Vec<Column>,
+    choices: &Choices,
+) -> Result<RunTable, Refusal> {
+    let mut cells = cells::read(sources, columns, choices)?;
+    if let Err(refusal) = meanings::assign(&mut cells, choices) {
+        return Err(match (refusal, MetricRows::find(&cells.columns, choices)) {
+            (Refusal::Transposed(_) | Refusal::NoFigure(_), Some(rows))
+                if choices.each_row.is_none() =>
+            {
+                rows.refusal(sources, choices)
+            }
+            (refusal, _) => refusal,
+        });
+    }
     let mut columns = cells.columns;
-    let parsed = Vec::from_iter(columns.iter_mut().map(Column::parse));
+    decimal::settle(&mut columns, sources, Column::is_result);
+    for column in &mut columns {
+        // Bad cells are reported below, when the other metrics have shown their decimal mark too.
+        column.parse().ok();
+    }
     if columns[0].texts.is_empty() {
         return Err(Refusal::NoRows);
     }
@@ -138,9 +204,15 @@ fn read_trials(mut cells: cells::Cells, choices: &Choices) -> Result<RunTable, R
         refuse_request_log(&columns)?;
         refuse_time_series(&columns)?;
     }
-    Result::<(), _>::from_iter(parsed)?;
+    decimal::settle(&mut columns, sources, Column::is_measured);
+    for column in &mut columns {
+        if column.is_result() || column.is_other_metric() {
+            decimal::check(column)?;
+        }
+        column.parse()?;
+    }
     labels::find_load(&mut columns);
-    let mut table = RunTable::new(columns, cells.other_lines, None)?;
+    let mut table = RunTable::new(columns, cells.skipped, None)?;
     let mut figures = table
         .columns
         .iter()

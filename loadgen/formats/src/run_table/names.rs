@@ -350,7 +350,7 @@ impl Unit {
 }
 
 pub(super) fn unit(word: &str) -> Option<Unit> {
-    symbol(word).unwrap_or(word).parse().ok()
+    word.parse().ok().or_else(|| symbol(word)?.parse().ok())
 }
 
 /// Whether a cell has what people and programs write for a missing value.

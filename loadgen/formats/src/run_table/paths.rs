@@ -1,24 +1,17 @@
 //! Turns what differs in the paths of several files into columns: `raft/nodes3.csv` has `nodes` 3 and `file` raft.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
-use super::names::{Meaning, Words, unit};
+use super::names::{Meaning, Words};
+use super::path_fields::{self, Field, Numbering};
 
 /// The name of the column for what no word in the paths names.
 const REST: &str = "file";
 
-/// A word of a path, or a number with the word that names it.
-#[derive(PartialEq)]
-struct Field {
-    text: String,
-    /// The name and the number.
-    setting: Option<(String, String)>,
-}
-
 /// Returns the name of each column, with its value for each path. No two paths get the same values.
 pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
-    let mut rests: Vec<Vec<Field>> = paths.iter().map(|path| fields(path)).collect();
+    let mut rests: Vec<Vec<Field>> = split_all(paths);
     let settings = rests[0].iter().filter_map(|field| field.setting.clone());
     let names: Vec<String> = settings.map(|(name, _)| name).collect();
     let mut columns = Vec::new();
@@ -81,64 +74,43 @@ pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
     columns
 }
 
-fn fields(path: &Path) -> Vec<Field> {
-    let mut fields = Vec::new();
-    for component in path.with_extension("").iter().filter(|name| *name != ".") {
-        let component = component.to_string_lossy();
-        let words: Vec<&str> = component.split(['_', '-', ' ', '=']).collect();
-        let mut rest = &words[..];
-        while !rest.is_empty() {
-            let (length, setting) = first_field(rest);
-            let text = rest[..length].join("-");
-            fields.push(Field { text, setting });
-            rest = &rest[length..];
-        }
-    }
-    fields
+/// Splits each path. `run_1_nodes_3` has 3 nodes only if the runs are numbered like trials.
+fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
+    let last_numbers: Vec<String> = paths.iter().filter_map(|path| last_number(path)).collect();
+    let at_end = are_trial_numbers(&last_numbers);
+    let split = |after_trial_word| {
+        let numbering = Numbering {
+            after_trial_word,
+            at_end,
+        };
+        paths
+            .iter()
+            .map(move |path| path_fields::split(path, numbering))
+    };
+    let trials: Vec<String> = split(true)
+        .flatten()
+        .filter_map(|field| field.setting)
+        .filter(|(name, _)| Words::of(name).meaning() == Some(Meaning::Trial))
+        .map(|(_, number)| number)
+        .collect();
+    split(are_trial_numbers(&trials)).collect()
 }
 
-/// Returns the number of words in the first field, and its setting.
-fn first_field(words: &[&str]) -> (usize, Option<(String, String)>) {
-    let is_number = |word: &str| word.starts_with(char::is_numeric) && word.parse::<f64>().is_ok();
-    let is_word = |word: &str| !word.is_empty() && word.chars().all(char::is_alphabetic);
-    let is_known = |word: &str| {
-        Words::of(word).is_setting() || Words::of(word).meaning() == Some(Meaning::Trial)
-    };
-    let is_amount = |word: &str| {
-        let number = word.trim_end_matches(char::is_alphabetic);
-        is_number(word) || is_number(number) && unit(&word[number.len()..]).is_some()
-    };
-    let length = match words {
-        [before, number, after, more @ ..]
-            if is_word(before)
-                && is_number(number)
-                && !(is_known(before) && more.first().is_some_and(|next| is_number(next)))
-                && Words::of(after).is_setting() =>
-        {
-            // In `raft_3_nodes_1` and `batch_8_nodes_3`, either number may be that of the nodes.
-            let is_ambiguous = more.first().is_some_and(|next| is_number(next));
-            return (if is_ambiguous { words.len() } else { 1 }, None);
-        }
-        // The same goes for `01_nodes_3_clients_8`.
-        [number, word, next, more @ ..]
-            if is_number(number)
-                && is_word(word)
-                && is_number(next)
-                && !more
-                    .chunks(2)
-                    .last()
-                    .is_some_and(|last| matches!(last, [name] if is_known(name))) =>
-        {
-            return (words.len(), None);
-        }
-        [one, next, ..] if is_word(one) && is_amount(next) || is_number(one) && is_word(next) => 2,
-        _ => 1,
-    };
-    let text = words[..length].concat().to_lowercase();
-    let number = text.trim_matches(char::is_alphabetic);
-    let name = text.replacen(number, "_", 1).trim_matches('_').to_owned();
-    let is_setting = is_number(number) && !name.is_empty();
-    (length, is_setting.then(|| (name, number.to_owned())))
+fn last_number(path: &Path) -> Option<String> {
+    let text = path.to_string_lossy();
+    let mut numbers = text.rsplit(|letter: char| !letter.is_ascii_digit());
+    numbers.find(|digits| !digits.is_empty()).map(str::to_owned)
+}
+
+/// Whether the numbers count up without a gap. `run_100` and `run_500` have a setting instead.
+pub(super) fn are_trial_numbers(texts: &[String]) -> bool {
+    let numbers: Option<BTreeSet<u64>> = texts.iter().map(|text| text.parse().ok()).collect();
+    let numbers: Vec<u64> = numbers.into_iter().flatten().collect();
+    match numbers[..] {
+        [] => false,
+        [only] => only <= 1,
+        [first, .., last] => last - first < numbers.len() as u64,
+    }
 }
 
 #[cfg(test)]
@@ -182,6 +154,25 @@ mod tests {
                 "01_nodes_3.csv 02_nodes_5.csv",
                 "file=01-nodes-3,02-nodes-5",
             ),
+            (
+                "r_10_w_2_x.csv r_20_w_4_x.csv",
+                "file=r-10-w-2-x,r-20-w-4-x",
+            ),
+            ("r_10_w_1.csv r_20_w_1.csv", "file=r-10-w-1,r-20-w-1"),
+            ("r_w-10_x-2.csv r_w-20_x-4.csv", "w=10,20 x=2,4"),
+            ("w=10_out.csv w=20_out.csv", "w=10,20"),
+            ("nodes_3_out.csv nodes_5_out.csv", "nodes=3,5"),
+            ("run_1_nodes_3.csv run_2_nodes_5.csv", "run=1,2 nodes=3,5"),
+            (
+                "run_3_nodes_1.csv run_5_nodes_2.csv",
+                "file=run-3-nodes-1,run-5-nodes-2",
+            ),
+            (
+                "8_io_threads_1.csv 9_io_threads_2.csv",
+                "io=8,9 file_number=1,2",
+            ),
+            ("n_3_c_1.csv n_5_c_8.csv", "n=3,5 c=1,8"),
+            ("loss_0_5.csv loss_1_5.csv", "file=loss-0-5,loss-1-5"),
             ("a.csv a.tsv", "file=a.csv,a.tsv"),
         ] {
             let paths: Vec<PathBuf> = paths.split(' ').map(PathBuf::from).collect();

@@ -1,48 +1,51 @@
-//! Reduces a log with one row per request to one row per configuration, with the mean and exact percentiles.
+//! Reduces a log with one row per request to one row per configuration.
 //!
 //! The first pass finds the labels. The second keeps only the latencies, with 8 bytes for each.
 
 use std::collections::HashMap;
 use std::iter::zip;
+use std::mem::take;
+use std::sync::Arc;
 
-use super::cells::{Cells, MAX_MIB, is_number, is_too_long};
 use super::choices::Choices;
 use super::column::{Basis, Column};
+use super::decimal::Evidence;
 use super::error::Refusal;
-use super::files::Source;
-use super::names::{Meaning, SHARES, is_missing};
-use super::{MAX_CONFIGURATIONS, MOST_TRIALS, RunTable, labels, meanings};
+use super::files::{Line, Skipped, Source};
+use super::latencies::Latencies;
+use super::metric_rows::MetricRows;
+use super::names::{Meaning, is_missing};
+use super::survey::Survey;
+use super::{MAX_CONFIGURATIONS, RunTable, meanings, request_labels};
+use crate::csv_reader::number::DecimalMark;
+use crate::results::Percentile;
 
 /// The most latencies. All stay in memory.
 const MAX_LATENCIES: usize = 50_000_000;
 
-/// The percentiles, in thousandths.
-const PERCENTILES: [(Meaning, usize); 5] = [
-    (Meaning::P50, 500),
-    (Meaning::P90, 900),
-    (Meaning::P95, 950),
-    (Meaning::P99, 990),
-    (Meaning::P999, 999),
+/// Ends each label in the key of a configuration. UTF-8 never has this byte.
+const END_OF_LABEL: u8 = 0xff;
+
+/// The percentiles of a report.
+const PERCENTILES: [(Meaning, Percentile); 5] = [
+    (Meaning::P50, Percentile::per_mille(500)),
+    (Meaning::P90, Percentile::per_mille(900)),
+    (Meaning::P95, Percentile::per_mille(950)),
+    (Meaning::P99, Percentile::per_mille(990)),
+    (Meaning::P999, Percentile::per_mille(999)),
 ];
 
 /// What the reduced table does not say about its request log.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Requests {
     /// The number of requests in each configuration.
     pub counts: Vec<usize>,
-    /// How many of these lack a latency.
+    /// How many of these lack a latency, or have a mark such as `-1` or `timeout` in its place.
     pub without_latency: Vec<usize>,
     /// The positions of the columns that vary and are not labels, the most likely setting first.
     pub pooled: Vec<usize>,
-}
-
-/// The distribution of a column's values. Counting stops when they are too many for a label.
-#[derive(Clone, Default)]
-struct Values {
-    counts: HashMap<String, usize>,
-    last: String,
-    /// The number of times that the value changes from one row to the next.
-    changes: usize,
+    /// Last lines that were read, although their latency may be cut off.
+    pub unterminated: Vec<Line>,
 }
 
 /// The requests of one configuration.
@@ -53,218 +56,194 @@ struct Group {
     latencies: Vec<Vec<f64>>,
 }
 
+/// The state of the second pass.
+struct Grouping {
+    /// They get one row for each group.
+    columns: Vec<Column>,
+    /// Whether a column has the same value in all requests of a group.
+    is_kept: Vec<bool>,
+    /// The positions of the settings.
+    settings: Vec<usize>,
+    /// The positions of the latencies.
+    measured: Vec<usize>,
+    /// The decimal mark of each column in the current file.
+    marks: Vec<DecimalMark>,
+    groups: Vec<Group>,
+    group_by_key: HashMap<Vec<u8>, usize>,
+    /// The labels of the current row. The buffer is reused.
+    key: Vec<u8>,
+    stored_latencies: usize,
+}
+
 pub(super) fn read(
     sources: &[Source<'_>],
-    columns: Vec<Column>,
+    columns: &[Column],
     choices: &Choices,
 ) -> Result<RunTable, Refusal> {
-    let mut cells = Cells::new(sources, columns);
-    let values = survey(sources, &mut cells)?;
-    meanings::assign(&mut cells, choices)?;
-    let mut columns = cells.columns;
-    let mut requests = Requests::default();
-    for (at, (column, values)) in zip(&mut columns, &values).enumerate() {
-        let is_numbered = column.meaning == Meaning::Trial
-            && (column.basis == Basis::Chosen || labels::is_serial(column));
-        // An injected delay has a few round values.
-        if column.meaning == Meaning::Latency
-            && column.basis != Basis::Chosen
-            && !column.series.is_empty()
-            && column.has_round_steps()
-        {
-            column.meaning = Meaning::Ignore;
-        }
-        let named = choices.meaning(&column.name);
-        let has_failures = column.is_unknown()
-            && column.texts.len() <= MOST_TRIALS
-            && (0..column.texts.len()).any(|row| column.says_failed(row));
-        if has_failures || named.is_some_and(Meaning::is_outcome) && !column.is_from_path {
-            // Failed requests are often quick, so they get their own rows.
-            column.is_flag = named == Some(Meaning::Errors) && !column.words().has(SHARES);
-            column.meaning = Meaning::Label;
-        } else if is_numbered {
-            requests.pooled.extend(column.varies().then_some(at));
-        } else if !column.meaning.is_setting() && column.meaning != Meaning::Latency {
-            if column.meaning != Meaning::Ignore {
-                (column.meaning, column.basis) = (Meaning::Ignore, Basis::Usual);
-            }
-            if column.basis == Basis::Usual && column.varies() {
-                if is_label(column, values) {
-                    (column.meaning, column.basis) = (Meaning::Label, Basis::Guessed);
-                } else {
-                    requests.pooled.push(at);
-                }
-            }
-        }
+    let mut survey = Survey::read(sources, columns, choices, None)?;
+    if let Some(rows) = MetricRows::find(&survey.cells.columns, choices) {
+        let metric = rows
+            .selected(choices)
+            .ok_or_else(|| rows.refusal(sources, choices))?;
+        survey = Survey::read(sources, columns, choices, Some(metric))?;
     }
-    requests.pooled.sort_by_key(|at| values[*at].counts.len());
-    let mut groups = group(sources, &mut columns)?;
-    let (mut reduced, mut statistics) = (Vec::new(), Vec::new());
-    for mut column in columns {
-        if column.meaning == Meaning::Latency {
-            let nth = statistics.len();
-            let latencies = groups
-                .iter_mut()
-                .map(|group| std::mem::take(&mut group.latencies[nth]));
-            let [mean, percentiles @ ..] = summarize(&column, latencies);
-            statistics.push(percentiles);
-            column = mean;
-        } else {
-            column.parse()?;
-        }
-        reduced.push(column);
+    meanings::assign(&mut survey.cells, choices)?;
+    let mut columns = take(&mut survey.cells.columns);
+    if let Some(metric) = &survey.metric {
+        columns[metric.position].meaning = Meaning::Label;
     }
-    reduced.extend(statistics.into_iter().flatten());
-    (requests.counts, requests.without_latency) = groups
-        .iter()
-        .map(|group| (group.count, group.without_latency))
-        .unzip();
-    RunTable::new(reduced, cells.other_lines, Some(requests))
-}
+    let pooled = request_labels::find(&mut columns, &survey.tallies, choices);
 
-/// Fills each column with its distinct values, and counts them.
-fn survey(sources: &[Source<'_>], cells: &mut Cells) -> Result<Vec<Values>, Refusal> {
-    let (mut all, mut bytes) = (vec![Values::default(); cells.columns.len()], 0);
-    for source in sources {
-        source.for_each_row(&mut cells.other_lines, |row, line| {
-            for ((column, values), text) in zip(&mut cells.columns, &mut all).zip(row) {
-                if values.counts.len() > MAX_CONFIGURATIONS {
-                    continue;
-                } else if let Some(count) = values.counts.get_mut(*text) {
-                    *count += 1;
-                } else {
-                    values.counts.insert((*text).to_owned(), 1);
-                    column.push(text, line);
-                    bytes += text.len();
-                }
-                if values.last != *text {
-                    (*text).clone_into(&mut values.last);
-                    values.changes += 1;
-                }
+    let mut grouping = Grouping::new(columns)?;
+    for (source, file) in zip(sources, &survey.files) {
+        grouping.choose_marks(source, &file.evidence);
+        source.for_each_row(&mut Skipped::default(), |row, line| {
+            if line.number <= file.last_line && survey.is_selected(row) {
+                grouping.add(row, line)?;
             }
-            if bytes > MAX_MIB << 20 {
-                Err(Refusal::TooWide(MAX_MIB, "MiB of text"))
-            } else {
-                Ok(())
-            }
+            Ok(())
         })?;
     }
-    if all.iter().all(|values| values.counts.is_empty()) {
-        Err(Refusal::NoRows)
-    } else {
-        Ok(all)
-    }
-}
-
-/// Whether an unknown column tells requests apart, as a setting, an operation or an outcome does.
-fn is_label(column: &Column, values: &Values) -> bool {
-    let (distinct, rows) = (values.counts.len(), values.counts.values().sum::<usize>());
-    let words = column.words();
-    if distinct > MAX_CONFIGURATIONS
-        || distinct > MOST_TRIALS && labels::is_counter(column)
-        || words.is_clock()
-        || words.has("id")
-        || column.texts.iter().any(|text| is_too_long(text))
-    {
-        return false;
-    }
-    let rarest = values.counts.values().copied().min().unwrap_or(0);
-    let is_in_blocks = rarest > MOST_TRIALS && rows > MOST_TRIALS * values.changes;
-    let has_few_values = distinct <= MOST_TRIALS && distinct < rows;
-    let is_outcome = words.has("status code outcome success ok");
-    // A measurement such as `retries` has few values too, but they are not equally frequent.
-    let is_planned = rarest * distinct == rows
-        || words.is_setting()
-        || column
-            .texts
-            .iter()
-            .any(|text| !is_number(text.trim_start_matches('-')) && !is_missing(text));
-    is_in_blocks || has_few_values && (is_outcome || is_planned && !labels::is_counter(column))
-}
-
-/// Collects the latencies of each configuration, and gives the columns one row for each.
-fn group(sources: &[Source<'_>], columns: &mut [Column]) -> Result<Vec<Group>, Refusal> {
-    let positions = |is_wanted: fn(Meaning) -> bool| -> Vec<usize> {
-        (0..columns.len())
-            .filter(|at| is_wanted(columns[*at].meaning))
-            .collect()
+    let groups = &grouping.groups;
+    let requests = Requests {
+        counts: groups.iter().map(|group| group.count).collect(),
+        without_latency: groups.iter().map(|group| group.without_latency).collect(),
+        pooled,
+        unterminated: survey.unterminated,
     };
-    let (settings, measured) = (
-        positions(Meaning::is_setting),
-        positions(Meaning::is_latency),
-    );
-    if measured.is_empty() {
-        return Err(Refusal::NoRequestLatency);
-    }
-    let is_kept: Vec<bool> = columns
-        .iter()
-        .map(|column| column.meaning.is_setting() || !column.varies())
-        .collect();
-    for column in columns.iter_mut() {
-        (column.texts, column.lines) = Default::default();
-    }
-    let (mut groups, mut index, mut stored) = (Vec::new(), HashMap::new(), 0);
-    for source in sources {
-        source.for_each_row(&mut Vec::new(), |row, line| {
-            let key: Vec<String> = settings
-                .iter()
-                .map(|at| columns[*at].normal_text(row[*at], line))
-                .collect();
-            let nth = *index.entry(key).or_insert(groups.len());
-            if nth == MAX_CONFIGURATIONS {
-                let names = settings.iter().map(|at| columns[*at].name.clone());
-                return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
-            } else if nth == groups.len() {
-                groups.push(Group {
-                    count: 0,
-                    without_latency: 0,
-                    latencies: vec![Vec::new(); measured.len()],
-                });
-                for (at, column) in columns.iter_mut().enumerate() {
-                    column.push(if is_kept[at] { row[at] } else { "" }, line);
-                }
-            }
-            let (group, before) = (&mut groups[nth], stored);
-            for (at, latencies) in zip(&measured, &mut group.latencies) {
-                if let Some(latency) = columns[*at].number(row[*at], line)? {
-                    latencies.push(latency);
-                    stored += 1;
-                }
-            }
-            group.count += 1;
-            group.without_latency += usize::from(stored == before);
-            if stored > MAX_LATENCIES {
-                Err(Refusal::TooManyLatencies(MAX_LATENCIES))
-            } else {
-                Ok(())
-            }
-        })?;
-    }
-    Ok(groups)
+    RunTable::new(grouping.reduce()?, survey.cells.skipped, Some(requests))
 }
 
-/// Returns columns with the mean and the nearest-rank percentiles of each configuration.
-fn summarize(column: &Column, groups: impl Iterator<Item = Vec<f64>>) -> [Column; 6] {
-    let mut statistics: [Column; 6] = std::array::from_fn(|nth| Column {
-        meaning: nth
-            .checked_sub(1)
-            .map_or(Meaning::Mean, |at| PERCENTILES[at].0),
-        basis: Basis::Computed,
-        ..column.clone()
-    });
-    for mut latencies in groups {
-        latencies.sort_unstable_by(f64::total_cmp);
-        let count = latencies.len();
-        let [mean, percentiles @ ..] = &mut statistics;
-        mean.numbers
-            .push((count > 0).then(|| latencies.iter().sum::<f64>() / count as f64));
-        for (percentile, (_, share)) in zip(percentiles, PERCENTILES) {
-            // Without a request above it, a percentile is only the maximum.
-            let rank = (count * share).div_ceil(1000);
-            percentile
-                .numbers
-                .push((rank < count).then(|| latencies[rank - 1]));
+impl Grouping {
+    fn new(mut columns: Vec<Column>) -> Result<Grouping, Refusal> {
+        let measured = positions(&columns, Meaning::is_latency);
+        if measured.is_empty() {
+            return Err(Refusal::NoRequestLatency(meanings::list_names(&columns)));
+        }
+        let mut is_kept = Vec::new();
+        for column in &mut columns {
+            is_kept.push(column.meaning.is_setting() || !column.varies());
+            column.texts.clear();
+            column.lines.clear();
+        }
+        Ok(Grouping {
+            settings: positions(&columns, Meaning::is_setting),
+            columns,
+            is_kept,
+            measured,
+            marks: Vec::new(),
+            groups: Vec::new(),
+            group_by_key: HashMap::new(),
+            key: Vec::new(),
+            stored_latencies: 0,
+        })
+    }
+
+    fn choose_marks(&mut self, source: &Source<'_>, evidence: &[Evidence]) {
+        let measured = self.measured.iter().map(|at| evidence[*at]);
+        let measured = measured.fold(Evidence::default(), Evidence::merge);
+        self.marks = evidence
+            .iter()
+            .map(|own| own.decide(measured, source))
+            .collect();
+        for &at in &self.settings {
+            self.marks[at] = self.marks[at].or(source.usual_mark());
         }
     }
-    statistics
+
+    fn add(&mut self, row: &[&str], line: &Line) -> Result<(), Refusal> {
+        let nth = self.find_group(row, line)?;
+        let group = &mut self.groups[nth];
+        let mut has_latency = false;
+        let mut is_marked = false;
+        for (&at, latencies) in zip(&self.measured, &mut group.latencies) {
+            match self.columns[at].request_latency(row[at], line, self.marks[at])? {
+                Some(latency) => {
+                    latencies.push(latency);
+                    self.stored_latencies += 1;
+                    has_latency = true;
+                }
+                // A read may leave the column of the writes empty.
+                None => is_marked |= !is_missing(row[at]),
+            }
+        }
+        group.count += 1;
+        group.without_latency += usize::from(is_marked || !has_latency);
+        if self.stored_latencies > MAX_LATENCIES {
+            return Err(Refusal::TooManyLatencies(MAX_LATENCIES));
+        }
+        Ok(())
+    }
+
+    /// Returns the position of a row's group, and adds the group if it is new.
+    fn find_group(&mut self, row: &[&str], line: &Line) -> Result<usize, Refusal> {
+        self.key.clear();
+        for &at in &self.settings {
+            let label = self.columns[at].normal_text(row[at], self.marks[at]);
+            self.key.extend_from_slice(label.as_bytes());
+            self.key.push(END_OF_LABEL);
+        }
+        if let Some(nth) = self.group_by_key.get(&self.key) {
+            return Ok(*nth);
+        }
+        let nth = self.groups.len();
+        if nth == MAX_CONFIGURATIONS {
+            let names = self
+                .settings
+                .iter()
+                .map(|at| self.columns[*at].name.clone());
+            return Err(Refusal::TooManyGroups(MAX_CONFIGURATIONS, names.collect()));
+        }
+        self.group_by_key.insert(self.key.clone(), nth);
+        self.groups.push(Group {
+            count: 0,
+            without_latency: 0,
+            latencies: vec![Vec::new(); self.measured.len()],
+        });
+        let mut line = line.clone();
+        for (at, column) in self.columns.iter_mut().enumerate() {
+            line.decimal = self.marks[at];
+            column.push(if self.is_kept[at] { row[at] } else { "" }, &line);
+        }
+        Ok(nth)
+    }
+
+    /// Replaces each latency column by its mean, and appends columns with its percentiles.
+    fn reduce(mut self) -> Result<Vec<Column>, Refusal> {
+        for column in &mut self.columns {
+            if !column.meaning.is_latency() {
+                column.parse()?;
+            }
+        }
+        for (nth, &at) in self.measured.iter().enumerate() {
+            let mut mean = self.columns[at].clone();
+            let sorted: Vec<Arc<Latencies>> = self
+                .groups
+                .iter_mut()
+                .map(|group| Arc::new(Latencies::new(take(&mut group.latencies[nth]))))
+                .collect();
+            mean.basis = Basis::Computed;
+            for (meaning, percentile) in PERCENTILES {
+                self.columns.push(Column {
+                    meaning,
+                    numbers: sorted
+                        .iter()
+                        .map(|group| group.percentile(percentile))
+                        .collect(),
+                    ..mean.clone()
+                });
+            }
+            mean.meaning = Meaning::Mean;
+            mean.numbers = sorted.iter().map(|group| group.mean()).collect();
+            mean.latencies = sorted;
+            self.columns[at] = mean;
+        }
+        Ok(self.columns)
+    }
+}
+
+fn positions(columns: &[Column], is_wanted: fn(Meaning) -> bool) -> Vec<usize> {
+    (0..columns.len())
+        .filter(|at| is_wanted(columns[*at].meaning))
+        .collect()
 }

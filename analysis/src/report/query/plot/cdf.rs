@@ -46,10 +46,11 @@ pub(crate) fn draw(
             .run(*row)
             .is_some_and(|(_, op)| op.as_str() == ELECTION)
     };
+    let latency = format!("{} (ms)", dataset.latency_name());
     let [x_name, y_name] = if selection.rows.iter().all(is_election) {
         ["election time (ms)", "completed elections (%)"]
     } else {
-        ["latency (ms)", "completed operations (%)"]
+        [latency.as_str(), "completed operations (%)"]
     };
     let curves = lines
         .rows

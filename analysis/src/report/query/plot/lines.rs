@@ -38,6 +38,14 @@ pub(crate) struct Part {
     row_count: usize,
 }
 
+/// Whether two of a user's labels change together, so that a line for each value would be one point.
+fn are_twin_labels(one: &Dimension, other: &Dimension, rows: &[Row]) -> bool {
+    one.setting.is_none()
+        && other.setting.is_none()
+        && one.follows_from(&[other], rows)
+        && other.follows_from(&[one], rows)
+}
+
 impl<'a> Lines<'a> {
     pub(super) fn new(
         selection: &Selection<'a>,
@@ -54,6 +62,11 @@ impl<'a> Lines<'a> {
                 subjects.push(dimension);
                 further.push(dimension);
             } else if dimension.follows_from(&subjects, &selection.rows) {
+                implied.push(dimension);
+            } else if let Some(along) = along
+                && are_twin_labels(along, dimension, &selection.rows)
+            {
+                subjects.push(along);
                 implied.push(dimension);
             } else {
                 further.push(dimension);

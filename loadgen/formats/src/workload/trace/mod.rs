@@ -29,7 +29,7 @@ mod error;
 mod layout;
 mod local_time;
 mod merge;
-mod other_format;
+pub(crate) mod other_format;
 mod parse;
 mod record;
 mod row;

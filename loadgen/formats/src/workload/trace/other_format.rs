@@ -6,11 +6,11 @@ use super::local_time;
 use crate::csv_reader;
 
 /// How many bytes at the start of a file show its format.
-pub(super) const START_BYTES: u64 = 512;
+pub(crate) const START_BYTES: u64 = 512;
 
 /// A format of exports that Telegraft does not read.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum OtherFormat {
+pub(crate) enum OtherFormat {
     #[error(
         "it is a ZIP archive, and a replay needs CSV: unpack it with unzip. If it is a workbook (.xlsx, .ods), save it as CSV"
     )]
@@ -35,7 +35,7 @@ pub(super) enum OtherFormat {
 
 impl OtherFormat {
     /// Recognizes a binary file by its start.
-    pub(super) fn of_bytes(start: &[u8]) -> Option<OtherFormat> {
+    pub(crate) fn of_bytes(start: &[u8]) -> Option<OtherFormat> {
         match start {
             [b'P', b'K', 3, 4, ..] => Some(OtherFormat::Zip),
             [0x1f, 0x8b, ..] => Some(OtherFormat::Compressed("gzip")),

@@ -1,0 +1,90 @@
+//! The rows of the table of effects: how the main metric changes along each setting.
+
+use telegraft_formats::run_table::{Meaning, RunTable};
+
+use super::axes::{Axis, Curve, is_numeric};
+use super::figures::{Measure, columns, has_failures, head, phrase};
+use crate::lists::text_if;
+use crate::report::document::MARK;
+use crate::report::wording::effects::{self, Comparison, Ratio};
+use crate::stats::NOISE;
+
+/// Compares each rate, or else the first latency.
+pub(super) fn compare(
+    table: &RunTable,
+    axes: &[Axis<'_>],
+    figures: &[Measure<'_>],
+) -> Vec<Comparison> {
+    let rates = figures
+        .iter()
+        .filter(|figure| figure.column.meaning == Meaning::Rate);
+    let main = &figures[..rates.count().max(1)];
+    let mut comparisons = Vec::new();
+    for axis in axes {
+        for figure in main {
+            for curve in &axis.curves {
+                comparisons.extend(along(table, axis, curve, figure));
+            }
+        }
+    }
+    comparisons
+}
+
+fn along(
+    table: &RunTable,
+    axis: &Axis<'_>,
+    curve: &Curve<'_>,
+    figure: &Measure<'_>,
+) -> Vec<Comparison> {
+    // Settings that change together share their effect.
+    let mut changing = axis.changing.clone();
+    let first_rows = [curve.iter().map(|rows| rows[0]).collect()];
+    changing.retain(|setting| setting.varies_in(&first_rows));
+    let mut points = Vec::new();
+    let mut samples = Vec::new();
+    for rows in curve {
+        if let Some(estimate) = figure.shown(rows)
+            && !are_failed_requests(table, rows)
+        {
+            let labels: Vec<&str> = changing
+                .iter()
+                .map(|setting| setting.texts[rows[0]].as_str())
+                .collect();
+            let label = labels.join("/") + &text_if(has_errors(table, rows), MARK);
+            points.push((label, estimate.value));
+            samples.push(figure.sample(rows));
+        }
+    }
+    let heads: Vec<String> = changing.into_iter().map(head).collect();
+    let curve = effects::Curve {
+        setting: heads.join("/"),
+        metric: figure.name.clone(),
+        with: phrase(&axis.others, curve[0]),
+        is_numeric: is_numeric(axis.setting),
+        points,
+    };
+    curve.comparisons(|from, to| {
+        Some(Ratio {
+            mean: samples[to]
+                .as_ref()?
+                .divided_by(samples[from].as_ref()?, false),
+            noise: NOISE,
+        })
+    })
+}
+
+/// An outcome is no setting, so its rows are not compared.
+fn are_failed_requests(table: &RunTable, rows: &[usize]) -> bool {
+    let labels = columns(table, Meaning::is_setting);
+    table.requests.is_some() && labels.iter().any(|label| label.says_failed(rows[0]))
+}
+
+/// Whether some operations of a configuration failed.
+pub(super) fn has_errors(table: &RunTable, rows: &[usize]) -> bool {
+    match &table.requests {
+        Some(requests) => requests.without_latency[rows[0]] > 0,
+        None => columns(table, Meaning::is_outcome)
+            .iter()
+            .any(|column| has_failures(column, rows)),
+    }
+}

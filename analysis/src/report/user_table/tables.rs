@@ -1,0 +1,160 @@
+//! The results of a user's table. The values are those of `telegraft table`, but programs rely on
+//! this layout: rows in the file's order, constant labels, settings as text, and latencies in ms too.
+
+use std::iter::zip;
+
+use telegraft_formats::run_table::{Meaning, RunTable};
+
+use super::dataset::{REQUESTS, WITHOUT_LATENCY};
+use super::figures::{Measure, columns, head, other_measures, outcome_cell, outcome_measures};
+use super::notes;
+use crate::number::mean;
+use crate::report::document::{Cell, Column, Table, Text, interned};
+use crate::report::query::{TableLayout, View};
+
+const SINGLE: &str =
+    "Each configuration has one trial. Confidence intervals and significance tests need three.";
+
+const REPEATED: &str = "\
+Rows with the same settings are trials. Latencies are geometric means over trials, and other metrics are means. Confidence \
+intervals (CI) and significance tests need three trials.";
+
+const LOGGED: &str = "\
+Mean and percentiles of all requests in a configuration. A p99 needs 100 requests, and a p99.9 needs 1,000. Requests are not \
+independent trials, so there are no confidence intervals.";
+
+const OTHERS: &str = "Numeric columns with an unknown meaning. Each value is the mean over trials.";
+
+/// The most unknown metrics beside the results. More of them get a table of their own.
+const MOST_OTHERS: usize = 2;
+
+/// A table that grows by columns.
+struct Builder<'t> {
+    source: &'t RunTable,
+    table: Table,
+    /// The names of its metrics on the command line.
+    metrics: Vec<String>,
+}
+
+/// Returns the summary, and a table of the unknown metrics if they are many.
+pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]) -> Vec<Table> {
+    let caption = match table.requests {
+        Some(_) => LOGGED,
+        None if table.configurations.len() < table.runs() => REPEATED,
+        None => SINGLE,
+    };
+    let mut outcomes = outcome_measures(table);
+    outcomes.retain(|outcome| !outcome.column.is_condition());
+    let mut summary = Builder::new(table, "summary", caption);
+    summary.add_counts();
+    summary.add_figure(&figures[0], true);
+    summary.add_means(&outcomes);
+    for figure in &figures[1..] {
+        summary.add_figure(figure, false);
+    }
+    let others = other_measures(table);
+    if others.len() <= MOST_OTHERS {
+        summary.add_means(&others);
+        return vec![summary.finish(view)];
+    }
+    let mut own = Builder::new(table, "other-metrics", OTHERS);
+    own.add_means(&others);
+    vec![summary.finish(view), own.finish(view)]
+}
+
+/// Returns the command for a table of these metrics; nothing if `telegraft table` would refuse it.
+pub(super) fn command(view: &View<'_>, metrics: Vec<String>) -> String {
+    let layout = TableLayout {
+        metrics,
+        ..TableLayout::default()
+    };
+    view.table(&layout)
+        .map(|shown| shown.command)
+        .unwrap_or_default()
+}
+
+impl<'t> Builder<'t> {
+    /// Begins a table with the settings.
+    fn new(source: &'t RunTable, name: &'static str, caption: &str) -> Self {
+        let table = Table {
+            conditions: notes::conditions(source),
+            rows: vec![Vec::new(); source.configurations.len()],
+            ..Table::new(name, Text::plain(caption), &[])
+        };
+        let mut builder = Builder {
+            source,
+            table,
+            metrics: Vec::new(),
+        };
+        for setting in columns(source, Meaning::is_setting) {
+            let name = interned(head(setting));
+            let key = match setting.meaning {
+                Meaning::Label => interned(format!("label_{name}")),
+                Meaning::Load => "load_per_s",
+                _ => name,
+            };
+            let mut column = Column::text(key, name);
+            if setting.is_condition() {
+                column = column.data_only();
+            }
+            builder.add(column, |rows| match setting.numbers[rows[0]] {
+                // The file may have another decimal mark.
+                Some(load) if setting.meaning == Meaning::Load => Cell::text(load.to_string()),
+                _ => Cell::text(&setting.texts[rows[0]]),
+            });
+        }
+        builder
+    }
+
+    fn add(&mut self, column: Column, cell: impl Fn(&[usize]) -> Cell) {
+        self.table.columns.push(column);
+        for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
+            line.push(cell(rows));
+        }
+    }
+
+    fn add_counts(&mut self) {
+        let Some(requests) = &self.source.requests else {
+            return self.add(Column::number("trials", "trials", ""), |rows| {
+                Cell::count(rows.len() as u64)
+            });
+        };
+        for (key, head, counts) in [
+            (REQUESTS, "requests", &requests.counts),
+            (WITHOUT_LATENCY, "no latency", &requests.without_latency),
+        ] {
+            if counts.iter().any(|count| *count > 0) {
+                self.add(Column::number(key, head, ""), |rows| {
+                    Cell::count(counts[rows[0]] as u64)
+                });
+                self.metrics.push(key.to_owned());
+            }
+        }
+    }
+
+    /// A terminal has room only for the confidence interval of the main figure.
+    fn add_figure(&mut self, figure: &Measure<'_>, is_main: bool) {
+        let mut columns = figure.units.columns(&figure.stem, &figure.name, "95");
+        columns[1].page_only = !is_main;
+        self.table.columns.extend(columns);
+        for (line, rows) in zip(&mut self.table.rows, &self.source.configurations) {
+            line.extend(figure.units.cells(figure.estimate(rows)));
+        }
+        self.metrics.push(figure.name.clone());
+    }
+
+    fn add_means(&mut self, measures: &[Measure<'_>]) {
+        for measure in measures {
+            let column = measure.units.columns(&measure.stem, &measure.name, "95")[0];
+            self.add(column, |rows| {
+                outcome_cell(mean(&measure.column.numbers_in(rows)))
+            });
+            self.metrics.push(measure.name.clone());
+        }
+    }
+
+    fn finish(mut self, view: &View<'_>) -> Table {
+        self.table.command = command(view, self.metrics);
+        self.table.without_empty_columns()
+    }
+}

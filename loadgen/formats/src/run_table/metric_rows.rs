@@ -1,0 +1,133 @@
+//! A log with a row for each metric is no request log until `--where` selects one metric.
+
+use super::cells::{is_time, is_too_long};
+use super::choices::Choices;
+use super::column::Column;
+use super::error::Refusal;
+use super::files::Source;
+use super::long_form::{METRICS, VALUES};
+use super::names::{Meaning, Unit, Words};
+use crate::csv_reader::{normal_name, shown};
+use crate::workload::printable;
+
+/// The most metrics that a message lists.
+const MOST_LISTED: usize = 20;
+
+/// The columns with the name and the value of each row's metric.
+pub(super) struct MetricRows<'c> {
+    position: usize,
+    names: &'c Column,
+    values: &'c Column,
+}
+
+/// The rows that have this metric in the column at this position.
+pub(super) struct SelectedMetric {
+    pub(super) position: usize,
+    pub(super) name: String,
+}
+
+impl<'c> MetricRows<'c> {
+    /// Returns `None` if the header says that all values are times, or if there is only one metric.
+    pub(super) fn find(columns: &'c [Column], choices: &Choices) -> Option<MetricRows<'c>> {
+        let is_latency = |column: &&Column| choices.meaning(&column.name) == Some(Meaning::Latency);
+        let is_value = |column: &&Column| VALUES.iter().any(|word| column.words().has(word));
+        let values = columns
+            .iter()
+            .find(is_latency)
+            .or(columns.iter().find(is_value))?;
+        if names_time(&values.name) || values.texts.iter().all(|text| is_time(text)) {
+            return None;
+        }
+        let position = columns.iter().position(|column| {
+            let has_metrics = METRICS.contains(&&*normal_name(&column.name))
+                && choices.of(&column.name) != Some(Meaning::Label)
+                || is_value(&values) && has_metric_names(column, choices);
+            column.name != values.name && column.varies() && has_metrics
+        })?;
+        Some(MetricRows {
+            position,
+            names: &columns[position],
+            values,
+        })
+    }
+
+    /// Returns the one metric that `--where` names.
+    pub(super) fn selected(&self, choices: &Choices) -> Option<SelectedMetric> {
+        let name = normal_name(&self.names.name);
+        let spellings = [format!("label_{name}"), name];
+        let (_, metric) = choices.filters.iter().find(|(setting, value)| {
+            spellings.contains(&normal_name(setting)) && self.names.texts.contains(value)
+        })?;
+        Some(SelectedMetric {
+            position: self.position,
+            name: metric.clone(),
+        })
+    }
+
+    /// Asks for a selection, with a command for the first metric that is named like a time.
+    pub(super) fn refusal(&self, sources: &[Source<'_>], choices: &Choices) -> Refusal {
+        let metrics = &self.names.texts;
+        let metric = self.selected(choices).map(|selected| selected.name);
+        let likely = metrics.iter().find(|name| names_time(name));
+        let metric = metric.as_ref().or(likely).unwrap_or(&metrics[0]);
+        let unit = Words::of(metric)
+            .unit()
+            .or(choices.unit)
+            .unwrap_or(Unit::Ms);
+
+        let mut cure = choices.clone();
+        let own = [&self.names.name, &self.values.name].map(|name| normal_name(name));
+        cure.names
+            .retain(|(meaning, name)| !meaning.is_figure() && !own.contains(name));
+        cure.names
+            .push((Meaning::Latency, self.values.name.clone()));
+        cure.unit = Some(unit);
+        cure.each_row = Some(super::RowKind::Request);
+        let mut words: Vec<String> = sources
+            .iter()
+            .map(|source| source.path.display().to_string())
+            .collect();
+        words.extend(cure.arguments());
+        words.extend([
+            "--where".to_owned(),
+            format!("{}={metric}", self.names.name),
+        ]);
+        let words: Vec<String> = words.iter().map(|word| printable(word)).collect();
+
+        let mut listed = Vec::new();
+        for name in metrics.iter().map(|name| printable(&shown(name))) {
+            if listed.len() < MOST_LISTED && !listed.contains(&name) {
+                listed.push(name);
+            }
+        }
+        Refusal::MetricRows {
+            column: self.names.name.clone(),
+            metrics: listed.join(", "),
+            metric: shown(metric),
+            unit,
+            arguments: shlex::try_join(words.iter().map(String::as_str))
+                .expect("printable text has no NUL byte"),
+        }
+    }
+}
+
+fn has_metric_names(column: &Column, choices: &Choices) -> bool {
+    choices.of(&column.name).is_none()
+        && !column.is_from_path
+        && column
+            .texts
+            .iter()
+            .any(|text| is_identifier(text) && names_time(text))
+}
+
+/// A URL or an error message may mention a time too.
+fn is_identifier(text: &str) -> bool {
+    text.starts_with(char::is_alphabetic) && !text.contains([' ', '/']) && !is_too_long(text)
+}
+
+fn names_time(name: &str) -> bool {
+    let words = Words::of(name);
+    words.meaning() == Some(Meaning::Latency)
+        || words.has("latency duration")
+        || words.unit().is_some()
+}

@@ -1,0 +1,194 @@
+//! Splits a path into words and named numbers. A number gets a name only if no other word can
+//! claim it: in `raft_10_writers_2_readers`, there may be 10 writers or 2.
+
+use std::path::Path;
+
+use super::names::{Meaning, Words, unit};
+
+const SEPARATORS: [char; 4] = ['_', '-', ' ', '='];
+
+/// A part of a path.
+#[derive(PartialEq)]
+pub(super) struct Field {
+    pub(super) text: String,
+    /// The name and the number.
+    pub(super) setting: Option<(String, String)>,
+}
+
+struct Token<'p> {
+    text: &'p str,
+    /// The separator after it.
+    separator: &'p str,
+}
+
+/// Which numbers count up like trials, over all paths.
+#[derive(Clone, Copy)]
+pub(super) struct Numbering {
+    /// Those after a word such as `run`.
+    pub(super) after_trial_word: bool,
+    /// The last one of each path.
+    pub(super) at_end: bool,
+}
+
+pub(super) fn split(path: &Path, numbering: Numbering) -> Vec<Field> {
+    let mut fields = Vec::new();
+    for component in path.with_extension("").iter().filter(|name| *name != ".") {
+        let component = component.to_string_lossy();
+        let tokens: Vec<Token<'_>> = component
+            .split_inclusive(SEPARATORS)
+            .map(Token::new)
+            .collect();
+        let mut rest = &tokens[..];
+        // In `10_write_threads_2_read_threads`, a name of several words follows its number.
+        let mut may_be_in_name = false;
+        while !rest.is_empty() {
+            let (chain, more) = rest.split_at(chain_length(rest));
+            if may_have_fraction(chain, more) {
+                fields.push(plain(&rest[..=chain.len()]));
+                rest = &more[1..];
+                continue;
+            } else if may_be_in_name && chain[0].is_word() && !chain[0].claims_next() {
+                fields.push(plain(chain));
+            } else {
+                fields.extend(read_chain(chain, numbering));
+            }
+            may_be_in_name |=
+                matches!(chain, [first, .., last] if last.is_word() && !first.is_setting());
+            rest = more;
+        }
+    }
+    fields
+}
+
+/// `loss_0_5` may be a loss of 0.5. Nodes and trials have no fractions.
+fn may_have_fraction(chain: &[Token<'_>], after: &[Token<'_>]) -> bool {
+    let [.., name, number] = chain else {
+        return false;
+    };
+    is_plain_number(number.text)
+        && after.first().is_some_and(Token::is_number)
+        && !name.is_setting()
+        && !name.is_trial()
+}
+
+/// Returns for how many tokens words and numbers alternate, so that a number may have two names.
+fn chain_length(tokens: &[Token<'_>]) -> usize {
+    let continues = |at: usize| {
+        let begins_pair =
+            tokens.get(at + 1).is_some_and(Token::is_number) && tokens[at].claims_next();
+        let follows_pair = at == 2 && tokens[0].separator == "=";
+        tokens[at - 1].is_word() && tokens[at].is_number()
+            || tokens[at - 1].is_number() && tokens[at].is_word() && !begins_pair && !follows_pair
+    };
+    (1..tokens.len())
+        .find(|at| !continues(*at))
+        .unwrap_or(tokens.len())
+}
+
+fn read_chain(chain: &[Token<'_>], numbering: Numbering) -> Vec<Field> {
+    let last = chain.len() - 1;
+    if chain.len() <= 2 || chain.len().is_multiple_of(2) && is_in_pairs(chain, numbering) {
+        return chain.chunks(2).map(named).collect();
+    }
+    if chain[0].is_word() && chain[last].is_word() {
+        // One word is left over, at the start or at the end.
+        if has_only_settings(&chain[1..]) && !chain[0].is_setting() {
+            return [plain(&chain[..1])]
+                .into_iter()
+                .chain(chain[1..].chunks(2).map(named))
+                .collect();
+        } else if has_only_settings(&chain[..last]) && !chain[last].may_name_number() {
+            return chain.chunks(2).map(named).collect();
+        }
+    }
+    vec![plain(chain)]
+}
+
+/// Whether equally many words and numbers are pairs. In `raft_10_writers_1` they may not be,
+/// because a trial's number needs no name.
+fn is_in_pairs(chain: &[Token<'_>], numbering: Numbering) -> bool {
+    let outer = if chain[0].is_word() {
+        &chain[0]
+    } else {
+        &chain[chain.len() - 1]
+    };
+    let is_punctuated = chain.chunks(2).all(|pair| {
+        pair[0].separator == chain[0].separator && pair[1].separator != chain[0].separator
+    });
+    if is_punctuated || outer.is_setting() {
+        true
+    } else if outer.is_trial() {
+        numbering.after_trial_word
+    } else {
+        chain[0].is_word() && !chain[2].is_setting() && !numbering.at_end
+    }
+}
+
+fn has_only_settings(tokens: &[Token<'_>]) -> bool {
+    tokens
+        .iter()
+        .all(|token| token.is_number() || token.is_setting())
+}
+
+fn plain(tokens: &[Token<'_>]) -> Field {
+    let texts: Vec<&str> = tokens.iter().map(|token| token.text).collect();
+    Field {
+        text: texts.join("-"),
+        setting: None,
+    }
+}
+
+/// Reads tokens with one number, such as `3nodes` or `rtt_20ms`, whose letters are its name.
+fn named(tokens: &[Token<'_>]) -> Field {
+    let text: String = tokens
+        .iter()
+        .map(|token| token.text.to_lowercase())
+        .collect();
+    let number = text.trim_matches(char::is_alphabetic);
+    let name = text.replacen(number, "_", 1).trim_matches('_').to_owned();
+    let is_setting = is_plain_number(number) && !name.is_empty();
+    Field {
+        setting: is_setting.then(|| (name, number.to_owned())),
+        ..plain(tokens)
+    }
+}
+
+fn is_plain_number(text: &str) -> bool {
+    text.starts_with(char::is_numeric) && text.parse::<f64>().is_ok()
+}
+
+impl<'p> Token<'p> {
+    fn new(piece: &'p str) -> Token<'p> {
+        let (text, separator) = piece.split_at(piece.trim_end_matches(SEPARATORS).len());
+        Token { text, separator }
+    }
+
+    fn is_word(&self) -> bool {
+        !self.text.is_empty() && self.text.chars().all(char::is_alphabetic)
+    }
+
+    /// It may have a unit of time.
+    fn is_number(&self) -> bool {
+        let digits = self.text.trim_end_matches(char::is_alphabetic);
+        let letters = &self.text[digits.len()..];
+        is_plain_number(digits) && (letters.is_empty() || unit(letters).is_some())
+    }
+
+    fn is_trial(&self) -> bool {
+        Words::of(self.text).meaning() == Some(Meaning::Trial)
+    }
+
+    /// Whether it names a number after it, and never one before it.
+    fn claims_next(&self) -> bool {
+        self.is_trial() || self.separator == "="
+    }
+
+    fn is_setting(&self) -> bool {
+        Words::of(self.text).is_setting()
+    }
+
+    fn may_name_number(&self) -> bool {
+        let words = Words::of(self.text);
+        words.is_setting() || words.suggests_setting() || words.is_rate()
+    }
+}

@@ -1,0 +1,114 @@
+//! Decides which columns of a request log get their own rows, and which are pooled.
+
+use std::iter::zip;
+
+use super::cells::{is_number, is_too_long};
+use super::choices::Choices;
+use super::column::{Basis, Column, means_no};
+use super::names::{Meaning, SHARES, is_missing};
+use super::survey::Tally;
+use super::{MAX_CONFIGURATIONS, MOST_TRIALS, labels};
+
+/// Finds the labels among columns that hold their distinct values. Returns the positions of the
+/// pooled columns, the most likely setting first.
+pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices) -> Vec<usize> {
+    let mut pooled = Vec::new();
+    for (at, (column, tally)) in zip(columns, tallies).enumerate() {
+        let is_numbered = column.meaning == Meaning::Trial
+            && (column.basis == Basis::Chosen || labels::is_serial(column));
+        // An injected delay has a few round values.
+        if column.meaning == Meaning::Latency
+            && column.basis != Basis::Chosen
+            && !column.series.is_empty()
+            && column.has_round_steps()
+        {
+            column.meaning = Meaning::Ignore;
+        }
+        let named = choices.meaning(&column.name);
+        let has_failures = column.is_unknown()
+            && column.texts.len() <= MOST_TRIALS
+            && (0..column.texts.len()).any(|row| column.says_failed(row));
+        if has_failures || named.is_some_and(Meaning::is_outcome) && !column.is_from_path {
+            // Failed requests are often quick, so they get their own rows.
+            column.is_flag = named == Some(Meaning::Errors) && can_be_flag(column);
+            column.meaning = Meaning::Label;
+        } else if is_numbered {
+            pooled.extend(column.varies().then_some(at));
+        } else if !column.meaning.is_setting() && column.meaning != Meaning::Latency {
+            if column.meaning != Meaning::Ignore {
+                column.meaning = Meaning::Ignore;
+                column.basis = Basis::Usual;
+            }
+            if column.basis != Basis::Usual || !column.varies() {
+                continue;
+            } else if may_be_outcome(column) || is_setting(column, tally) {
+                column.meaning = Meaning::Label;
+                column.basis = Basis::Guessed;
+            } else {
+                pooled.push(at);
+            }
+        }
+    }
+    pooled.sort_by_key(|at| tallies[*at].counts.len());
+    pooled
+}
+
+/// Whether a column of errors can be reduced to `yes` and `no` without pooling all its outcomes.
+fn can_be_flag(column: &Column) -> bool {
+    let has_success = column.texts.iter().any(|text| means_no(text));
+    let would_pool = column.varies() && may_be_outcome(column) && !has_success;
+    !would_pool && !column.words().has(SHARES)
+}
+
+/// Whether a column has two values or status codes. Pooling them could hide quick failures.
+fn may_be_outcome(column: &Column) -> bool {
+    let mut values = column.texts.iter().filter(|text| !is_missing(text));
+    let count = values.clone().count();
+    count <= 2
+        || count <= MOST_TRIALS
+            && (column.words().has("status code outcome success ok")
+                || has_error_numbers(column)
+                || values.all(|text| is_status_code(text)))
+}
+
+/// Whether a column is 0 or empty, or has a small code, as with gRPC and `errno`. A counter such as
+/// `retries` would have a 1 too.
+fn has_error_numbers(column: &Column) -> bool {
+    let is_code = |text: &str| matches!(text.parse::<i16>(), Ok(-255..0 | 2..=255));
+    column.texts.iter().any(|text| means_no(text))
+        && column
+            .texts
+            .iter()
+            .all(|text| means_no(text) || is_code(text))
+}
+
+/// Clients write 0 or -1 if there was no response, and pandas writes 200.0 beside an empty cell.
+fn is_status_code(text: &str) -> bool {
+    matches!(
+        text.trim_end_matches(".0").parse(),
+        Ok(-1 | 0 | 101 | 200..=208 | 300..=308 | 400..=451 | 499..=530 | 599)
+    )
+}
+
+/// Whether an unknown column tells requests apart, as a setting or an operation does.
+fn is_setting(column: &Column, tally: &Tally) -> bool {
+    let distinct = tally.counts.len();
+    let rows: usize = tally.counts.iter().sum();
+    let words = column.words();
+    if distinct > MAX_CONFIGURATIONS
+        || distinct > MOST_TRIALS && labels::is_counter(column)
+        || words.is_clock()
+        || words.has("id")
+        || column.texts.iter().any(|text| is_too_long(text))
+    {
+        return false;
+    }
+    let rarest = tally.counts.iter().copied().min().unwrap_or(0);
+    let is_in_blocks = rarest > MOST_TRIALS && rows > MOST_TRIALS * tally.blocks;
+    let has_few_values = distinct <= MOST_TRIALS && distinct < rows;
+    let is_word = |text: &String| !is_number(text.trim_start_matches('-')) && !is_missing(text);
+    // A measurement such as `retries` has few values too, but they are not equally frequent.
+    let is_planned =
+        rarest * distinct == rows || words.is_setting() || column.texts.iter().any(is_word);
+    is_in_blocks || has_few_values && is_planned && !labels::is_counter(column)
+}

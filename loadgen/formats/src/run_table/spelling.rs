@@ -1,0 +1,64 @@
+//! Tells labels that are numbers from names that only look like numbers, such as versions.
+
+use std::collections::HashMap;
+use std::iter::zip;
+
+use super::column::Column;
+
+/// Whether reading the labels as numbers would lose something that was typed.
+pub(super) fn has_names(column: &Column) -> bool {
+    let mut spellings = HashMap::new();
+    for (text, number) in zip(&column.texts, &column.numbers) {
+        if let Some(number) = number
+            && *spellings.entry(number.to_bits()).or_insert(text) != text
+        {
+            return true;
+        }
+    }
+    let labels: Vec<&str> = spellings.into_values().map(String::as_str).collect();
+    let has_hash = column.texts.iter().any(|text| has_bare_exponent(text))
+        && !column.texts.iter().all(|text| has_bare_exponent(text));
+    has_hash
+        || labels.iter().any(|label| has_leading_zero(label))
+        || has_zero_beside_shorter_decimals(&labels, '.')
+        || has_zero_beside_shorter_decimals(&labels, ',')
+}
+
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn has_leading_zero(label: &str) -> bool {
+    matches!(label.as_bytes(), [b'0', b'0'..=b'9', ..])
+}
+
+/// Programs write an exponent with a sign or a fraction, unlike the commit `9921e10`.
+fn has_bare_exponent(label: &str) -> bool {
+    label
+        .split_once(['e', 'E'])
+        .is_some_and(|(before, after)| is_digits(before) && is_digits(after))
+}
+
+fn has_zero_beside_shorter_decimals(labels: &[&str], mark: char) -> bool {
+    let mut fractions = labels
+        .iter()
+        .filter_map(|label| Some(label.split_once(mark)?.1))
+        .filter(|fraction| is_digits(fraction));
+    let shortest = fractions.clone().map(str::len).min().unwrap_or(0);
+    fractions.any(|fraction| fraction.ends_with('0') && fraction.len() > shortest)
+}
+
+/// Returns a sort key in which runs of digits compare by their value: `3.9` is before `3.10`.
+pub(super) fn natural_key(label: &str) -> Vec<(usize, &[u8])> {
+    let mut key = Vec::new();
+    let is_same_kind = |one: &u8, next: &u8| one.is_ascii_digit() == next.is_ascii_digit();
+    for run in label.as_bytes().chunk_by(is_same_kind) {
+        if run[0].is_ascii_digit() {
+            let zeros = run.iter().take_while(|digit| **digit == b'0').count();
+            key.push((run.len() - zeros, &run[zeros..]));
+        } else {
+            key.push((usize::MAX, run));
+        }
+    }
+    key
+}

@@ -1,0 +1,155 @@
+//! The first pass over a request log. It finds the values of each column, and the decimal marks.
+
+use std::collections::HashMap;
+use std::iter::zip;
+
+use super::cells::{Cells, MAX_MIB, begins_number, is_number, is_time};
+use super::choices::Choices;
+use super::column::Column;
+use super::decimal::Evidence;
+use super::error::Refusal;
+use super::files::{Line, Skipped, Source};
+use super::metric_rows::SelectedMetric;
+use super::names::Meaning;
+use super::{MAX_CONFIGURATIONS, MOST_TRIALS};
+
+/// Up to so many values, comparing with each is quicker than hashing.
+const FEW_VALUES: usize = 8;
+
+pub(super) struct Survey {
+    /// Each column has its distinct values.
+    pub(super) cells: Cells,
+    pub(super) tallies: Vec<Tally>,
+    pub(super) files: Vec<SurveyedFile>,
+    /// Without it, all rows are requests.
+    pub(super) metric: Option<SelectedMetric>,
+    /// Last lines that end with a latency and without a line break.
+    pub(super) unterminated: Vec<Line>,
+}
+
+/// The distribution of a column's values. Counting stops when they are too many for a label.
+#[derive(Clone, Default)]
+pub(super) struct Tally {
+    positions: HashMap<String, usize>,
+    /// The number of rows with each of the column's texts.
+    pub(super) counts: Vec<usize>,
+    /// The position of the previous row's value.
+    previous: Option<usize>,
+    /// The number of blocks of equal values.
+    pub(super) blocks: usize,
+}
+
+pub(super) struct SurveyedFile {
+    /// The line of the last request. A client may append more during the second pass.
+    pub(super) last_line: u64,
+    /// One for each column. Only latencies are examined.
+    pub(super) evidence: Vec<Evidence>,
+}
+
+impl Survey {
+    pub(super) fn read(
+        sources: &[Source<'_>],
+        columns: &[Column],
+        choices: &Choices,
+        metric: Option<SelectedMetric>,
+    ) -> Result<Survey, Refusal> {
+        let latencies: Vec<usize> = (0..columns.len())
+            .filter(|at| choices.meaning(&columns[*at].name) == Some(Meaning::Latency))
+            .collect();
+        let mut survey = Survey {
+            cells: Cells::new(sources, columns.to_vec()),
+            tallies: vec![Tally::default(); columns.len()],
+            files: Vec::new(),
+            metric,
+            unterminated: Vec::new(),
+        };
+        let mut skipped = Skipped::default();
+        let mut bytes = 0;
+        for source in sources {
+            let mut file = SurveyedFile {
+                last_line: 0,
+                evidence: vec![Evidence::default(); columns.len()],
+            };
+            let mut cut_off = None;
+            source.for_each_row(&mut skipped, |row, line| {
+                if !survey.is_selected(row) {
+                    return Ok(());
+                }
+                if line.lacks_line_break
+                    && let Some(&at) = source.positions.last()
+                {
+                    let is_latency = latencies.contains(&at);
+                    if is_cut_off(row[at], &survey.cells.columns[at].texts, is_latency) {
+                        cut_off = Some(line.clone());
+                        return Ok(());
+                    } else if is_latency && is_number(row[at]) {
+                        survey.unterminated.push(line.clone());
+                    }
+                }
+                file.last_line = line.number;
+                for &at in &latencies {
+                    file.evidence[at].add(row[at]);
+                }
+                for ((tally, column), text) in
+                    zip(&mut survey.tallies, &mut survey.cells.columns).zip(row)
+                {
+                    if tally.counts.len() <= MAX_CONFIGURATIONS {
+                        bytes += tally.add(text, column, line);
+                    }
+                }
+                if bytes > MAX_MIB << 20 {
+                    return Err(Refusal::TooWide(MAX_MIB, "MiB of text"));
+                }
+                Ok(())
+            })?;
+            skipped.cut_off.extend(cut_off);
+            survey.files.push(file);
+        }
+        if survey.files.iter().all(|file| file.last_line == 0) {
+            return Err(Refusal::NoRows);
+        }
+        survey.cells.skipped = skipped;
+        Ok(survey)
+    }
+
+    pub(super) fn is_selected(&self, row: &[&str]) -> bool {
+        self.metric
+            .as_ref()
+            .is_none_or(|metric| row[metric.position] == metric.name)
+    }
+}
+
+/// Whether the last cell of a file is only the beginning of a value like the `earlier` ones.
+fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
+    if earlier.is_empty() || earlier.iter().any(|text| text == cell) {
+        false
+    } else if !is_latency {
+        earlier.len() <= MOST_TRIALS && earlier.iter().any(|text| text.starts_with(cell))
+    } else if earlier.iter().any(|text| is_time(text)) {
+        cell.is_empty() || begins_number(cell) && !is_time(cell)
+    } else {
+        cell.is_empty() || begins_number(cell) && cell.ends_with(['.', ',', 'e', 'E', '-', '+'])
+    }
+}
+
+impl Tally {
+    /// Counts a cell, and adds a new value to the column. Returns the number of bytes added.
+    fn add(&mut self, text: &str, column: &mut Column, line: &Line) -> usize {
+        let known = if column.texts.len() <= FEW_VALUES {
+            column.texts.iter().position(|known| known == text)
+        } else {
+            self.positions.get(text).copied()
+        };
+        let position = known.unwrap_or(self.counts.len());
+        self.blocks += usize::from(self.previous != Some(position));
+        self.previous = Some(position);
+        if known.is_some() {
+            self.counts[position] += 1;
+            return 0;
+        }
+        self.positions.insert(text.to_owned(), position);
+        self.counts.push(1);
+        column.push(text, line);
+        text.len()
+    }
+}
