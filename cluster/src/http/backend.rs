@@ -11,6 +11,7 @@ use futures_util::future::{MaybeDone, join_all, maybe_done};
 use serde::{Deserialize, Serialize};
 
 use super::api::{LeaderInfo, NodeStatus, StatusDetails};
+use super::departure::Departure;
 use super::listen::{Delivery, Listen, ListenError};
 use super::read_answer::ReadResult;
 use super::refusal::Refusal;
@@ -210,6 +211,18 @@ pub trait Backend: Send + Sync + 'static {
         deadline: Duration,
     ) -> impl Future<Output = Result<Outcome, Refusal>> + Send;
 
+    /// Like [`Backend::write`], for a client that may leave before its response.
+    #[doc(hidden)]
+    fn write_watching(
+        &self,
+        action: Action,
+        key: Option<SessionKey>,
+        deadline: Duration,
+        _departure: &Departure,
+    ) -> impl Future<Output = Result<Outcome, Refusal>> + Send {
+        self.write(action, key, deadline)
+    }
+
     /// Carries out sends in their order, and returns one result for each. ⚠ Once the future has been polled, the sends
     /// are ordered before all later writes.
     #[doc(hidden)]
@@ -308,12 +321,13 @@ pub trait Backend: Send + Sync + 'static {
 /// A [`Backend`] whose type the server does not know. So the server is compiled once, in this crate, and
 /// not again for each backend.
 pub(crate) trait AnyBackend: Send + Sync {
-    fn write(
-        &self,
+    fn write<'a>(
+        &'a self,
         action: Action,
         key: Option<SessionKey>,
         deadline: Duration,
-    ) -> BoxFuture<'_, Result<Outcome, Refusal>>;
+        departure: &'a Departure,
+    ) -> BoxFuture<'a, Result<Outcome, Refusal>>;
 
     fn send_all<'a>(
         &'a self,
@@ -364,13 +378,14 @@ pub(crate) trait AnyBackend: Send + Sync {
 }
 
 impl<B: Backend> AnyBackend for B {
-    fn write(
-        &self,
+    fn write<'a>(
+        &'a self,
         action: Action,
         key: Option<SessionKey>,
         deadline: Duration,
-    ) -> BoxFuture<'_, Result<Outcome, Refusal>> {
-        Box::pin(Backend::write(self, action, key, deadline))
+        departure: &'a Departure,
+    ) -> BoxFuture<'a, Result<Outcome, Refusal>> {
+        Box::pin(self.write_watching(action, key, deadline, departure))
     }
 
     fn send_all<'a>(

@@ -6,32 +6,32 @@
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use hyper::Request;
 use hyper::body::Incoming;
-use hyper::header::AUTHORIZATION;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
-use hyper::{Request, StatusCode};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
 use super::connection_rounds::ConnectionRounds;
+use super::departure::FinWatch;
 use super::handler::Handler;
 use super::io::{ClientIo, refusal};
 use super::limits::MAX_HEAD_BYTES;
 use super::phase::{Phase, Progress, Stage};
 use super::problem::Failure;
 use super::reply::Reply;
-use super::socket;
+use super::socket::{self, Handshake};
 use crate::descriptors;
-use crate::env::BoxFuture;
+use crate::env::{BoxFuture, Stream};
 
 /// How long to wait before accepting again when the process has no file descriptors left.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
@@ -60,19 +60,7 @@ async fn run(
     mut shutdown: BoxFuture<'static, ()>,
 ) -> io::Result<()> {
     let options = handler.options;
-    let server = Arc::new(Server {
-        handler: Arc::new(handler),
-        now_ms: Arc::default(),
-        max_connections: connection_limit(options.max_connections),
-        open: Mutex::default(),
-        rounds: ConnectionRounds::new(),
-    });
-    let mut http = http1::Builder::new();
-    http.header_read_timeout(None)
-        // A client may close its sending side after the request and wait for the answer.
-        .half_close(true)
-        .max_buf_size(MAX_HEAD_BYTES)
-        .writev(false);
+    let server = Server::new(handler);
     let shortest = options
         .head_timeout
         .min(options.idle_timeout)
@@ -87,7 +75,7 @@ async fn run(
             () = &mut shutdown => break,
             _ = sweeps.tick() => server.sweep(&mut clock, false),
             accepted = listener.accept() => match accepted {
-                Ok((stream, _)) => server.take(stream, &http),
+                Ok((stream, _)) => server.take(stream),
                 Err(error) if is_out_of_resources(&error) => {
                     tracing::warn!(%error, "cannot accept connections");
                     server.sweep(&mut clock, true);
@@ -153,7 +141,8 @@ impl Clock {
 /// The open connections by number. Each has the handle that ends its task, once the task is spawned.
 type Open = HashMap<u64, (Arc<Phase>, Option<AbortHandle>)>;
 
-struct Server {
+pub(super) struct Server {
+    http: http1::Builder,
     handler: Arc<Handler>,
     /// The time of the last sweep. This is precise enough for the timeouts.
     now_ms: Arc<AtomicU64>,
@@ -163,8 +152,37 @@ struct Server {
 }
 
 impl Server {
+    pub(super) fn new(handler: Handler) -> Arc<Self> {
+        let mut http = http1::Builder::new();
+        http.header_read_timeout(None)
+            // A client may close its sending side after the request and wait for the answer.
+            .half_close(true)
+            .max_buf_size(MAX_HEAD_BYTES)
+            .writev(false);
+        Arc::new(Server {
+            http,
+            max_connections: connection_limit(handler.options.max_connections),
+            handler: Arc::new(handler),
+            now_ms: Arc::default(),
+            open: Mutex::default(),
+            rounds: ConnectionRounds::new(),
+        })
+    }
+
+    /// Serves a simulated connection, which no sweep closes.
+    pub(super) fn take_simulated(self: &Arc<Self>, stream: Box<dyn Stream>) {
+        let number = self
+            .handler
+            .counters
+            .accepted
+            .fetch_add(1, Ordering::Relaxed);
+        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+        let connection = Connection::new(self, Arc::new(Phase::new(0)), number, local);
+        tokio::spawn(connection.serve(stream));
+    }
+
     /// Serves a new connection, or turns it away if there are too many.
-    fn take(self: &Arc<Self>, stream: TcpStream, http: &http1::Builder) {
+    fn take(self: &Arc<Self>, stream: TcpStream) {
         let counters = &self.handler.counters;
         let local = match stream.set_nodelay(true).and_then(|()| stream.local_addr()) {
             Ok(local) => local,
@@ -182,15 +200,8 @@ impl Server {
             }
             open.insert(number, (Arc::clone(&phase), None));
         }
-        counters.open.fetch_add(1, Ordering::Relaxed);
-        let connection = Arc::new(Connection {
-            server: Arc::clone(self),
-            phase,
-            number,
-            local,
-            upgrade: Mutex::default(),
-        });
-        let task = tokio::spawn(connection.serve(stream, http.clone()));
+        let connection = Connection::new(self, phase, number, local);
+        let task = tokio::spawn(connection.secure_and_serve(stream));
         // The entry is missing if the task has already ended.
         if let Some((_, entry)) = self.lock().get_mut(&number) {
             *entry = Some(task.abort_handle());
@@ -306,6 +317,7 @@ struct Connection {
     number: u64,
     /// The server's end of the connection.
     local: SocketAddr,
+    fin: Arc<FinWatch>,
     /// Set once the server has accepted the handshake of a WebSocket.
     upgrade: Mutex<Option<Upgrade>>,
 }
@@ -313,25 +325,44 @@ struct Connection {
 /// The accepted handshake of a WebSocket.
 struct Upgrade {
     stream: OnUpgrade,
-    /// Whether the first frame must have the token, because the handshake had none.
-    needs_token: bool,
+    handshake: Handshake,
 }
 
 impl Connection {
-    async fn serve(self: Arc<Self>, stream: TcpStream, http: http1::Builder) {
-        let Server {
-            handler, now_ms, ..
-        } = &*self.server;
+    fn new(server: &Arc<Server>, phase: Arc<Phase>, number: u64, local: SocketAddr) -> Arc<Self> {
+        server.handler.counters.open.fetch_add(1, Ordering::Relaxed);
+        Arc::new(Connection {
+            server: Arc::clone(server),
+            phase,
+            number,
+            local,
+            fin: Arc::default(),
+            upgrade: Mutex::default(),
+        })
+    }
+
+    async fn secure_and_serve(self: Arc<Self>, stream: TcpStream) {
         // The boxes keep large futures out of the connections that do not need them.
-        let stream = match Box::pin(handler.guard.secure(stream)).await {
-            Ok(stream) => stream,
-            Err(error) => return tracing::debug!(%error, "a connection was refused"),
-        };
+        let secured = Box::pin(self.server.handler.guard.secure(stream)).await;
+        match secured {
+            Ok(stream) => self.serve(stream).await,
+            Err(error) => tracing::debug!(%error, "a connection was refused"),
+        }
+    }
+
+    async fn serve(self: Arc<Self>, stream: Box<dyn Stream>) {
+        let Server {
+            handler,
+            now_ms,
+            http,
+            ..
+        } = &*self.server;
         let io = ClientIo::new(
             stream,
             Arc::clone(&self.phase),
             Arc::clone(now_ms),
             Arc::clone(handler),
+            Arc::clone(&self.fin),
         );
         let answering = Arc::clone(&self);
         let service = service_fn(move |request| {
@@ -354,15 +385,13 @@ impl Connection {
             return std::future::pending().await;
         }
         let upgrade = request.extensions_mut().remove::<OnUpgrade>();
-        // The handler refuses a wrong token.
-        let upgrade = upgrade.map(|stream| Upgrade {
-            stream,
-            needs_token: self.server.handler.guard.is_on()
-                && !request.headers().contains_key(AUTHORIZATION),
-        });
-        let mut reply = self.server.handler.answer(request, self.local).await;
-        if reply.status() == StatusCode::SWITCHING_PROTOCOLS {
-            *self.upgrade.lock().unwrap_or_else(PoisonError::into_inner) = upgrade;
+        let handler = &self.server.handler;
+        let mut reply = handler.answer(request, self.local, &self.fin).await;
+        if let Some(stream) = upgrade
+            && let Some(handshake) = reply.extensions_mut().remove()
+        {
+            let upgrade = Upgrade { stream, handshake };
+            *self.upgrade.lock().unwrap_or_else(PoisonError::into_inner) = Some(upgrade);
         }
         let stage = if reply.body().is_long() {
             reply.body_mut().report_to(Progress {
@@ -395,11 +424,12 @@ impl Connection {
         let Server {
             handler, now_ms, ..
         } = &*self.server;
+        let (stream, unparsed) = parts.io.into_stream(&parts.read_buf);
         socket::serve(
             handler,
-            parts.io.into_stream(),
-            parts.read_buf,
-            upgrade.needs_token,
+            stream,
+            unparsed,
+            upgrade.handshake,
             &self.phase,
             now_ms,
         )

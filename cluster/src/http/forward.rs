@@ -4,24 +4,32 @@
 //! sent, the leader may have proposed the write. If the connection then breaks, the outcome is unknown
 //! and the client gets 504. ⚠ Only the client can repeat such a write, with the same key.
 
+mod half_close;
+
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
+use hyper::client::conn::TrySendError;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{CONTENT_TYPE, HOST, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
 use hyper::http::request::Parts;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
+use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::api::{FORWARDED_HEADER, IDEMPOTENCY_HEADER, TIMEOUT_HEADER};
+use super::departure::Departure;
 use super::outgoing::Outgoing;
 use super::problem::{self, Failure, seconds};
 use super::reply::{LEADER, Reply};
 use crate::env::Transport;
+use half_close::HalfClosable;
 
 /// How long to keep waiting for the leader's answer after the leader's own deadline.
 const MARGIN: Duration = Duration::from_secs(1);
@@ -35,7 +43,38 @@ const MAX_ANSWER_BYTES: usize = 64 << 10;
 
 const FORWARDED: HeaderName = HeaderName::from_static(FORWARDED_HEADER);
 
-type Link = SendRequest<Full<Bytes>>;
+/// A connection to the leader.
+#[derive(Debug)]
+struct Link {
+    sender: SendRequest<Full<Bytes>>,
+    /// The signal that closes the sending side. None once it is used.
+    half_close: Option<oneshot::Sender<()>>,
+}
+
+impl Link {
+    /// Sends a request, and passes its client's departure on while it waits for the response.
+    async fn send(
+        &mut self,
+        request: Request<Full<Bytes>>,
+        departure: &Departure,
+    ) -> Result<Response<Incoming>, Box<TrySendError<Request<Full<Bytes>>>>> {
+        let mut response = pin!(self.sender.try_send_request(request));
+        tokio::select! {
+            biased;
+            response = &mut response => return Ok(response?),
+            () = departure.happened() => {}
+        }
+        if let Some(signal) = self.half_close.take() {
+            // If the connection has ended, the response says why.
+            let _ = signal.send(());
+        }
+        Ok(response.await?)
+    }
+
+    fn is_reusable(&self) -> bool {
+        self.half_close.is_some() && !self.sender.is_closed()
+    }
+}
 
 /// Forwards requests, and keeps connections to the leader.
 #[derive(Debug)]
@@ -68,6 +107,7 @@ impl Forwarder {
         head: &Parts,
         body: Bytes,
         deadline: Duration,
+        departure: &Departure,
     ) -> Result<Reply, Failure> {
         let waiting = deadline + MARGIN;
         let scheme = self.transport.scheme();
@@ -94,7 +134,7 @@ impl Forwarder {
                 headers.insert(HeaderName::from_static(name), value.clone());
             }
         }
-        timeout(waiting, self.exchange(url, address, request))
+        timeout(waiting, self.exchange(url, address, request, departure))
             .await
             .unwrap_or_else(|_| {
                 Err(Failure::new(
@@ -112,6 +152,7 @@ impl Forwarder {
         url: &str,
         address: &str,
         mut request: Request<Full<Bytes>>,
+        departure: &Departure,
     ) -> Result<Reply, Failure> {
         let lost = |error: hyper::Error| {
             Failure::new(
@@ -124,7 +165,7 @@ impl Forwarder {
                 Some(link) => (link, false),
                 None => (self.connect(url, address).await?, true),
             };
-            match link.try_send_request(request).await {
+            match link.send(request, departure).await {
                 Ok(answer) => break (link, answer),
                 Err(mut error) => match error.take_message() {
                     // The leader had closed this connection, and nothing was sent.
@@ -145,7 +186,7 @@ impl Forwarder {
                 )
             })?
             .to_bytes();
-        if !link.is_closed() {
+        if link.is_reusable() {
             self.give_back(url, link);
         }
         let mut reply = Response::new(body.into());
@@ -164,12 +205,17 @@ impl Forwarder {
             .await
             .map_err(|_| unreachable(url, "it does not accept connections in time"))?
             .map_err(|error| unreachable(url, &error.to_string()))?;
-        let (link, connection) = http1::handshake(TokioIo::new(stream))
+        let (half_close, signal) = oneshot::channel();
+        let stream = HalfClosable::new(stream, signal);
+        let (sender, connection) = http1::handshake(TokioIo::new(stream))
             .await
             .map_err(|error| unreachable(url, &error.to_string()))?;
         // This task ends with the connection. Errors reach the request that uses it.
         tokio::spawn(connection);
-        Ok(link)
+        Ok(Link {
+            sender,
+            half_close: Some(half_close),
+        })
     }
 
     async fn take(&self, leader: &str) -> Option<Link> {
@@ -187,7 +233,7 @@ impl Forwarder {
                 }
                 link
             };
-            if link.ready().await.is_ok() {
+            if link.sender.ready().await.is_ok() {
                 return Some(link);
             }
         }

@@ -9,11 +9,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use hyper::Request;
 use hyper::body::Incoming;
-use hyper::header::{CONNECTION, HeaderValue};
+use hyper::header::{AUTHORIZATION, CONNECTION, HeaderValue};
 use hyper::http::request::Parts;
 
 use super::backend::{AnyBackend, ChangeRefused};
 use super::body::{self, RequestBodies};
+use super::departure::{Departure, FinWatch};
 use super::draining::Draining;
 use super::forward::{Forwarder, redirect};
 use super::guard::{Access, Guard};
@@ -26,7 +27,7 @@ use super::problem::{self, Failure};
 use super::refusal::Refusal;
 use super::reply::{self, CLUSTER, LEADER, Reply};
 use super::route::{Route, Target, Write};
-use super::socket::Sockets;
+use super::socket::{Handshake, Sockets};
 use super::{action, answer, members};
 use crate::chat::{Action, SessionKey};
 use crate::env::Transport;
@@ -68,11 +69,16 @@ impl Handler {
     }
 
     /// Answers a request. `local` is the server's end of its connection.
-    pub(super) async fn answer(&self, request: Request<Incoming>, local: SocketAddr) -> Reply {
+    pub(super) async fn answer(
+        &self,
+        request: Request<Incoming>,
+        local: SocketAddr,
+        fin: &Arc<FinWatch>,
+    ) -> Reply {
         let expects_continue = headers::expects_continue(request.headers());
         let (head, mut incoming) = request.into_parts();
         let mut close = false;
-        let mut reply = match self.carry_out(&head, &mut incoming, local).await {
+        let mut reply = match self.carry_out(&head, &mut incoming, local, fin).await {
             Ok(reply) => reply,
             Err(failure) => {
                 close = !body::drain(expects_continue, &mut incoming).await;
@@ -111,6 +117,7 @@ impl Handler {
         head: &Parts,
         incoming: &mut Incoming,
         local: SocketAddr,
+        fin: &Arc<FinWatch>,
     ) -> Result<Reply, Failure> {
         headers::check_host(head)?;
         let uri = head.uri.path_and_query();
@@ -131,14 +138,26 @@ impl Handler {
                     headers.require_json()?;
                 }
                 let body = self.bodies.read(incoming).await?;
-                self.write(write, head, &headers, body.bytes).await
+                let departure = fin.begin();
+                let reply = self
+                    .write(write, head, &headers, body.bytes, &departure)
+                    .await;
+                fin.end();
+                reply
             }
             Route::Read(read) => {
                 self.read(parameters.request(read)?, self.deadline(&headers))
                     .await
             }
             Route::Socket if self.draining.has_begun() => Err(Refusal::Stopping.into()),
-            Route::Socket => self.sockets.accept(head),
+            Route::Socket => {
+                let handshake = Handshake {
+                    // The guard has refused a wrong token.
+                    needs_token: self.guard.is_on() && !head.headers.contains_key(AUTHORIZATION),
+                    send_deadline: self.deadline(&headers),
+                };
+                self.sockets.accept(head, handshake)
+            }
             Route::Change(target) => {
                 if target.has_body() {
                     headers.require_json()?;
@@ -175,12 +194,16 @@ impl Handler {
         head: &Parts,
         headers: &RequestHeaders,
         bytes: Bytes,
+        departure: &Departure,
     ) -> Result<Reply, Failure> {
         let action = action::parse(write, &bytes).await?;
         let deadline = self.deadline(headers);
-        match self.propose(action, headers.key, deadline).await {
+        match self.propose(action, headers.key, deadline, departure).await {
             Some(answer) => answer,
-            None => self.pass_to_leader(head, headers, bytes, deadline).await,
+            None => {
+                self.pass_to_leader(head, headers, bytes, deadline, departure)
+                    .await
+            }
         }
     }
 
@@ -190,11 +213,12 @@ impl Handler {
         action: Action,
         key: Option<SessionKey>,
         deadline: Duration,
+        departure: &Departure,
     ) -> Option<Result<Reply, Failure>> {
         if !self.backend.leads() {
             return None;
         }
-        match self.backend.write(action, key, deadline).await {
+        match self.backend.write(action, key, deadline, departure).await {
             Ok(outcome) => Some(answer::outcome(outcome)),
             // This replica has just lost its leadership.
             Err(Refusal::NotLeader) => None,
@@ -215,7 +239,8 @@ impl Handler {
         match self.backend.change_members(change, deadline).await {
             Ok(()) => Ok(reply::no_content()),
             Err(ChangeRefused::NotLeader) => {
-                self.pass_to_leader(head, headers, bytes, deadline).await
+                self.pass_to_leader(head, headers, bytes, deadline, &Departure::default())
+                    .await
             }
             Err(refused) => Err(refused.into()),
         }
@@ -228,6 +253,7 @@ impl Handler {
         headers: &RequestHeaders,
         bytes: Bytes,
         deadline: Duration,
+        departure: &Departure,
     ) -> Result<Reply, Failure> {
         if headers.forwarded {
             return Err(Failure::not_leader(
@@ -245,6 +271,8 @@ impl Handler {
         }
         // ⚠ Forward only once. If no answer comes, the leader may have proposed the write all the same. Only the client
         // can safely send it again, with its key.
-        self.forwarder.forward(url, head, bytes, deadline).await
+        self.forwarder
+            .forward(url, head, bytes, deadline, departure)
+            .await
     }
 }

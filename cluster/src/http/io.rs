@@ -1,4 +1,5 @@
-//! A client's socket. It advances the connection's stage when bytes are received or sent.
+//! A client's socket. It advances the connection's stage when bytes are received or sent, and
+//! notices a FIN during a write.
 
 use std::io;
 use std::pin::Pin;
@@ -11,7 +12,9 @@ use bytes::{Buf, Bytes};
 use hyper::header::HeaderValue;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::rt::TokioIo;
+use tokio::io::{AsyncRead, ReadBuf};
 
+use super::departure::FinWatch;
 use super::handler::Handler;
 use super::limits::{MAX_HEAD_BYTES, MAX_URI_BYTES};
 use super::phase::{Phase, Stage};
@@ -26,6 +29,9 @@ pub(super) struct ClientIo {
     handler: Arc<Handler>,
     /// The unsent bytes of a problem document that replaces an error response of hyper.
     replacement: Option<Bytes>,
+    fin: Arc<FinWatch>,
+    /// A byte that [`ClientIo::watch_for_fin`] has read instead of a FIN.
+    read_ahead: Option<u8>,
 }
 
 impl ClientIo {
@@ -34,6 +40,7 @@ impl ClientIo {
         phase: Arc<Phase>,
         now_ms: Arc<AtomicU64>,
         handler: Arc<Handler>,
+        fin: Arc<FinWatch>,
     ) -> Self {
         ClientIo {
             socket: TokioIo::new(socket),
@@ -41,11 +48,31 @@ impl ClientIo {
             now_ms,
             handler,
             replacement: None,
+            fin,
+            read_ahead: None,
         }
     }
 
-    pub(super) fn into_stream(self) -> Box<dyn Stream> {
-        self.socket.into_inner()
+    /// Returns the stream, and all bytes that were read but not parsed. hyper has `buffered` some.
+    pub(super) fn into_stream(self, buffered: &[u8]) -> (Box<dyn Stream>, Bytes) {
+        let unparsed = [buffered, self.read_ahead.as_slice()].concat();
+        (self.socket.into_inner(), unparsed.into())
+    }
+
+    /// Records a FIN, or lets it wake this task. That takes no timer, and no system call while the
+    /// socket is not readable. A pipelined request hides the FIN behind it.
+    fn watch_for_fin(&mut self, context: &mut Context<'_>) {
+        let mut byte = [0];
+        let mut buffer = ReadBuf::new(&mut byte);
+        let stream = Pin::new(self.socket.inner_mut());
+        if stream.poll_read(context, &mut buffer).is_pending() {
+            return;
+        }
+        self.read_ahead = buffer.filled().first().copied();
+        if self.read_ahead.is_none() {
+            // An error counts too: a reset, or the end of TLS without `close_notify`.
+            self.fin.record();
+        }
     }
 
     fn advance(&self, from: Stage, to: Stage) {
@@ -58,9 +85,15 @@ impl Read for ClientIo {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
-        buffer: ReadBufCursor<'_>,
+        mut buffer: ReadBufCursor<'_>,
     ) -> Poll<io::Result<()>> {
-        ready!(Pin::new(&mut self.socket).poll_read(context, buffer))?;
+        if buffer.remaining() > 0
+            && let Some(byte) = self.read_ahead.take()
+        {
+            buffer.put_slice(&[byte]);
+        } else {
+            ready!(Pin::new(&mut self.socket).poll_read(context, buffer))?;
+        }
         self.advance(Stage::Idle, Stage::Head);
         Poll::Ready(Ok(()))
     }
@@ -95,6 +128,10 @@ impl Write for ClientIo {
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(Pin::new(&mut self.socket).poll_flush(context))?;
         self.advance(Stage::Answering, Stage::Idle);
+        // hyper does not read while it waits for a response, but flushes whenever its task wakes.
+        if self.fin.is_waiting() && self.read_ahead.is_none() {
+            self.watch_for_fin(context);
+        }
         Poll::Ready(Ok(()))
     }
 

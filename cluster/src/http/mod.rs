@@ -21,6 +21,7 @@
 //! | `reply` | builds an HTTP response |
 //! | `number` | whole numbers in requests |
 //! | `forward` | forwards writes to the leader |
+//! | `departure` | tells the leader that a client has given up |
 //! | `connections`, `phase`, `io`, `draining` | connections: their number, timeouts and sockets, and how they end when the server stops |
 //! | `read_answer`, `pages`, `outgoing` | long pages, which are read while they are sent |
 //! | `memory` | bounds the memory of long requests and answers |
@@ -29,6 +30,7 @@
 //! | `socket` | many requests on one WebSocket |
 //! | `listen` | how a subscription asks the backend for its next page |
 //! | `null` | the null system: a backend that does nothing |
+//! | `simulated` | the server on in-memory connections, for tests on virtual time |
 //!
 //! Each connection is a task and carries one request at a time, so the number of connections bounds the
 //! number of open requests. A WebSocket carries many, and has bounds of its own.
@@ -41,6 +43,7 @@ mod body;
 mod budget;
 mod connection_rounds;
 mod connections;
+mod departure;
 mod draining;
 mod forward;
 mod guard;
@@ -64,6 +67,7 @@ mod read_answer;
 mod refusal;
 mod reply;
 mod route;
+mod simulated;
 mod socket;
 
 pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, StatusDetails};
@@ -71,6 +75,8 @@ pub use api::{LeaderInfo, MemberStatus, NodeStatus, PeerError, PeerStatus, Statu
 pub use backend::NewSend;
 pub(crate) use backend::WriteResult;
 pub use backend::{Backend, ChangeRefused, Consistency, MAX_MEMBERS, MemberChange};
+#[doc(hidden)]
+pub use departure::Departure;
 #[doc(hidden)]
 pub use guard::Access;
 pub use limits::{
@@ -84,6 +90,8 @@ pub use null::Null;
 pub use origin::{InvalidOrigin, Origin};
 pub use read_answer::{MAX_READY_BYTES, MessageStream, ReadAnswer, ReadResult};
 pub use refusal::Refusal;
+#[doc(hidden)]
+pub use simulated::SimServer;
 
 use std::future::Future;
 use std::io::Result;

@@ -16,8 +16,9 @@ use super::shared::state::{Applied, Phase, View};
 use super::status::STATUS_DEADLINE;
 use crate::chat::{Action, Command, Digest, DigestAt, Outcome, Query, SessionKey};
 use crate::http::{
-    Backend, ChangeRefused, Consistency, Delivery, LeaderInfo, Listen, ListenError, MAX_SILENCE,
-    MemberChange, NewSend, NodeStatus, ReadResult, Refusal, StatusDetails, WriteResult,
+    Backend, ChangeRefused, Consistency, Delivery, Departure, LeaderInfo, Listen, ListenError,
+    MAX_SILENCE, MemberChange, NewSend, NodeStatus, ReadResult, Refusal, StatusDetails,
+    WriteResult,
 };
 use crate::raft::{LogIndex, ReadMode, Role};
 
@@ -113,9 +114,15 @@ impl Node {
     }
 
     /// Passes commands to the consensus actor as one message, and returns a result for each.
-    async fn propose(&self, commands: Vec<Bytes>, deadline: Duration) -> Vec<WriteResult> {
+    async fn propose(
+        &self,
+        commands: Vec<Bytes>,
+        deadline: Duration,
+        departure: Departure,
+    ) -> Vec<WriteResult> {
         let count = commands.len();
-        let (reply, answer) = write_reply(count);
+        let (mut reply, answer) = write_reply(count);
+        reply.departure = departure;
         let write = ClientInput::Write(Writes {
             commands,
             reply,
@@ -153,12 +160,24 @@ impl Backend for Node {
         key: Option<SessionKey>,
         deadline: Duration,
     ) -> Result<Outcome, Refusal> {
+        self.write_watching(action, key, deadline, &Departure::default())
+            .await
+    }
+
+    async fn write_watching(
+        &self,
+        action: Action,
+        key: Option<SessionKey>,
+        deadline: Duration,
+        departure: &Departure,
+    ) -> Result<Outcome, Refusal> {
         let command = Command {
             key,
             sent_at_ms: self.0.context.env.clock.wall_ms(),
             action,
         };
-        let mut results = self.propose(vec![command.encode()], deadline).await;
+        let commands = vec![command.encode()];
+        let mut results = self.propose(commands, deadline, departure.clone()).await;
         results.pop().expect("each command has a result")
     }
 
@@ -173,7 +192,7 @@ impl Backend for Node {
             action: send.action(),
         });
         let commands = Command::encode_all(&commands.collect::<Vec<_>>());
-        self.propose(commands, deadline).await
+        self.propose(commands, deadline, Departure::default()).await
     }
 
     async fn read(

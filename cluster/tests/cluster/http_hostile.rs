@@ -273,6 +273,25 @@ async fn incomplete_requests_of_closed_connections_do_nothing() {
 }
 
 #[tokio::test]
+async fn a_request_and_a_half_close_may_arrive_during_a_write() {
+    let backend = Fake::new();
+    backend.gate.forget_permits(usize::MAX);
+    let server = Server::start(&backend).await;
+    let mut client = Client::connect(server.address).await;
+    client.send(post("/v1/users", "", USER)).await;
+    backend.write_arrived().await;
+    client.send(post("/v1/users", "", USER)).await;
+    client.finish().await;
+    for _ in 0..2 {
+        // During this round trip, the server looks for a FIN on the busy connection.
+        assert_eq!(server.get("/healthz").await.status, 200);
+        backend.gate.add_permits(1);
+        assert_eq!(client.receive().await.status, 201);
+    }
+    client.closed().await;
+}
+
+#[tokio::test]
 async fn stopping_answers_open_requests() {
     let backend = Fake::new();
     backend.gate.forget_permits(1 << 20);

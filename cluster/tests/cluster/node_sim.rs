@@ -1,5 +1,6 @@
 //! Clusters of complete nodes in one thread, with a virtual clock, network and disk.
 
+mod client_timeouts;
 mod details;
 mod disk_space;
 mod distance;

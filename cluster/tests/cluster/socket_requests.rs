@@ -11,7 +11,10 @@ use telegraft_cluster::http::{
     Consistency, HttpOptions, LeaderInfo, MAX_BODY_BYTES, MAX_MESSAGE_BYTES, MessageStream, Null,
     Refusal,
 };
-use tokio_tungstenite::tungstenite::Message;
+use tokio::net::TcpStream;
+use tokio_tungstenite::client_async;
+use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::{ClientRequestBuilder, Message};
 
 use crate::http_support::{Client, Fake, Server, Socket, TIMEOUT, assert_problem, soon};
 
@@ -269,6 +272,53 @@ async fn sends_are_carried_out_although_the_client_closes_right_after_them() {
     }
 }
 
+#[tokio::test]
+async fn the_close_code_tells_whether_the_unanswered_sends_have_succeeded() {
+    let fake = leader();
+    let leader = Server::start(&fake).await;
+    let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient()).await;
+    for expected in [1000, 1011] {
+        for server in [&leader, &follower] {
+            let mut socket = Socket::open(server).await;
+            // Both frames leave in one write, so the server reads them in one turn.
+            let frame = Message::text(send(1, "x").to_string());
+            socket.0.feed(frame).await.unwrap();
+            let close = CloseFrame {
+                code: 1000.into(),
+                reason: "".into(),
+            };
+            socket.0.close(Some(close)).await.unwrap();
+            assert_eq!(socket.closed().await, expected);
+        }
+        fake.writes(Err(Refusal::DiskFull));
+    }
+}
+
+#[tokio::test]
+async fn the_handshake_declares_the_deadline_of_sends() {
+    let fake = leader();
+    let leader = Server::with(&fake, patient()).await;
+    let follower = Server::with(&Fake::follower_of(Some(leader.url())), patient()).await;
+    for server in [&leader, &follower] {
+        for (declared, expected) in [(TIMEOUT, TIMEOUT), (9 * TIMEOUT, patient().deadline)] {
+            let uri = format!("ws://{}/v1/socket", server.address)
+                .parse()
+                .unwrap();
+            let request = ClientRequestBuilder::new(uri)
+                .with_header("telegraft-timeout", declared.as_millis().to_string());
+            let stream = TcpStream::connect(server.address).await.unwrap();
+            let mut socket = Socket(client_async(request, stream).await.unwrap().0);
+            assert_eq!(socket.ask(send(1, "x")).await["status"], 201);
+            // A follower passes on the remaining time.
+            let (_, _, deadline) = fake.take_writes().remove(0);
+            assert!(
+                (expected / 2..=expected).contains(&deadline),
+                "{deadline:?}"
+            );
+        }
+    }
+}
+
 /// Makes a page of long messages. The one at `broken` cannot be read.
 fn long_page(broken: u64) -> MessageStream {
     let body = Bytes::from("ä".repeat(30_000));
@@ -427,11 +477,9 @@ async fn a_socket_counts_as_a_connection_and_times_out_only_while_it_is_idle() {
     let mut busy = Socket::open(&server).await;
     busy.send_all([send(1, "x")]).await;
     fake.write_arrived().await;
-    let refused = tokio::net::TcpStream::connect(server.address)
-        .await
-        .unwrap();
+    let refused = TcpStream::connect(server.address).await.unwrap();
     let url = format!("ws://{}/v1/socket", server.address);
-    assert!(tokio_tungstenite::client_async(url, refused).await.is_err());
+    assert!(client_async(url, refused).await.is_err());
     // The gate lets the older send pass.
     fake.gate.add_permits(1);
     assert_eq!(idle.receive().await["status"], 201);

@@ -27,6 +27,7 @@ mod wire;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hyper::Request;
 use hyper::http::request::Parts;
@@ -66,6 +67,14 @@ fn trim<T>(queue: &mut VecDeque<T>) {
     }
 }
 
+/// What a socket keeps of its handshake.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Handshake {
+    /// Whether the first frame must have the token, because the handshake had none.
+    pub(super) needs_token: bool,
+    pub(super) send_deadline: Duration,
+}
+
 /// What all sockets of a server share.
 #[derive(Debug)]
 pub(super) struct Sockets {
@@ -96,9 +105,12 @@ impl Sockets {
         self.long_pages.available_permits() == 0
     }
 
-    /// Answers a request for a socket with 101.
-    pub(super) fn accept(&self, head: &Parts) -> Result<Reply, Failure> {
+    /// Answers a request for a socket with 101. The response carries `handshake` as an extension.
+    pub(super) fn accept(&self, head: &Parts, handshake: Handshake) -> Result<Reply, Failure> {
         let request = Request::from_parts(head.clone(), ());
-        create_response_with_body(&request, Outgoing::default).map_err(Failure::bad_handshake)
+        let mut reply = create_response_with_body(&request, Outgoing::default)
+            .map_err(Failure::bad_handshake)?;
+        reply.extensions_mut().insert(handshake);
+        Ok(reply)
     }
 }

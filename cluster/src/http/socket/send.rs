@@ -17,6 +17,7 @@ use super::tasks::Tasks;
 use crate::chat::SessionKey;
 use crate::http::api::{IDEMPOTENCY_HEADER, NewMessage, TIMEOUT_HEADER};
 use crate::http::backend::{NewSend, WriteResult};
+use crate::http::departure::Departure;
 use crate::http::handler::Handler;
 use crate::http::headers::RequestHeaders;
 use crate::http::problem::{self, Failure};
@@ -60,16 +61,18 @@ struct Batch {
 pub(super) struct Sends<'a> {
     handler: &'a Handler,
     forwards: &'a Forwards,
+    deadline: Duration,
     gathered: Batch,
     proposed: Tasks<'a, (Batch, Vec<WriteResult>)>,
     forwarded: Tasks<'a, Answer>,
 }
 
 impl<'a> Sends<'a> {
-    pub(super) fn new(handler: &'a Handler, forwards: &'a Forwards) -> Self {
+    pub(super) fn new(handler: &'a Handler, forwards: &'a Forwards, deadline: Duration) -> Self {
         Sends {
             handler,
             forwards,
+            deadline,
             gathered: Batch::default(),
             proposed: Tasks::new(),
             forwarded: Tasks::new(),
@@ -92,11 +95,9 @@ impl<'a> Sends<'a> {
             let results = vec![Err(Refusal::NotLeader); batch.sends.len()];
             return self.resolve(batch, results, answers);
         }
+        let deadline = self.deadline;
         let proposing = Box::pin(async move {
-            let sending = handler
-                .backend
-                .send_all(&batch.sends, handler.options.deadline);
-            let results = sending.await;
+            let results = handler.backend.send_all(&batch.sends, deadline).await;
             (batch, results)
         });
         // ⚠ The first poll puts the sends into the mailbox, so the batches keep their order.
@@ -116,12 +117,17 @@ impl<'a> Sends<'a> {
     /// Answers the sends of a batch, or forwards those that this replica has not proposed because it does not lead.
     fn resolve(&mut self, batch: Batch, results: Vec<WriteResult>, answers: &mut VecDeque<Answer>) {
         assert_eq!(results.len(), batch.sends.len(), "each send has a result");
-        let (handler, forwards) = (self.handler, self.forwards);
+        let Sends {
+            handler,
+            forwards,
+            deadline,
+            ..
+        } = *self;
         for ((request, send), result) in batch.requests.into_iter().zip(batch.sends).zip(results) {
             match result {
-                Err(Refusal::NotLeader) => self
-                    .forwarded
-                    .push(async move { request.answer(forward(handler, forwards, send).await) }),
+                Err(Refusal::NotLeader) => self.forwarded.push(async move {
+                    request.answer(forward(handler, forwards, send, deadline).await)
+                }),
                 result => answers.push_back(request.answer(result)),
             }
         }
@@ -132,8 +138,12 @@ impl<'a> Sends<'a> {
     }
 }
 
-async fn forward(handler: &Handler, forwards: &Forwards, send: NewSend) -> Result<Reply, Failure> {
-    let deadline = handler.options.deadline;
+async fn forward(
+    handler: &Handler,
+    forwards: &Forwards,
+    send: NewSend,
+    deadline: Duration,
+) -> Result<Reply, Failure> {
     let until = Instant::now() + deadline;
     let permits = async {
         (
@@ -209,7 +219,7 @@ async fn ask_leader(handler: &Handler, send: NewSend, left: Duration) -> Result<
     });
     let headers = RequestHeaders::default();
     handler
-        .pass_to_leader(&head, &headers, body.into(), left)
+        .pass_to_leader(&head, &headers, body.into(), left, &Departure::default())
         .await
 }
 

@@ -18,8 +18,8 @@ use super::reads::{NextPage, PageQuota, Reads};
 use super::request::{self, Operation, Parsed, RequestId};
 use super::rounds::{REQUEST_WORK, TURN_WORK};
 use super::send::{Forwards, Sends};
-use super::trim;
 use super::wire::{Ending, Wire};
+use super::{Handshake, trim};
 use crate::env::Stream;
 use crate::http::budget::{Budget, Charge};
 use crate::http::connection_rounds::until_woken;
@@ -46,7 +46,7 @@ pub(in crate::http) async fn serve(
     handler: &Handler,
     stream: Box<dyn Stream>,
     read: Bytes,
-    needs_token: bool,
+    handshake: Handshake,
     phase: &Phase,
     now_ms: &AtomicU64,
 ) {
@@ -61,12 +61,12 @@ pub(in crate::http) async fn serve(
         wire: Wire::new(stream).await,
         requests: Budget::new(&handler.sockets.requests),
         parsing: None,
-        sends: Sends::new(handler, &forwards),
+        sends: Sends::new(handler, &forwards, handshake.send_deadline),
         reads: Reads::new(handler),
         answers: VecDeque::new(),
         answers_before_pages: 0,
         page_quota: None,
-        needs_token,
+        needs_token: handshake.needs_token,
         ending: None,
     };
     let mut stopping = pin!(handler.draining.begun());
@@ -232,26 +232,37 @@ impl Socket<'_> {
         }
     }
 
-    async fn close(mut self, ending: Ending) {
+    async fn close(mut self, mut ending: Ending) {
         // Drop the open reads, because they may hold permits for which other sockets wait.
         self.reads = Reads::new(self.handler);
         self.page_quota = None;
         self.wire.drop_rest();
         // A client may close its socket right after a send. The send is carried out all the same.
-        if ending == Ending::Gone && self.enter(Stage::Busy) {
-            poll_fn(|context| {
-                self.sends.collect(context, &mut self.answers);
-                self.answers.clear();
-                if self.sends.is_empty() {
-                    Poll::Ready(())
-                } else {
-                    Poll::Pending
-                }
-            })
-            .await;
+        if ending == Ending::Gone && !self.finish_sends().await {
+            ending = Ending::UnreportedFailure;
         }
         drop((self.sends, self.answers));
         self.wire.close(ending).await;
+    }
+
+    /// Waits for the open sends. Returns whether all answers that the client misses are successes.
+    async fn finish_sends(&mut self) -> bool {
+        if !self.enter(Stage::Busy) {
+            return false;
+        }
+        let mut all_succeeded = true;
+        poll_fn(|context| {
+            self.sends.collect(context, &mut self.answers);
+            for answer in self.answers.drain(..) {
+                all_succeeded &= answer.content.status().is_success();
+            }
+            if self.sends.is_empty() {
+                Poll::Ready(all_succeeded)
+            } else {
+                Poll::Pending
+            }
+        })
+        .await
     }
 
     /// Reads frames, and starts their operations.

@@ -54,6 +54,8 @@ pub(super) enum Ending {
     BrokenOff,
     #[error("the token is missing or wrong")]
     NoToken,
+    #[error("some unanswered sends have failed: retry them with their keys")]
+    UnreportedFailure,
 }
 
 impl Ending {
@@ -64,7 +66,7 @@ impl Ending {
             Ending::OutOfMemory => CloseCode::Again,
             Ending::NotUtf8 => CloseCode::Invalid,
             Ending::Protocol => CloseCode::Protocol,
-            Ending::BrokenOff => CloseCode::Error,
+            Ending::BrokenOff | Ending::UnreportedFailure => CloseCode::Error,
             Ending::NoToken => CloseCode::Policy,
         };
         let reason = self.to_string().into();
@@ -96,6 +98,9 @@ pub(super) struct Wire {
     pub(super) written_bytes: usize,
     /// Whether the last write had to wait for the client.
     pub(super) is_blocked: bool,
+    /// Whether the client has sent a closing frame. ⚠ The WebSocket crate's next flush echoes its
+    /// code, which tells the client that its unanswered sends have succeeded.
+    is_echo_queued: bool,
 }
 
 impl Wire {
@@ -116,6 +121,7 @@ impl Wire {
             frame: BytesMut::new(),
             written_bytes: 0,
             is_blocked: false,
+            is_echo_queued: false,
         }
     }
 
@@ -126,7 +132,10 @@ impl Wire {
     ) -> Poll<Result<Message, Ending>> {
         let message = ready!(self.stream.poll_next_unpin(context)).ok_or(Ending::Gone)??;
         match &message {
-            Message::Close(_) => return Poll::Ready(Err(Ending::Gone)),
+            Message::Close(_) => {
+                self.is_echo_queued = true;
+                return Poll::Ready(Err(Ending::Gone));
+            }
             Message::Ping(payload) | Message::Pong(payload) => {
                 self.stream.get_mut().control_completed(payload.len())
             }
@@ -228,15 +237,30 @@ impl Wire {
     /// Sends the closing frame, and waits for the client to close the connection.
     pub(super) async fn close(&mut self, ending: Ending) {
         let closing = async {
-            // This fails if the client has closed first. The flush then sends the reply.
-            let _ = self.stream.close(Some(ending.frame())).await;
-            let _ = self.stream.flush().await;
+            if self.is_echo_queued && ending == Ending::UnreportedFailure {
+                let _ = self.replace_echo(ending).await;
+            } else {
+                // This fails if the client has closed first. The flush then sends the echo.
+                let _ = self.stream.close(Some(ending.frame())).await;
+                let _ = self.stream.flush().await;
+            }
             // Closing a socket with unread bytes resets the connection, and the client may lose the last answers.
             let stream = &mut self.stream.get_mut().stream;
             stream.shutdown().await?;
             copy(stream, &mut sink()).await
         };
         let _ = timeout(CLOSE_TIMEOUT, closing).await;
+    }
+
+    /// Writes a closing frame past the WebSocket crate. If the crate may have written half a frame,
+    /// the connection ends without one, which the client sees as an abnormal closure.
+    async fn replace_echo(&mut self, ending: Ending) -> Result<(), Error> {
+        if !self.is_blocked {
+            let mut bytes = Vec::new();
+            Frame::close(Some(ending.frame())).format(&mut bytes)?;
+            self.stream.get_mut().write_all(&bytes).await?;
+        }
+        Ok(())
     }
 }
 
@@ -262,6 +286,9 @@ fn put_head(
 impl Drop for Wire {
     /// The server aborts the task of a connection that has timed out. Tells the client, if that is possible without waiting.
     fn drop(&mut self) {
+        if self.is_echo_queued {
+            return;
+        }
         let _ = self
             .stream
             .close(Some(Ending::TimedOut.frame()))

@@ -1,6 +1,7 @@
 //! The consensus actor owns the Raft core. It passes the core all input and carries out its effects.
 
 mod admission;
+mod commit_history;
 mod details;
 mod divergence;
 mod free_space;
@@ -499,6 +500,7 @@ impl Consensus {
             );
             observe_writes(stage, time, write.reply.count());
             self.limit.committed(write.cost, time);
+            self.waiting.history.record(write.cost, &write.reply);
             writes.push(CommittedWrite {
                 index: write.index,
                 term: write.term,

@@ -36,8 +36,6 @@ const SATURATED_AFTER: Duration = Duration::from_secs(2);
 pub(super) struct ProposalLimit {
     least_cost: usize,
     uncommitted: usize,
-    /// The sum of all commits.
-    pub(super) total_committed: u64,
     /// The recent commits. They fade so that a steady rate gives what it commits in the target time.
     committed: f64,
     /// The time to which `committed` has faded.
@@ -138,7 +136,6 @@ impl ProposalLimit {
     /// Records that proposals were committed after the time `took`.
     pub(super) fn committed(&mut self, cost: usize, took: Duration) {
         self.uncommitted -= cost;
-        self.total_committed += cost as u64;
         self.committed += 2.0 * cost as f64;
         if take(&mut self.is_measuring) || took < self.shortest_commit {
             self.shortest_commit = took.min(MAX_SHORTEST_COMMIT);

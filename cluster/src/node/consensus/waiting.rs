@@ -5,32 +5,49 @@
 //! wait than it commits within a deadline, so that some must fail. It then sheds the oldest ones, whose clients are the most
 //! likely to have given up. Retries do not lengthen the queue of a closed loop, so they cannot keep an overload going.
 //!
+//! A client may also give up before its deadline. If the queue is longer than that timeout, the
+//! leader commits *abandoned* writes, and their retries keep the queue long: a metastable failure.
+//! So a leader that has committed too many of them keeps its queue short for a while.
+//!
 //! ⚠ No write in this queue has been proposed, so each may still get a 503.
 
 use std::collections::VecDeque;
 use std::mem::take;
 use std::time::Duration;
 
+use super::commit_history::{CAPACITY_WINDOW, CommitHistory};
 use super::{Consensus, HOUSEKEEPING};
 use crate::http::Refusal;
 use crate::node::mailboxes::consensus::Writes;
 use crate::time::Time;
 
-/// The default deadline of a request. The leader measures its capacity over this time.
-const CAPACITY_WINDOW: Duration = Duration::from_secs(5);
 /// A write is refused this long before it would be late, so that a check falls into that time and the client gets 503, not 504.
 /// The margin is at most half the deadline, so a very short deadline can still expire between two checks.
 const MARGIN: Duration = HOUSEKEEPING.saturating_mul(2);
+/// The cap on deadlines during an overload, so that it leaves no long queue behind.
+const OVERLOAD_DEADLINE: Duration = Duration::from_millis(2500);
+/// The longest wait in a short queue. With the time in the log, a timeout of 0.8 s is enough.
+const SHORT_QUEUE_WAIT: Duration = Duration::from_millis(300);
+/// How long the queue stays short. Nobody abandons a short queue, so only letting it grow again
+/// shows whether the impatient clients are still there.
+const SHORT_QUEUE_PERIOD: Duration = Duration::from_secs(5);
+/// The tolerated share of abandoned writes. A minority must not cause refusals for the others.
+const MAX_ABANDONED: f64 = 0.5;
+/// The tolerated share while patient clients get refusals anyway. More would use up the spare
+/// capacity with which a cluster at 0.7 of its capacity drains its queue.
+const MAX_ABANDONED_WHILE_REFUSING: f64 = 0.25;
 
 /// The writes that wait. Their bytes count towards the bound on open proposals.
 #[derive(Debug, Default)]
 pub(super) struct WaitingWrites {
     queue: VecDeque<Writes>,
     bytes: usize,
-    /// Samples of the total committed cost. They go back one [`CAPACITY_WINDOW`], or to when the queue was last empty.
-    commits: VecDeque<(Time, u64)>,
+    pub(super) history: CommitHistory,
     /// Writes that arrive before this time belong to an overload.
     overloaded_until: Time,
+    short_queue_until: Time,
+    /// Whether a write with the default deadline was shed since the last check.
+    has_shed_patient_write: bool,
 }
 
 impl WaitingWrites {
@@ -40,17 +57,6 @@ impl WaitingWrites {
 
     pub(super) fn is_empty(&self) -> bool {
         self.queue.is_empty()
-    }
-
-    /// Returns the cost that was committed in the last [`CAPACITY_WINDOW`], if writes have waited all that time.
-    fn measure_capacity(&mut self, now: Time, total_committed: u64) -> Option<u64> {
-        let is_old = |(at, _): &(Time, u64)| now >= *at + CAPACITY_WINDOW;
-        self.commits.push_back((now, total_committed));
-        while self.commits.get(1).is_some_and(is_old) {
-            self.commits.pop_front();
-        }
-        let oldest = self.commits[0];
-        is_old(&oldest).then(|| total_committed - oldest.1)
     }
 
     fn push(&mut self, writes: Writes) {
@@ -78,7 +84,7 @@ impl Consensus {
             self.admit(now, writes);
         } else if let Some(writes) = self.refuse_surplus(writes, self.waiting.bytes) {
             if self.waiting.queue.is_empty() {
-                self.waiting.commits.clear();
+                self.waiting.history.restart();
             }
             self.waiting.push(writes);
         }
@@ -113,11 +119,13 @@ impl Consensus {
         room < self.mailbox.batch
     }
 
-    /// Refuses the writes that are about to miss their deadline, and the oldest ones if the queue exceeds the capacity.
+    /// Refuses the writes that are about to miss their deadline, and the oldest ones if the queue
+    /// exceeds the capacity or must stay short.
     pub(super) fn check_waits(&mut self, now: Time) {
-        let capacity = self
-            .waiting
-            .measure_capacity(now, self.limit.total_committed);
+        self.waiting.history.sample(now);
+        self.check_abandoned(now);
+        let capacity = self.waiting.history.capacity(now);
+        let keeps_queue_short = now < self.waiting.short_queue_until;
         let mut queue = take(&mut self.waiting.queue);
         queue.retain(|writes| !writes.reply.is_closed());
         let demand: u64 = queue.iter().map(|writes| self.demand(writes)).sum();
@@ -130,11 +138,36 @@ impl Consensus {
             if is_surplus {
                 self.waiting.overloaded_until = now + MARGIN;
             }
-            if is_surplus || self.would_be_late(&writes, now) {
+            let is_stale = keeps_queue_short && now >= writes.queued_at + SHORT_QUEUE_WAIT;
+            if is_surplus || is_stale || self.would_be_late(&writes, now) {
                 self.shed(writes);
             } else {
                 self.waiting.push(writes);
             }
+        }
+        if keeps_queue_short {
+            // Otherwise these refusals would let a minority renew the period forever.
+            self.waiting.has_shed_patient_write = false;
+        }
+    }
+
+    /// Begins a period with a short queue if too many recent commits were abandoned.
+    fn check_abandoned(&mut self, now: Time) {
+        let tolerated = if take(&mut self.waiting.has_shed_patient_write) {
+            MAX_ABANDONED_WHILE_REFUSING
+        } else {
+            MAX_ABANDONED
+        };
+        let Some(oldest) = self.waiting.queue.front() else {
+            return;
+        };
+        // Each client of a closed loop commits once in this time. In a shorter one, a minority
+        // that sends together would look like a majority.
+        let latency = now.since(oldest.queued_at) + self.expected_commit_time(now);
+        let abandoned = self.waiting.history.abandoned_share(now, latency);
+        if now >= self.waiting.short_queue_until && abandoned.is_some_and(|share| share > tolerated)
+        {
+            self.waiting.short_queue_until = now + SHORT_QUEUE_PERIOD;
         }
     }
 
@@ -156,14 +189,19 @@ impl Consensus {
         self.limit.expected_commit_time(now.since(oldest))
     }
 
-    /// Whether a commit at this time is too late. An overload halves the deadline, so that it leaves no long queue behind.
+    /// Whether a commit at this time is too late.
     fn would_be_late(&self, writes: &Writes, committed_at: Time) -> bool {
         let is_overloaded = writes.queued_at < self.waiting.overloaded_until;
-        let deadline = writes.deadline / if is_overloaded { 2 } else { 1 };
+        let deadline = if is_overloaded {
+            writes.deadline.min(OVERLOAD_DEADLINE)
+        } else {
+            writes.deadline
+        };
         committed_at.since(writes.queued_at) + MARGIN.min(deadline / 2) >= deadline
     }
 
-    fn shed(&self, writes: Writes) {
+    fn shed(&mut self, writes: Writes) {
+        self.waiting.has_shed_patient_write |= writes.deadline >= CAPACITY_WINDOW;
         let refusal = self.refuse_as_overloaded(writes.commands.len());
         writes.reply.refuse(refusal);
     }

@@ -5,7 +5,7 @@
 
 use tokio::sync::oneshot;
 
-use crate::http::{Refusal, WriteResult};
+use crate::http::{Departure, Refusal, WriteResult};
 
 /// Makes the channel for the results of `count` successive writes: its sender, and the receiver for the client.
 pub(crate) fn write_reply(count: usize) -> (WriteReply, WriteResults) {
@@ -14,6 +14,7 @@ pub(crate) fn write_reply(count: usize) -> (WriteReply, WriteResults) {
         count,
         sender,
         rest: None,
+        departure: Departure::default(),
     };
     (reply, WriteResults(receiver))
 }
@@ -23,6 +24,7 @@ pub(crate) fn write_reply(count: usize) -> (WriteReply, WriteResults) {
 pub(crate) struct WriteReply {
     count: usize,
     sender: oneshot::Sender<Part>,
+    pub(crate) departure: Departure,
     rest: Option<WriteResults>,
 }
 
@@ -38,7 +40,7 @@ impl WriteReply {
         self.count
     }
 
-    /// Whether the client has given up.
+    /// Whether nobody can receive the results any more, as after the deadline.
     pub(crate) fn is_closed(&self) -> bool {
         self.sender.is_closed()
     }
@@ -48,6 +50,7 @@ impl WriteReply {
         assert!(0 < count && count < self.count, "both parts have writes");
         let (mut later, results) = write_reply(self.count - count);
         later.rest = self.rest.replace(results);
+        later.departure = self.departure.clone();
         self.count = count;
         later
     }

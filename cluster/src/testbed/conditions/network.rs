@@ -18,6 +18,8 @@ use crate::testbed::timer::Timer;
 
 /// The most bytes on the way in one direction. The sender waits if there are more, as it would for a TCP window.
 const MAX_BYTES_IN_FLIGHT: usize = 16 << 20;
+/// How long a response may follow a half-close. This is longer than the deadline of a request.
+const HALF_CLOSED_TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest piece that is taken from the sender at once.
 const PIECE_BYTES: usize = 64 << 10;
 
@@ -76,7 +78,12 @@ fn slow_down(network: Network, seed: u64, far: Box<dyn Stream>) -> io::Result<Bo
     let there = Direction::new(network, seed)?.carry(from_near, to_far);
     let back = Direction::new(network, seed.wrapping_add(1))?.carry(from_far, to_near);
     tokio::spawn(async move {
-        // Once one side has closed the connection or it is broken, the other side notices because both ends are dropped.
+        // Once this task ends, both sides notice, because their ends are dropped.
+        let there = async {
+            there.await?;
+            sleep(HALF_CLOSED_TIMEOUT).await;
+            Ok(())
+        };
         let ended = tokio::select! {
             ended = there => ended,
             ended = back => ended,
@@ -212,6 +219,15 @@ mod tests {
         far.read_to_end(&mut bytes).await.expect("it ends");
         let sent: Vec<u8> = (0..500_u32).flat_map(u32::to_be_bytes).collect();
         assert_eq!(bytes, sent);
+    }
+
+    #[tokio::test]
+    async fn a_response_can_follow_a_half_close() {
+        let (mut near, mut far) = connection(Network::default());
+        near.shutdown().await.expect("it is open");
+        far.read_to_end(&mut Vec::new()).await.expect("it ends");
+        far.write_u32(7).await.expect("it is half open");
+        assert_eq!(near.read_u32().await.expect("it arrives"), 7);
     }
 
     #[tokio::test]
