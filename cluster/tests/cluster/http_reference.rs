@@ -8,7 +8,7 @@ use telegraft_cluster::chat::{DIGEST_WINDOW, DigestAt, QueryError, SessionLimits
 use telegraft_cluster::http::{self, ChangeRefused, HttpOptions};
 
 use crate::http_support::{Client, Cluster, Fake, Reply, Server, get, post};
-use crate::reference::{self, Page, Route, fields, grouped, source};
+use crate::reference::{self, Page, Route, field_types, fields, grouped, source};
 
 impl Cluster {
     /// Runs the examples of a part of the page, and returns their answers. Compares each answer with the
@@ -65,8 +65,8 @@ fn assert_similar(case: &str, shown: &Value, answer: &Value) {
         });
         fields
     };
-    let keys = |value| fields(value).into_keys().collect::<Vec<_>>();
-    assert_eq!(keys(shown), keys(answer), "{case}: {answer}");
+
+    assert_eq!(field_types(shown), field_types(answer), "{case}: {answer}");
     assert_eq!(constant(shown), constant(answer), "{case}: {answer}");
 }
 
@@ -145,32 +145,15 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
         for reply in cluster.run_examples(&route.text).await {
             if route.path() == "/metrics" {
                 assert_metrics(route, reply.text());
-                continue;
             }
-            let documented: BTreeMap<String, String> = route
-                .table("answer")
-                .into_iter()
-                .map(|row| (row[0].replace('`', ""), row[1].clone()))
-                .collect();
-            let answer = if reply.body.is_empty() {
-                BTreeMap::new()
-            } else {
-                fields(&reply.json())
-            };
-            let names = |fields: Vec<&String>| fields.into_iter().cloned().collect::<Vec<_>>();
-            assert_eq!(
-                names(documented.keys().collect()),
-                names(answer.keys().collect()),
-                "{}",
-                route.name
-            );
-            for (field, value) in answer {
-                let types = &documented[&field];
+            for field in route
+                .names("field")
+                .iter()
+                .flat_map(|cell| cell.split(", "))
+            {
                 assert!(
-                    types
-                        .split(" or ")
-                        .any(|it| it == reference::type_of(&value)),
-                    "{}: {field} is {value}, not {types}",
+                    fields(&reply.json()).contains_key(field),
+                    "{}: {field}",
                     route.name
                 );
             }
@@ -286,13 +269,8 @@ async fn the_examples_work_and_their_answers_have_the_documented_fields() {
         refusals.entry(route).or_default().insert(error_of(&reply));
     }
     for route in &page.routes {
-        let documented: BTreeSet<String> = route
-            .table("error")
-            .into_iter()
-            .map(|row| row[0].replace('`', ""))
-            .collect();
         let refused = refusals.remove(route.name.as_str()).unwrap_or_default();
-        assert_eq!(documented, refused, "{}", route.name);
+        assert_eq!(route.errors(), refused, "{}", route.name);
     }
 }
 
@@ -413,7 +391,7 @@ fn the_page_has_the_limits_of_the_server() {
             .into_iter()
             .find(|row| row[0] == "`limit`");
         assert!(
-            limit.is_none_or(|row| row[2].contains(&default)),
+            limit.is_none_or(|row| row[1].contains(&default)),
             "{}",
             route.name
         );

@@ -90,6 +90,16 @@ impl Route {
         table(&self.text, title)
     }
 
+    /// The errors that this section lists, as `404 no-such-room`.
+    pub(crate) fn errors(&self) -> BTreeSet<String> {
+        let lists = self
+            .text
+            .lines()
+            .filter_map(|line| line.strip_prefix("Errors: "));
+        let errors = lists.flat_map(|list| list.split(", "));
+        errors.map(|error| error.replace(['`', '.'], "")).collect()
+    }
+
     /// The first column of a table, without backticks.
     pub(crate) fn names(&self, title: &str) -> Vec<String> {
         names(&self.table(title))
@@ -222,8 +232,15 @@ pub(crate) fn fields(value: &Value) -> BTreeMap<String, Value> {
     all
 }
 
-/// The name of a value's type on the page.
-pub(crate) fn type_of(value: &Value) -> &'static str {
+/// All fields of a JSON value with their types.
+pub(crate) fn field_types(value: &Value) -> BTreeMap<String, &'static str> {
+    fields(value)
+        .into_iter()
+        .map(|(name, value)| (name, type_of(&value)))
+        .collect()
+}
+
+fn type_of(value: &Value) -> &'static str {
     match value {
         Value::Null => "null",
         Value::Bool(_) => "boolean",
