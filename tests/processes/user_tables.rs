@@ -433,7 +433,8 @@ fn constant_columns_are_conditions_and_keep_their_fields() {
 
 #[test]
 fn effects_stop_at_a_peak_and_long_names_stay_whole() {
-    report("clients,tps\n1,100\n8,700\n64,300\n", &[]).says("1 → 8 7.00 untested 8 → 64 0.429");
+    report("clients,tps\n1,100\n8,700\n64,300\n", &[])
+        .says("1 → 8 7.00 untested clients 8 → 64 0.429");
     let names = ["first", "quick", "slow", "last"].map(|it| format!("{it}-of-some-long-names"));
     let rows = names
         .iter()

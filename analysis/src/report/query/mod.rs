@@ -18,7 +18,6 @@ pub(super) mod plot;
 pub(super) mod results;
 pub(super) mod selection;
 pub(super) mod table;
-#[allow(dead_code, reason = "the reports are about to use it")]
 mod view;
 
 use std::fmt;
@@ -26,14 +25,10 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 pub use plot::{PlotFormat, PlotLayout, Size};
+pub(crate) use results::{MAX_RATE, Results};
 pub use table::{TableFormat, TableLayout};
 use telegraft_formats::run_table::Choices;
-#[allow(unused_imports, reason = "the reports are about to use them")]
-pub(crate) use {
-    command::shell_word,
-    results::{MAX_RATE, Results},
-    view::{Shown, View},
-};
+pub(crate) use view::View;
 
 use super::document::text::one_line;
 use crate::AnalysisError;

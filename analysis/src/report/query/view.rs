@@ -41,14 +41,6 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Adds a `--where`.
-    pub(crate) fn filter(&self, setting: &str, values: &str) -> Self {
-        self.with_filters(vec![Filter {
-            setting: as_argument(setting),
-            values: values.to_owned(),
-        }])
-    }
-
     /// Adds a few filters that keep the `wanted` rows, and as few others as filters can.
     pub(crate) fn covering(&self, wanted: &[Row]) -> Self {
         let mut kept: Vec<Row> = (0..self.dataset.row_count()).collect();
@@ -77,12 +69,6 @@ impl<'a> View<'a> {
             setting: as_argument(setting),
             values: value.to_owned(),
         });
-        view
-    }
-
-    pub(crate) fn without_intervals(&self) -> Self {
-        let mut view = self.clone();
-        view.query.without_intervals = true;
         view
     }
 

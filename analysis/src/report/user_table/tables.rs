@@ -62,15 +62,13 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]
     vec![summary.finish(view), own.finish(view)]
 }
 
-/// Returns the command for a table of these metrics; nothing if `telegraft table` would refuse it.
+/// Returns the command for a table of these metrics.
 pub(super) fn command(view: &View<'_>, metrics: Vec<String>) -> String {
     let layout = TableLayout {
         metrics,
         ..TableLayout::default()
     };
-    view.table(&layout)
-        .map(|shown| shown.command)
-        .unwrap_or_default()
+    view.table_command(&layout)
 }
 
 impl<'t> Builder<'t> {

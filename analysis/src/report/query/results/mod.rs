@@ -36,7 +36,6 @@ pub(crate) struct Results<'a> {
     review: Option<Review>,
 }
 
-#[allow(dead_code, reason = "the reports are about to use it")]
 impl<'a> Results<'a> {
     /// Returns a row for each configuration and each search.
     pub(crate) fn new(context: &'a Context<'a>) -> Self {
