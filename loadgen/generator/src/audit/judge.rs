@@ -22,22 +22,23 @@ pub struct Expected {
     pub rooms: Vec<u64>,
     /// This machine's share of all clients. Only the messages of these clients are known.
     pub share: Share,
-    /// The records of these clients.
+    /// The ledgers of these clients.
     pub ledgers: Vec<Ledger>,
-    /// Whether the messages of a room are numbered from 1, without gaps. Otherwise their numbers only ascend.
+    /// Whether the messages of a room are numbered from 1, without gaps. Otherwise their numbers
+    /// only ascend.
     pub gapless: bool,
 }
 
 impl Expected {
     /// Returns the index of a client's ledger; none if another machine has it.
-    fn place(&self, client: u32) -> Option<usize> {
+    fn ledger_index(&self, client: u32) -> Option<usize> {
         let ours = self.share.has(u64::from(client));
         ours.then(|| (client / self.share.of) as usize)
     }
 
-    /// Returns the number of the client whose ledger is at `place`.
-    fn client(&self, place: usize) -> u32 {
-        u32::try_from(place).expect("clients are bounded") * self.share.of + self.share.nth
+    /// Returns the number of the client whose ledger is at `ledger_index`.
+    fn client(&self, ledger_index: usize) -> u32 {
+        u32::try_from(ledger_index).expect("clients are bounded") * self.share.of + self.share.nth
     }
 }
 
@@ -60,12 +61,13 @@ pub struct ReplicaAudit<'a> {
     /// The hash of the acknowledged messages that the replica has, by client; see [`Ledger::hash`].
     hashes: Vec<u64>,
     /// The sequence number of the last message, by room.
-    last: Vec<u64>,
+    last_seqs: Vec<u64>,
     /// The sum of the hashes of all messages. It does not depend on their order.
-    content: u64,
+    content_hash: u64,
     messages: u64,
     findings: Findings,
-    body: Vec<u8>,
+    /// A reused buffer for the body that a message should have.
+    expected_body: Vec<u8>,
 }
 
 /// The result of one replica's audit.
@@ -94,21 +96,22 @@ impl<'a> ReplicaAudit<'a> {
             is_complete: false,
             seen: vec![Bitmap::default(); clients],
             hashes: vec![0; clients],
-            last: vec![0; expected.rooms.len()],
-            content: 0,
+            last_seqs: vec![0; expected.rooms.len()],
+            content_hash: 0,
             messages: 0,
             findings: Findings::default(),
-            body: Vec::new(),
+            expected_body: Vec::new(),
         }
     }
 
     /// Adds a finding about this replica.
-    fn note(&mut self, what: fmt::Arguments<'_>) {
+    fn add_finding(&mut self, what: fmt::Arguments<'_>) {
         let text = || format!("replica {}: {what}", self.replicas.join(" or "));
         self.findings.add(text);
     }
 
-    /// Whether a drop of old messages during the audit could explain all findings. It can cause only gaps and losses.
+    /// Whether a drop of old messages during the audit could explain all findings. It can cause
+    /// only gaps and losses.
     pub(super) fn may_be_retention(&self) -> bool {
         self.has_retention && self.findings.count() == self.gaps
     }
@@ -121,7 +124,8 @@ impl<'a> ReplicaAudit<'a> {
 
 impl MessageSink for ReplicaAudit<'_> {
     fn dropped_below(&mut self, index: u64) {
-        (self.kept_from, self.has_retention) = (index, true);
+        self.kept_from = index;
+        self.has_retention = true;
     }
 
     fn complete(&mut self) {
@@ -143,68 +147,74 @@ impl MessageSink for ReplicaAudit<'_> {
             body,
             sent_at,
         } = message;
-        let before = self.last[room];
-        let begins_later = before == 0 && *seq > 0 && self.kept_from > 0;
-        let may_skip = begins_later || !expected.gapless && *seq > before;
-        if *seq != before.saturating_add(1) && !may_skip {
-            self.gaps += u64::from(*seq > before);
-            self.note(format_args!(
-                "room {room_id} goes from seq {before} to {seq}"
+        let previous_seq = self.last_seqs[room];
+        let follows_dropped = previous_seq == 0 && *seq > 0 && self.kept_from > 0;
+        let may_skip = follows_dropped || (!expected.gapless && *seq > previous_seq);
+        if *seq != previous_seq.saturating_add(1) && !may_skip {
+            if *seq > previous_seq {
+                self.gaps += 1;
+            }
+            self.add_finding(format_args!(
+                "room {room_id} goes from seq {previous_seq} to {seq}"
             ));
         }
-        self.last[room] = before.max(*seq);
+        self.last_seqs[room] = previous_seq.max(*seq);
         self.messages += 1;
         let mut hash = *seq;
         for part in [room_id, *author, *sent_at] {
             hash = xxh3_64_with_seed(&part.to_le_bytes(), hash);
         }
         let hash = xxh3_64_with_seed(body.as_bytes(), hash);
-        self.content = self.content.wrapping_add(hash);
+        self.content_hash = self.content_hash.wrapping_add(hash);
 
         let Some((id, bytes)) = body::id(body, &expected.nonce) else {
-            self.note(format_args!(
+            self.add_finding(format_args!(
                 "seq {seq} of room {room_id} was never sent: {body:?}"
             ));
             return;
         };
         let MessageId { client, number } = id;
-        self.body.clear();
+        self.expected_body.clear();
         body::write(
-            &mut self.body,
+            &mut self.expected_body,
             &expected.nonce,
             id,
             bytes.min(MAX_MESSAGE_BYTES),
         );
-        if self.body != body.as_bytes() {
-            self.note(format_args!(
+        if self.expected_body != body.as_bytes() {
+            self.add_finding(format_args!(
                 "seq {seq} of room {room_id} was altered: {body:?}"
             ));
             return;
         }
-        let Some(place) = expected.place(client) else {
+        let Some(index) = expected.ledger_index(client) else {
             return; // Another machine checks this client's messages.
         };
-        let Some(ledger) = expected.ledgers.get(place).filter(|l| number < l.sent) else {
-            self.note(format_args!(
+        let Some(ledger) = expected
+            .ledgers
+            .get(index)
+            .filter(|ledger| number < ledger.sent)
+        else {
+            self.add_finding(format_args!(
                 "message {number} of client {client} in room {room_id} was never sent"
             ));
             return;
         };
-        if !self.seen[place].insert(number) {
-            self.note(format_args!(
+        if !self.seen[index].insert(number) {
+            self.add_finding(format_args!(
                 "message {number} of client {client} is stored twice, again as seq {seq} of room {room_id}"
             ));
         } else if ledger.acknowledged.contains(number) {
-            let at = Receipt {
+            let receipt = Receipt {
                 room_id,
                 seq: *seq,
                 author: *author,
                 bytes,
             };
-            let hash = receipt_hash(client, number, at);
-            self.hashes[place] = self.hashes[place].wrapping_add(hash);
+            let hash = receipt_hash(client, number, receipt);
+            self.hashes[index] = self.hashes[index].wrapping_add(hash);
         } else if !ledger.unknown.contains(number) {
-            self.note(format_args!(
+            self.add_finding(format_args!(
                 "message {number} of client {client} was rejected but is stored"
             ));
         }
@@ -212,13 +222,13 @@ impl MessageSink for ReplicaAudit<'_> {
 
     fn no_room(&mut self, room: usize) {
         let room_id = self.expected.rooms[room];
-        self.note(format_args!("room {room_id} was acknowledged and is lost"));
+        self.add_finding(format_args!("room {room_id} was acknowledged and is lost"));
     }
 }
 
 impl ReplicaAudit<'_> {
-    /// Returns the number of a client's first message that the replica must still have. A client sends one message at a time,
-    /// so retention drops its messages in the order of their numbers.
+    /// Returns the number of a client's first message that the replica must still have. A client
+    /// sends one message at a time, so retention drops its messages in the order of their numbers.
     fn first_kept(&self, ledger: &Ledger, seen: &Bitmap) -> u32 {
         if self.kept_from == 0 {
             return 0;
@@ -234,30 +244,30 @@ impl ReplicaAudit<'_> {
     pub fn finish(mut self) -> ReplicaView {
         let seen = std::mem::take(&mut self.seen);
         let clients = self.expected.ledgers.iter().zip(&seen);
-        for (place, (ledger, seen)) in clients.enumerate() {
-            let client = self.expected.client(place);
-            let kept = self.first_kept(ledger, seen);
+        for (index, (ledger, seen)) in clients.enumerate() {
+            let client = self.expected.client(index);
+            let first_kept = self.first_kept(ledger, seen);
             let mut dropped = false;
             let mut lost = false;
             for number in ledger.acknowledged.without(seen) {
-                if number < kept {
+                if number < first_kept {
                     dropped = true;
                     continue;
                 }
                 lost = true;
-                self.note(format_args!(
+                self.add_finding(format_args!(
                     "message {number} of client {client} was acknowledged and is lost"
                 ));
             }
-            if !lost && !dropped && self.hashes[place] != ledger.hash {
-                self.note(format_args!(
+            if !lost && !dropped && self.hashes[index] != ledger.hash {
+                self.add_finding(format_args!(
                 "a message of client {client} has a different room, seq, author or size than was acknowledged"
             ));
             }
         }
         ReplicaView {
             replica: self.replicas.join(" or "),
-            content: self.content,
+            content: self.content_hash,
             messages: self.messages,
             findings: self.findings,
         }
@@ -297,17 +307,17 @@ mod tests {
     use super::*;
 
     /// The messages of a replica, each with the index of its room.
-    type Held = Vec<(usize, Message<'static>)>;
+    type Stored = Vec<(usize, Message<'static>)>;
 
     const NONCE: &str = "0badcafe";
     const ROOMS: [u64; 2] = [7, 9];
     const BYTES: usize = 40;
 
     fn body(client: u32, number: u32) -> Cow<'static, str> {
-        sized(client, number, BYTES)
+        body_of_size(client, number, BYTES)
     }
 
-    fn sized(client: u32, number: u32, bytes: usize) -> Cow<'static, str> {
+    fn body_of_size(client: u32, number: u32, bytes: usize) -> Cow<'static, str> {
         let mut text = Vec::new();
         body::write(&mut text, NONCE, MessageId { client, number }, bytes);
         String::from_utf8(text).expect("ASCII").into()
@@ -315,9 +325,9 @@ mod tests {
 
     /// Two clients send ten messages each, alternately into two rooms. Number 7 was refused.
     /// Numbers 8 and 9 have an unknown outcome: 8 was stored, and 9 was not.
-    fn run() -> (Expected, Held) {
+    fn sample_run() -> (Expected, Stored) {
         let mut ledgers = vec![Ledger::default(), Ledger::default()];
-        let mut held = Held::new();
+        let mut stored = Stored::new();
         let mut last = [0; 2];
         for number in 0..10 {
             for client in 0..2_u32 {
@@ -335,13 +345,13 @@ mod tests {
                 let author = u64::from(client) + 1;
                 if number < 7 {
                     let room_id = ROOMS[room];
-                    let place = Receipt {
+                    let receipt = Receipt {
                         room_id,
                         seq,
                         author,
                         bytes: BYTES,
                     };
-                    ledger.acknowledge(client, number, place);
+                    ledger.acknowledge(client, number, receipt);
                 }
                 let message = Message {
                     seq,
@@ -349,7 +359,7 @@ mod tests {
                     body: body(client, number),
                     sent_at: 1_000 + u64::from(number),
                 };
-                held.push((room, message));
+                stored.push((room, message));
             }
         }
         let expected = Expected {
@@ -359,29 +369,33 @@ mod tests {
             ledgers,
             gapless: true,
         };
-        (expected, held)
+        (expected, stored)
     }
 
-    fn view(expected: &Expected, replica: &str, held: &Held) -> ReplicaView {
+    fn view(expected: &Expected, replica: &str, stored: &Stored) -> ReplicaView {
         let mut audit = ReplicaAudit::new(expected, replica.to_owned());
-        for (room, message) in held {
+        for (room, message) in stored {
             audit.message(*room, message);
         }
         audit.finish()
     }
 
-    fn judge(change: impl FnOnce(&mut Held)) -> Vec<String> {
-        let (expected, held) = run();
-        let mut changed = held.clone();
+    /// Audits two replicas, after `change` has damaged the second one.
+    fn findings_after(change: impl FnOnce(&mut Stored)) -> Vec<String> {
+        let (expected, stored) = sample_run();
+        let mut changed = stored.clone();
         change(&mut changed);
-        let views = vec![view(&expected, "1", &held), view(&expected, "2", &changed)];
+        let views = vec![
+            view(&expected, "1", &stored),
+            view(&expected, "2", &changed),
+        ];
         compare(views).examples().to_vec()
     }
 
     /// Removes a message and renumbers the ones after it.
-    fn take(held: &mut Held, at: usize) -> (usize, Message<'static>) {
-        let (room, taken) = held.remove(at);
-        for (other, message) in held.iter_mut().skip(at) {
+    fn remove_message(stored: &mut Stored, index: usize) -> (usize, Message<'static>) {
+        let (room, taken) = stored.remove(index);
+        for (other, message) in stored.iter_mut().skip(index) {
             if *other == room {
                 message.seq -= 1;
             }
@@ -391,42 +405,42 @@ mod tests {
 
     #[test]
     fn acknowledged_and_unknown_messages_are_no_findings() {
-        assert_eq!(judge(|_| {}), Vec::<String>::new());
-        let (expected, mut held) = run();
+        assert_eq!(findings_after(|_| {}), Vec::<String>::new());
+        let (expected, mut stored) = sample_run();
         // No replica has the message with an unknown outcome.
-        take(&mut held, 15);
-        let views = vec![view(&expected, "1", &held), view(&expected, "2", &held)];
+        remove_message(&mut stored, 15);
+        let views = vec![view(&expected, "1", &stored), view(&expected, "2", &stored)];
         assert!(compare(views).is_empty());
     }
 
     #[test]
     fn only_dropped_messages_may_be_missing() {
-        let (mut expected, held) = run();
+        let (mut expected, stored) = sample_run();
         // The messages have the log indexes from 101 on.
         for ledger in &mut expected.ledgers {
-            ledger.last_index = 101 + held.len() as u64;
+            ledger.last_index = 101 + stored.len() as u64;
         }
-        let judged = |first: usize, kept_from: u64, lost: Option<usize>| {
-            let kept = held.iter().enumerate().skip(first);
+        let findings = |first: usize, kept_from: u64, lost: Option<usize>| {
+            let kept = stored.iter().enumerate().skip(first);
             let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
             audit.dropped_below(kept_from);
-            for (_, (room, message)) in kept.filter(|(at, _)| Some(*at) != lost) {
+            for (_, (room, message)) in kept.filter(|(index, _)| Some(*index) != lost) {
                 audit.message(*room, message);
             }
             audit.finish().findings.examples().to_vec()
         };
-        assert_eq!(judged(5, 106, None), Vec::<String>::new());
-        assert!(!judged(5, 0, None).is_empty());
-        assert!(!judged(5, 106, Some(8)).is_empty());
-        // All are gone, and the last ones were not dropped.
-        assert!(!judged(held.len(), 106, None).is_empty());
-        assert_eq!(judged(held.len(), 200, None), Vec::<String>::new());
+        assert_eq!(findings(5, 106, None), Vec::<String>::new());
+        assert!(!findings(5, 0, None).is_empty());
+        assert!(!findings(5, 106, Some(8)).is_empty());
+        // All messages are missing, although retention has kept the last ones.
+        assert!(!findings(stored.len(), 106, None).is_empty());
+        assert_eq!(findings(stored.len(), 200, None), Vec::<String>::new());
     }
 
     #[test]
     fn every_change_is_found() {
-        let found = |part: &str, change: &dyn Fn(&mut Held)| {
-            let findings = judge(change);
+        let assert_found = |part: &str, change: &dyn Fn(&mut Stored)| {
+            let findings = findings_after(change);
             assert!(
                 findings.iter().any(|text| text.contains(part)),
                 "{part}: {findings:?}"
@@ -436,52 +450,62 @@ mod tests {
                 "{part}: {findings:?}"
             );
         };
-        found(
+        assert_found(
             "message 1 of client 0 was acknowledged and is lost",
-            &|held| {
-                take(held, 2);
+            &|stored| {
+                remove_message(stored, 2);
             },
         );
-        found(
+        assert_found(
             "message 6 of client 1 was acknowledged and is lost",
-            &|held| {
-                let last = held.iter().rposition(|(_, m)| m.body == body(1, 6));
-                held.truncate(last.expect("it is there"));
+            &|stored| {
+                let last = stored
+                    .iter()
+                    .rposition(|(_, message)| message.body == body(1, 6));
+                stored.truncate(last.expect("it is there"));
             },
         );
-        found("is stored twice", &|held| {
-            let (room, mut again) = held[3].clone();
-            let last = held.iter().rposition(|(other, _)| *other == room);
-            again.seq = held[last.expect("it is there")].1.seq + 1;
-            held.push((room, again));
+        assert_found("is stored twice", &|stored| {
+            let (room, mut again) = stored[3].clone();
+            let last = stored.iter().rposition(|(other, _)| *other == room);
+            again.seq = stored[last.expect("it is there")].1.seq + 1;
+            stored.push((room, again));
         });
-        found("was never sent", &|held| held[4].1.body = "hello".into());
-        found("message 10 of client 0 in room 9 was never sent", &|held| {
-            held.push((
-                1,
-                Message {
-                    seq: 7,
-                    author: 1,
-                    body: body(0, 10),
-                    sent_at: 1,
-                },
-            ));
+        assert_found("was never sent", &|stored| {
+            stored[4].1.body = "hello".into()
         });
-        found("message 3 of client 2 in room 9 was never sent", &|held| {
-            held.push((
-                1,
-                Message {
-                    seq: 7,
-                    author: 1,
-                    body: body(2, 3),
-                    sent_at: 1,
-                },
-            ));
-        });
-        found(
+        assert_found(
+            "message 10 of client 0 in room 9 was never sent",
+            &|stored| {
+                stored.push((
+                    1,
+                    Message {
+                        seq: 7,
+                        author: 1,
+                        body: body(0, 10),
+                        sent_at: 1,
+                    },
+                ));
+            },
+        );
+        assert_found(
+            "message 3 of client 2 in room 9 was never sent",
+            &|stored| {
+                stored.push((
+                    1,
+                    Message {
+                        seq: 7,
+                        author: 1,
+                        body: body(2, 3),
+                        sent_at: 1,
+                    },
+                ));
+            },
+        );
+        assert_found(
             "message 7 of client 1 was rejected but is stored",
-            &|held| {
-                held.push((
+            &|stored| {
+                stored.push((
                     1,
                     Message {
                         seq: 7,
@@ -492,39 +516,39 @@ mod tests {
                 ));
             },
         );
-        found("was altered", &|held| {
-            let altered = held[5].1.body.replace('-', "-0");
-            held[5].1.body = altered.into();
+        assert_found("was altered", &|stored| {
+            let altered = stored[5].1.body.replace('-', "-0");
+            stored[5].1.body = altered.into();
         });
-        found("was altered", &|held| {
-            held[5].1.body.to_mut().pop();
+        assert_found("was altered", &|stored| {
+            stored[5].1.body.to_mut().pop();
         });
-        found("room 7 goes from seq 1 to 3", &|held| {
-            held.remove(1);
+        assert_found("room 7 goes from seq 1 to 3", &|stored| {
+            stored.remove(1);
         });
-        found("different room, seq, author or size", &|held| {
-            held[6].1.author = 2
+        assert_found("different room, seq, author or size", &|stored| {
+            stored[6].1.author = 2
         });
-        found("different room, seq, author or size", &|held| {
-            let (one, other) = (held[0].1.body.clone(), held[4].1.body.clone());
-            held[0].1.body = other;
-            held[4].1.body = one;
+        assert_found("different room, seq, author or size", &|stored| {
+            let first_body = stored[0].1.body.clone();
+            stored[0].1.body = stored[4].1.body.clone();
+            stored[4].1.body = first_body;
         });
         // The body is intact, but it was sent with another size.
-        found("different room, seq, author or size", &|held| {
-            assert_eq!(held[6].1.body, body(0, 3));
-            held[6].1.body = sized(0, 3, BYTES + 1);
+        assert_found("different room, seq, author or size", &|stored| {
+            assert_eq!(stored[6].1.body, body(0, 3));
+            stored[6].1.body = body_of_size(0, 3, BYTES + 1);
         });
         // The size in the body is wrong.
-        found("was altered", &|held| {
-            let text = held[6].1.body.replace("-40-", "-41-");
-            held[6].1.body = text.into();
+        assert_found("was altered", &|stored| {
+            let text = stored[6].1.body.replace("-40-", "-41-");
+            stored[6].1.body = text.into();
         });
         // Only the time differs.
-        found("differ", &|held| held[6].1.sent_at += 1);
+        assert_found("differ", &|stored| stored[6].1.sent_at += 1);
         // Only this replica has a message with an unknown outcome.
-        found("differ", &|held| {
-            held.push((
+        assert_found("differ", &|stored| {
+            stored.push((
                 1,
                 Message {
                     seq: 7,
@@ -534,55 +558,55 @@ mod tests {
                 },
             ));
         });
-        found("differ", &|held| {
-            take(held, 15);
+        assert_found("differ", &|stored| {
+            remove_message(stored, 15);
         });
     }
 
     /// The same run on the second of two machines, which has the clients 1, 3, and so on.
-    fn half() -> (Expected, Held) {
-        let (mut expected, held) = run();
+    fn second_machine_run() -> (Expected, Stored) {
+        let (mut expected, stored) = sample_run();
         expected.share = Share { nth: 1, of: 2 };
         expected.ledgers.remove(0);
-        (expected, held)
+        (expected, stored)
     }
 
-    fn half_judged(change: impl FnOnce(&mut Held)) -> Vec<String> {
-        let (expected, mut held) = half();
-        change(&mut held);
-        compare(vec![view(&expected, "1", &held)])
+    fn second_machine_findings(change: impl FnOnce(&mut Stored)) -> Vec<String> {
+        let (expected, mut stored) = second_machine_run();
+        change(&mut stored);
+        compare(vec![view(&expected, "1", &stored)])
             .examples()
             .to_vec()
     }
 
     #[test]
     fn a_machine_judges_only_its_own_messages() {
-        assert_eq!(half_judged(|_| {}), Vec::<String>::new());
+        assert_eq!(second_machine_findings(|_| {}), Vec::<String>::new());
         // This machine knows nothing about the messages of client 0.
-        let others = half_judged(|held| {
-            let last = held.len() - 2;
-            assert_eq!(held[last].1.body, body(0, 8));
-            take(held, last);
-            held.push((0, message(10, 0, 1_000)));
-            held.push((0, message(11, 0, 1_000)));
-            held.push((0, message(12, 4, 3)));
+        let others = second_machine_findings(|stored| {
+            let last = stored.len() - 2;
+            assert_eq!(stored[last].1.body, body(0, 8));
+            remove_message(stored, last);
+            stored.push((0, message(10, 0, 1_000)));
+            stored.push((0, message(11, 0, 1_000)));
+            stored.push((0, message(12, 4, 3)));
         });
         assert_eq!(others, Vec::<String>::new());
-        let lost = half_judged(|held| {
-            take(held, 1);
+        let lost = second_machine_findings(|stored| {
+            remove_message(stored, 1);
         });
         let expected = "replica 1: message 0 of client 1 was acknowledged and is lost";
         assert_eq!(lost, [expected]);
-        let twice = half_judged(|held| held.push((1, message(7, 1, 3))));
+        let twice = second_machine_findings(|stored| stored.push((1, message(7, 1, 3))));
         assert_eq!(twice.len(), 1, "{twice:?}");
         assert!(twice[0].contains("message 3 of client 1 is stored twice"));
         // Client 3 would be this machine's second client, but it has only one.
-        let unknown = half_judged(|held| held.push((1, message(7, 3, 0))));
+        let unknown = second_machine_findings(|stored| stored.push((1, message(7, 3, 0))));
         assert_eq!(unknown.len(), 1, "{unknown:?}");
         assert!(unknown[0].contains("message 0 of client 3"), "{unknown:?}");
         // Every machine reports damaged messages.
-        let altered = half_judged(|held| {
-            held[0].1.body.to_mut().pop();
+        let altered = second_machine_findings(|stored| {
+            stored[0].1.body.to_mut().pop();
         });
         assert!(altered[0].contains("was altered"), "{altered:?}");
     }
@@ -598,9 +622,9 @@ mod tests {
 
     #[test]
     fn a_missing_room_is_lost_with_its_messages() {
-        let (expected, held) = run();
+        let (expected, stored) = sample_run();
         let mut audit = ReplicaAudit::new(&expected, "1".to_owned());
-        for (room, message) in held.iter().filter(|(room, _)| *room == 0) {
+        for (room, message) in stored.iter().filter(|(room, _)| *room == 0) {
             audit.message(*room, message);
         }
         audit.no_room(1);

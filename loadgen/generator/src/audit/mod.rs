@@ -1,5 +1,6 @@
-//! The audit after a run: reads every message of every room from every replica, and compares them with
-//! the answers that clients got (`judge.rs`). If the replicas have state digests, these must be equal, too.
+//! The audit after a run: reads every message of every room from every replica, and compares them
+//! with the responses that clients got (`judge.rs`). If the replicas have state digests, these must
+//! be equal, too.
 
 mod judge;
 
@@ -16,13 +17,13 @@ use crate::driver::telegraft::leader_read::LeaderRead;
 use crate::driver::{Applied, Driver, ReadBackError};
 use crate::engine::findings::Findings;
 
-/// How long the replicas may take to apply the whole log, with the default election timeout. One that was down may have to catch up with a
-/// whole run.
+/// How long the replicas may take to apply the whole log, with the default election timeout. A
+/// replica that was down may have to catch up with a whole run.
 pub const CATCH_UP: Duration = Duration::from_secs(30);
 /// The time between two status requests.
-const POLL: Duration = Duration::from_millis(10);
-/// The most times that the audit reads the replicas. It reads them again if a write with an unknown outcome was applied in the
-/// meantime, and there are only a few such writes.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The most times that the audit reads the replicas. It reads them again if a write with an unknown
+/// outcome was applied in the meantime, and there are only a few such writes.
 const MAX_ROUNDS: usize = 5;
 
 /// The result of an audit.
@@ -104,8 +105,8 @@ enum AuditError {
     Panicked(#[from] JoinError),
 }
 
-/// Audits the replicas at `urls`. Every client was answered at the log index `last_index` or before. The replicas may
-/// take `limit` to apply the whole log.
+/// Audits the replicas at `urls`. `last_index` is the highest log index that a client saw
+/// acknowledged. The replicas may take `limit` to apply the whole log.
 pub async fn audit(
     driver: &'static dyn Driver,
     expected: Expected,
@@ -127,7 +128,8 @@ async fn try_audit(
     let settle = |index| settle(driver, urls, &expected.rooms, index, limit);
     let mut settled = settle(last_index).await?;
     for _ in 0..MAX_ROUNDS {
-        let (index, replicas) = (settled.index, settled.readable.len());
+        let index = settled.index;
+        let replicas = settled.readable.len();
         let round = read_and_compare(driver, expected, urls, settled).await?;
         if round.findings.is_empty() {
             settle(index).await?;
@@ -158,6 +160,46 @@ struct Round {
     is_conclusive: bool,
 }
 
+/// A replica whose messages were all read.
+struct ReplicaRead {
+    /// The replica's position among the readable ones, which orders the findings.
+    position: usize,
+    view: ReplicaView,
+    /// The digest of the replica's state; `None` if it has none, or if the request failed.
+    digest: Option<String>,
+    /// Whether a drop of old messages during the audit could explain all findings.
+    may_be_retention: bool,
+}
+
+/// How far the read of one replica got.
+enum ReadOutcome {
+    /// All messages were read. The request for the digest may still have failed.
+    Complete(ReplicaRead, Option<AuditError>),
+    /// The read failed before the last message, with the findings up to there.
+    Aborted(Findings, AuditError),
+}
+
+impl ReadOutcome {
+    fn new(
+        position: usize,
+        audit: ReplicaAudit<'_>,
+        digest: Result<Option<String>, AuditError>,
+    ) -> Self {
+        let (digest, error) = match digest {
+            Ok(digest) => (digest, None),
+            Err(error) if audit.is_complete => (None, Some(error)),
+            Err(error) => return ReadOutcome::Aborted(audit.abort(), error),
+        };
+        let read = ReplicaRead {
+            position,
+            may_be_retention: audit.may_be_retention(),
+            view: audit.finish(),
+            digest,
+        };
+        ReadOutcome::Complete(read, error)
+    }
+}
+
 /// Reads all replicas at once, and compares them with the ledgers and with each other.
 async fn read_and_compare(
     driver: &'static dyn Driver,
@@ -166,57 +208,44 @@ async fn read_and_compare(
     Settled { index, readable }: Settled,
 ) -> Result<Round, AuditError> {
     let mut tasks = JoinSet::new();
-    for (nth, (replica, url)) in readable.into_iter().enumerate() {
-        let (expected, urls) = (Arc::clone(expected), urls.to_vec());
+    for (position, (replica, url)) in readable.into_iter().enumerate() {
+        let expected = Arc::clone(expected);
+        let urls = urls.to_vec();
         tasks.spawn(async move {
             let mut audit = ReplicaAudit::new(&expected, replica.to_string());
             let digest = driver
                 .read_back_in(&urls, &url, &expected.rooms, index, &mut audit)
                 .await;
-            match digest.map_err(|error| AuditError::Replica { replica, error }) {
-                Err(error) if !audit.is_complete => Err((audit.abort(), error)),
-                digest => Ok((nth, audit.may_be_retention(), audit.finish(), digest)),
-            }
+            let digest = digest.map_err(|error| AuditError::Replica { replica, error });
+            ReadOutcome::new(position, audit, digest)
         });
     }
-    let (mut read, mut partial, mut failure) = (Vec::new(), Findings::default(), None);
+    let mut reads = Vec::new();
+    let mut aborted_findings = Findings::default();
+    let mut first_error = None;
     let mut is_conclusive = false;
     while let Some(task) = tasks.join_next().await {
         match task? {
-            Ok((nth, may_be_retention, view, digest)) => {
-                // A late write cannot make a replica contradict the ledgers, but a late drop of old messages can.
-                is_conclusive |= !view.findings.is_empty() && !may_be_retention;
-                let digest = digest.unwrap_or_else(|error| {
-                    failure.get_or_insert(error);
-                    None
-                });
-                read.push((nth, view, digest));
+            ReadOutcome::Complete(read, error) => {
+                // A late write cannot make a replica contradict the ledgers, but a late drop of old
+                // messages can.
+                is_conclusive |= !read.view.findings.is_empty() && !read.may_be_retention;
+                first_error = first_error.or(error);
+                reads.push(read);
             }
-            Err((findings, error)) => {
-                partial.merge(findings);
-                failure.get_or_insert(error);
+            ReadOutcome::Aborted(findings, error) => {
+                aborted_findings.merge(findings);
+                first_error.get_or_insert(error);
             }
         }
     }
-    read.sort_unstable_by_key(|(nth, ..)| *nth);
-    let mut differing = Findings::default();
-    if let [(_, first, Some(expected)), others @ ..] = read.as_slice() {
-        for (_, other, digest) in others {
-            if let Some(digest) = digest.as_ref().filter(|digest| *digest != expected) {
-                differing.add(|| {
-                    format!(
-                        "the digests of replicas {} and {} at index {index} differ: {expected} and {digest}",
-                        first.replica, other.replica
-                    )
-                });
-            }
-        }
-    }
-    is_conclusive |= !differing.is_empty() || !partial.is_empty();
-    let mut findings = compare(read.into_iter().map(|(_, view, _)| view).collect());
-    findings.merge(differing);
-    findings.merge(partial);
-    match failure {
+    reads.sort_unstable_by_key(|read| read.position);
+    let digest_findings = compare_digests(&reads, index);
+    is_conclusive |= !digest_findings.is_empty() || !aborted_findings.is_empty();
+    let mut findings = compare(reads.into_iter().map(|read| read.view).collect());
+    findings.merge(digest_findings);
+    findings.merge(aborted_findings);
+    match first_error {
         // ⚠ A failed read must not hide what the other reads have found.
         Some(error) if findings.is_empty() => Err(error),
         _ => Ok(Round {
@@ -225,6 +254,31 @@ async fn read_and_compare(
         }),
     }
 }
+
+/// Compares each replica's digest at `index` with the first replica's.
+fn compare_digests(reads: &[ReplicaRead], index: u64) -> Findings {
+    let mut findings = Findings::default();
+    if let Some((first, others)) = reads.split_first()
+        && let Some(expected) = &first.digest
+    {
+        for other in others {
+            if let Some(digest) = &other.digest
+                && digest != expected
+            {
+                findings.add(|| {
+                    format!(
+                        "the digests of replicas {} and {} at index {index} differ: {expected} and {digest}",
+                        first.view.replica, other.view.replica
+                    )
+                });
+            }
+        }
+    }
+    findings
+}
+
+/// A replica's response to [`Driver::applied`].
+type AppliedResponse = Result<Option<Applied>, ReadBackError>;
 
 /// The state of a cluster in which all replicas have applied the whole log.
 struct Settled {
@@ -243,55 +297,69 @@ async fn settle(
     limit: Duration,
 ) -> Result<Settled, AuditError> {
     let deadline = Instant::now() + limit;
-    let mut before = None;
+    let mut previously_settled_at = None;
     let mut leader_read = LeaderRead::new(driver, urls, rooms);
     loop {
-        let asked: Vec<_> = urls.iter().map(|url| driver.applied(url)).collect();
+        let requests: Vec<_> = urls.iter().map(|url| driver.applied(url)).collect();
         // A replica that was just started may not listen yet, so an error does not end the wait.
-        let answers = join_all(asked).await;
-        let all = || answers.iter().flatten().flatten();
-        let index = all()
+        let responses = join_all(requests).await;
+        let readable: Vec<&Applied> = responses.iter().flatten().flatten().collect();
+        let index = readable
+            .iter()
             .map(|applied| applied.last_index)
             .fold(last_index, u64::max);
-        let settled = answers.iter().all(Result::is_ok)
-            && all().next().is_some()
-            && all().all(|applied| applied.index == index);
-        // Wait for two equal answers in a row, because a write that is still in a mailbox is not in the log yet.
-        if settled && before == Some(index) {
-            let replicas = (1..).zip(urls).zip(answers);
-            let readable = replicas.filter_map(|((number, url), answer)| {
-                Some((answer.ok()??.id.unwrap_or(number), url.clone()))
-            });
+        let settled = responses.iter().all(Result::is_ok)
+            && !readable.is_empty()
+            && readable.iter().all(|applied| applied.index == index);
+        // Wait for two equal polls in a row, because a write that is still in a mailbox is not in
+        // the log yet.
+        if settled && previously_settled_at == Some(index) {
             return Ok(Settled {
                 index,
-                readable: readable.collect(),
+                readable: readable_replicas(urls, &responses),
             });
         }
-        before = settled.then_some(index);
+        previously_settled_at = settled.then_some(index);
         if Instant::now() >= deadline {
             return Err(AuditError::Behind {
                 index,
                 limit,
-                replicas: progress(urls, &answers),
+                replicas: describe_progress(urls, &responses),
             });
         }
         if !settled {
             leader_read.read_if_due().await;
         }
-        // If that leader's log ends before an acknowledged index, waiting is useless. The pages will show what is lost.
+        // A leader that has served a read claims to have every acknowledged write. If its log ends
+        // before an acknowledged index, waiting is useless. The pages will show what is lost.
         if leader_read.has_succeeded() {
             last_index = 0;
         }
-        sleep(POLL).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
+/// Returns the id and the address of each replica that can be read. A replica that reports no id is
+/// numbered by its position, from 1.
+fn readable_replicas(urls: &[String], responses: &[AppliedResponse]) -> Vec<(u64, String)> {
+    let mut readable = Vec::new();
+    for (number, (url, response)) in (1..).zip(urls.iter().zip(responses)) {
+        if let Ok(Some(applied)) = response {
+            readable.push((applied.id.unwrap_or(number), url.clone()));
+        }
+    }
+    readable
+}
+
 /// Lists how much of its log each replica has applied.
-fn progress(urls: &[String], answers: &[Result<Option<Applied>, ReadBackError>]) -> String {
-    let replicas = urls.iter().zip(answers).map(|(url, answer)| match answer {
-        Ok(Some(applied)) => format!("{url}: {} of {}", applied.index, applied.last_index),
-        Ok(None) => format!("{url}: unreadable"),
-        Err(error) => format!("{url}: {error}"),
-    });
+fn describe_progress(urls: &[String], responses: &[AppliedResponse]) -> String {
+    let replicas = urls
+        .iter()
+        .zip(responses)
+        .map(|(url, response)| match response {
+            Ok(Some(applied)) => format!("{url}: {} of {}", applied.index, applied.last_index),
+            Ok(None) => format!("{url}: unreadable"),
+            Err(error) => format!("{url}: {error}"),
+        });
     replicas.collect::<Vec<_>>().join("; ")
 }

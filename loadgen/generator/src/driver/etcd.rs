@@ -1,7 +1,9 @@
-//! etcd. A message is a key: the room's number, and then that of the message.
+//! The driver for etcd. Each message is stored under its own key: the room's id, followed by the
+//! message's number.
 //!
-//! etcd does not number the messages of a room. The clients do it, and a write to a key that exists would replace it, so
-//! each generator has a share of the numbers. Reads are right only while one generator writes.
+//! etcd does not number the messages of a room. The clients do it, and a write to a key that exists
+//! would replace it, so each generator has a share of the numbers. Reads are right only while one
+//! generator writes.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -37,28 +39,28 @@ const PACKAGE: Package = Package {
     origin: "Install the package etcd-server (Debian) or etcd (conda-forge)",
     oldest: |durability| match durability {
         Durability::Fsync => [3, 4, 0],
-        // The first one with `--unsafe-no-fsync`.
+        // The first version with `--unsafe-no-fsync`.
         Durability::None => [3, 4, 10],
     },
     warning: |_, _| None,
 };
 
-/// The largest answer, in bytes: a full page of the largest messages fits.
-const MAX_ANSWER_BYTES: usize = 128 << 20;
+/// The largest response, in bytes: a full page of the largest messages fits.
+const MAX_RESPONSE_BYTES: usize = 128 << 20;
 /// How long a server may take to answer the audit.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a server may take to say who leads.
+/// The timeout of a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The largest database, in bytes. With the default of 2 GiB, long runs would end early.
-const QUOTA: &str = "8589934592";
+const QUOTA_BYTES: &str = "8589934592";
 
 const PUT: &str = "/etcdserverpb.KV/Put";
 const RANGE: &str = "/etcdserverpb.KV/Range";
 const STATUS: &str = "/etcdserverpb.Maintenance/Status";
 const MOVE_LEADER: &str = "/etcdserverpb.Maintenance/MoveLeader";
 
-// The fields of etcd's messages that are needed here, with the numbers of `rpc.proto` and `kv.proto`. A message without
-// such fields is `()`.
+// The fields of etcd's messages that are needed here, with the numbers of `rpc.proto` and
+// `kv.proto`. A message without such fields is `()`.
 
 #[derive(Clone, PartialEq, Message)]
 struct PutRequest {
@@ -82,7 +84,7 @@ struct RangeRequest {
     range_end: Bytes,
     #[prost(int64, tag = "3")]
     limit: i64,
-    /// Whether the answer may be old.
+    /// Whether the response may be stale.
     #[prost(bool, tag = "7")]
     serializable: bool,
 }
@@ -120,9 +122,9 @@ struct Header {
 }
 
 impl StatusResponse {
-    fn is_of_leader(&self) -> bool {
-        let own = self.header.as_ref().map_or(0, |header| header.member_id);
-        self.leader != 0 && self.leader == own
+    fn is_from_leader(&self) -> bool {
+        let member_id = self.header.as_ref().map_or(0, |header| header.member_id);
+        self.leader != 0 && self.leader == member_id
     }
 }
 
@@ -162,16 +164,16 @@ impl Driver for Etcd {
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
-        let found = multiplexed::leader::<EtcdConnection>(urls, Consistency::default());
-        Box::pin(async move { Some(found.await?.0) })
+        let search = multiplexed::leader::<EtcdConnection>(urls, Consistency::default());
+        Box::pin(async move { search.await.map(|(index, _)| index) })
     }
 
     fn move_leader<'a>(&self, urls: &'a [String], to: usize) -> BoxFuture<'a, Option<()>> {
         Box::pin(async move {
-            let reads = Consistency::default();
-            let mut target = EtcdConnection::open(&urls[to], reads).await.ok()?;
+            let consistency = Consistency::default();
+            let mut target = EtcdConnection::open(&urls[to], consistency).await.ok()?;
             let target_id = target.status().await.ok()?.header?.member_id;
-            let (_, mut leader) = multiplexed::leader::<EtcdConnection>(urls, reads).await?;
+            let (_, mut leader) = multiplexed::leader::<EtcdConnection>(urls, consistency).await?;
             let request = MoveLeaderRequest { target_id };
             leader.call(MOVE_LEADER, request).await.ok()
         })
@@ -187,10 +189,11 @@ impl Driver for Etcd {
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
         Box::pin(async move {
-            // A server answers a linearizable read from its own store, once that has everything. No room has the id 0.
+            // A server serves a linearizable read from its own store, once that has caught up. The
+            // range is empty, because no room has the id 0.
             let mut connection = EtcdConnection::open(url, Consistency::Linearizable).await?;
-            let found = timeout(AUDIT_TIMEOUT, connection.range(0, 0..1, 1)).await??;
-            let revision = found.header.ok_or(Trouble::Malformed)?.revision;
+            let response = timeout(AUDIT_TIMEOUT, connection.range(0, 0..1, 1)).await??;
+            let revision = response.header.ok_or(Trouble::Malformed)?.revision;
             Ok(Some(Applied {
                 id: None,
                 index: revision,
@@ -215,7 +218,7 @@ impl Driver for Etcd {
                     let pairs = timeout(AUDIT_TIMEOUT, reading).await??.pairs;
                     for pair in &pairs {
                         let seq = seq(&pair.key)?;
-                        multiplexed::pass_on(sink, room, seq, &pair.value);
+                        multiplexed::pass_to_audit(sink, room, seq, &pair.value);
                         from = seq + 1;
                     }
                     if pairs.len() < MAX_LIMIT {
@@ -232,7 +235,8 @@ async fn knows_leader(url: &str) -> Result<bool, Trouble> {
     let connecting = EtcdConnection::open(url, Consistency::default());
     let limit = limit_at(url, STATUS_TIMEOUT);
     let status = timeout(limit, async { connecting.await?.status().await }).await;
-    Ok(status.map_err(|_| Trouble::Timeout)??.leader != 0)
+    let status = status.unwrap_or(Err(Trouble::Timeout))?;
+    Ok(status.leader != 0)
 }
 
 /// Starts the servers of a cluster.
@@ -249,12 +253,12 @@ impl Program for EtcdProgram {
         let name = |replica: &Replica| format!("n{}", replica.id);
         let peers = members
             .iter()
-            .map(|each| format!("{}=http://{}", name(each), each.peer));
+            .map(|replica| format!("{}=http://{}", name(replica), replica.peer));
         let peers: Vec<String> = peers.collect();
-        let dialled = members.iter().find(|each| each.id == member.id);
-        let dialled = format!("http://{}", dialled.expect("it is a member").peer);
+        let advertised = members.iter().find(|replica| replica.id == member.id);
+        let advertised = format!("http://{}", advertised.expect("it is a member").peer);
         let mut command = Command::new(&self.binary);
-        without_settings(&mut command, env::vars_os().map(|(name, _)| name));
+        remove_etcd_variables(&mut command, env::vars_os().map(|(name, _)| name));
         command
             .args(["--name", &name(member)])
             .arg("--data-dir")
@@ -262,9 +266,9 @@ impl Program for EtcdProgram {
             .args(["--listen-client-urls", &member.url])
             .args(["--advertise-client-urls", &member.url])
             .args(["--listen-peer-urls", &format!("http://{}", member.peer)])
-            .args(["--initial-advertise-peer-urls", &dialled])
+            .args(["--initial-advertise-peer-urls", &advertised])
             .args(["--initial-cluster", &peers.join(",")])
-            .args(["--quota-backend-bytes", QUOTA])
+            .args(["--quota-backend-bytes", QUOTA_BYTES])
             .args(&self.timing)
             .args(["--log-level", "warn"]);
         if self.durability == Durability::None {
@@ -276,8 +280,8 @@ impl Program for EtcdProgram {
     fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
         Box::pin(async move {
             for member in members {
-                let knows = knows_leader(&member.url).await;
-                if !knows.map_err(|why| format!("replica {}: {why}", member.id))? {
+                let has_leader = knows_leader(&member.url).await;
+                if !has_leader.map_err(|trouble| format!("replica {}: {trouble}", member.id))? {
                     return Err(format!("replica {} knows no leader", member.id).into());
                 }
             }
@@ -286,11 +290,11 @@ impl Program for EtcdProgram {
     }
 }
 
-/// Keeps the user's settings of etcd from a server. With `ETCD_CONFIG_FILE`, it would ignore our flags and write into the
-/// user's own data directory.
-fn without_settings(command: &mut Command, variables: impl Iterator<Item = OsString>) {
+/// Removes the user's `ETCD_*` variables from a server's environment. With `ETCD_CONFIG_FILE`, the
+/// server would ignore our flags and write into the user's own data directory.
+fn remove_etcd_variables(command: &mut Command, variables: impl Iterator<Item = OsString>) {
     for name in variables {
-        // etcd needs `ETCD_UNSUPPORTED_ARCH` to start on some processors.
+        // etcd needs `ETCD_UNSUPPORTED_ARCH` to start on some CPU architectures.
         if name.as_encoded_bytes().starts_with(b"ETCD_") && name != "ETCD_UNSUPPORTED_ARCH" {
             command.env_remove(name);
         }
@@ -304,22 +308,23 @@ struct EtcdConnection {
 }
 
 impl EtcdConnection {
-    async fn call<Q, A>(&mut self, method: &'static str, request: Q) -> Result<A, Trouble>
+    async fn call<Req, Resp>(&mut self, method: &'static str, request: Req) -> Result<Resp, Trouble>
     where
-        Q: Message + 'static,
-        A: Message + Default + 'static,
+        Req: Message + 'static,
+        Resp: Message + Default + 'static,
     {
         self.grpc.ready().await.map_err(|_| Trouble::Reset)?;
-        let (method, codec) = (PathAndQuery::from_static(method), ProstCodec::default());
-        let answer = self.grpc.unary(Request::new(request), method, codec).await;
-        Ok(answer.map_err(|status| trouble(&status))?.into_inner())
+        let method = PathAndQuery::from_static(method);
+        let codec = ProstCodec::default();
+        let response = self.grpc.unary(Request::new(request), method, codec).await;
+        Ok(response.map_err(|status| to_trouble(&status))?.into_inner())
     }
 
     async fn status(&mut self) -> Result<StatusResponse, Trouble> {
         self.call(STATUS, ()).await
     }
 
-    /// Reads the first messages of a room with these `seqs`.
+    /// Reads at most `limit` messages of a room whose numbers are in `seqs`.
     async fn range(
         &mut self,
         room_id: u64,
@@ -336,8 +341,8 @@ impl EtcdConnection {
     }
 }
 
-/// Returns an error of gRPC as that of HTTP with the same meaning.
-fn trouble(status: &Status) -> Trouble {
+/// Maps a gRPC error to the equivalent HTTP failure.
+fn to_trouble(status: &Status) -> Trouble {
     match status.code() {
         Code::Unavailable | Code::Cancelled | Code::Unknown => Trouble::Reset,
         Code::DeadlineExceeded => Trouble::Timeout,
@@ -348,15 +353,15 @@ fn trouble(status: &Status) -> Trouble {
 }
 
 impl Connection for EtcdConnection {
-    async fn open(url: &str, reads: Consistency) -> Result<Self, Trouble> {
+    async fn open(url: &str, consistency: Consistency) -> Result<Self, Trouble> {
         let endpoint = transport::Endpoint::from_shared(url.to_owned());
         let endpoint = endpoint.map_err(|_| Trouble::Refused)?;
         let limit = limit_at(url, CONNECT_TIMEOUT);
         let endpoint = endpoint.tcp_nodelay(true).connect_timeout(limit);
         let channel = endpoint.connect().await.map_err(|_| Trouble::Refused)?;
         Ok(EtcdConnection {
-            grpc: Grpc::new(channel).max_decoding_message_size(MAX_ANSWER_BYTES),
-            may_be_stale: reads == Consistency::Local,
+            grpc: Grpc::new(channel).max_decoding_message_size(MAX_RESPONSE_BYTES),
+            may_be_stale: consistency == Consistency::Local,
         })
     }
 
@@ -365,7 +370,7 @@ impl Connection for EtcdConnection {
     }
 
     async fn leads(&mut self) -> Result<bool, Trouble> {
-        Ok(self.status().await?.is_of_leader())
+        Ok(self.status().await?.is_from_leader())
     }
 
     async fn send(&mut self, send: &Outgoing) -> Result<u64, Trouble> {
@@ -384,14 +389,15 @@ impl Connection for EtcdConnection {
             limit,
             newest,
         } = range;
-        // etcd counts all keys of a range, whatever the limit. So the range is only as long as the page.
+        // etcd counts all keys of a range, whatever the limit. So the range is only as long as the
+        // page.
         let end = from + limit as u64;
-        let mut found = self.range(room_id, from..end, limit).await?;
-        if found.pairs.is_empty() && newest >= end {
-            // Sends that have failed, or are still open, left a gap.
-            found = self.range(room_id, from..newest + 1, limit).await?;
+        let mut response = self.range(room_id, from..end, limit).await?;
+        if response.pairs.is_empty() && newest >= end {
+            // Sends that have failed, or are still in flight, left a gap.
+            response = self.range(room_id, from..newest + 1, limit).await?;
         }
-        found.pairs.iter().map(|pair| seq(&pair.key)).collect()
+        response.pairs.iter().map(|pair| seq(&pair.key)).collect()
     }
 }
 
@@ -402,11 +408,14 @@ mod tests {
     #[test]
     fn keys_are_sorted_by_room_and_then_by_seq() {
         let mut messages = [(2, 1), (1, 256), (1, 2), (256, 1), (1, u64::MAX)];
-        let mut keys: Vec<Bytes> = messages.iter().map(|(room, at)| key(*room, *at)).collect();
+        let mut keys: Vec<Bytes> = messages
+            .iter()
+            .map(|(room, number)| key(*room, *number))
+            .collect();
         messages.sort_unstable();
         keys.sort_unstable();
-        for ((_, at), key) in messages.iter().zip(&keys) {
-            assert_eq!(seq(key), Ok(*at));
+        for ((_, number), key) in messages.iter().zip(&keys) {
+            assert_eq!(seq(key), Ok(*number));
         }
         assert_eq!(seq(b"short"), Err(Trouble::Malformed));
     }
@@ -415,7 +424,7 @@ mod tests {
     fn the_users_settings_do_not_reach_a_server() {
         let names = ["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARCH", "PATH"];
         let mut command = Command::new("etcd");
-        without_settings(&mut command, names.into_iter().map(OsString::from));
+        remove_etcd_variables(&mut command, names.into_iter().map(OsString::from));
         let changed: Vec<_> = command.get_envs().collect();
         assert_eq!(changed, [("ETCD_CONFIG_FILE".as_ref(), None)]);
     }

@@ -1,5 +1,5 @@
-//! The driver for a user's own program. Such a program implements a part of Telegraft's HTTP interface, so this driver reuses
-//! the parts of Telegraft's driver.
+//! The driver for a user's own program. Such a program implements a part of Telegraft's HTTP
+//! interface, so this driver reuses the parts of Telegraft's driver.
 
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -28,6 +28,7 @@ pub const START_LIMIT: Duration = Duration::from_secs(20);
 pub struct FileProgram(pub SystemFile);
 
 impl FileProgram {
+    /// Fills the file's `peer` template for each member, and joins the results with commas.
     fn peers<'a>(&self, members: impl Iterator<Item = &'a Replica>) -> OsString {
         let items = members.map(|member| {
             let id = member.id.to_string();
@@ -41,7 +42,8 @@ impl FileProgram {
 
 impl Program for FileProgram {
     fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
-        let (id, peers) = (member.id.to_string(), self.peers(members.iter()));
+        let id = member.id.to_string();
+        let peers = self.peers(members.iter());
         let other_peers = self.peers(members.iter().filter(|other| other.id != member.id));
         let values = [
             OsStr::new(&id),
@@ -53,11 +55,15 @@ impl Program for FileProgram {
         ];
         let mut values: Vec<_> = SystemFile::IN_COMMAND.into_iter().zip(values).collect();
         let advertised = members.iter().find(|other| other.id == member.id);
-        let parts = [member, advertised.unwrap_or(member)].map(|replica| {
+        let hosts_and_ports = [member, advertised.unwrap_or(member)].map(|replica| {
             let (host, port) = replica.peer.rsplit_once(':').unwrap_or_default();
             [host, port].map(OsStr::new)
         });
-        values.extend(SystemFile::ADDRESS_PARTS.into_iter().zip(parts.concat()));
+        values.extend(
+            SystemFile::ADDRESS_PARTS
+                .into_iter()
+                .zip(hosts_and_ports.concat()),
+        );
         let mut words = self.0.command.iter().map(|word| fill(word, &values));
         let mut command = Command::new(words.next().expect("the command is not empty"));
         command.args(words).current_dir(&self.0.directory);
@@ -68,13 +74,15 @@ impl Program for FileProgram {
 
     fn ready<'a>(&'a self, members: &'a [Replica]) -> BoxFuture<'a, Result<(), NotReady>> {
         Box::pin(async move {
-            let urls: Vec<String> = members.iter().map(|each| each.url.clone()).collect();
+            let urls: Vec<String> = members.iter().map(|member| member.url.clone()).collect();
             let statuses = Inspector::new(&urls).statuses().await;
             if let Some(id) = (1..=urls.len() as u64).find(|id| !statuses.contains_key(id)) {
                 return Err(format!("replica {id} does not respond to GET /v1/status").into());
             }
-            let leads = leader(&statuses).map(drop);
-            leads.ok_or_else(|| "no replica has the role \"leader\"".into())
+            if leader(&statuses).is_none() {
+                return Err("no replica has the role \"leader\"".into());
+            }
+            Ok(())
         })
     }
 }
@@ -124,7 +132,10 @@ impl Driver for SystemFile {
         let has_local_reads = self.has.contains(&Promise::LocalReads);
         Box::pin(async move {
             let status = read_back::status(url).await?;
-            Ok((has_local_reads || status.leads()).then_some(Applied {
+            if !has_local_reads && !status.leads() {
+                return Ok(None);
+            }
+            Ok(Some(Applied {
                 id: None,
                 index: status.applied_index,
                 last_index: status.last_index,

@@ -1,4 +1,4 @@
-//! Finds the programs of other systems on this machine.
+//! Finds the binaries of other systems, such as etcd, on this machine, and checks their versions.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -11,7 +11,7 @@ use crate::driver;
 /// The first three numbers of a version.
 pub type Version = [u32; 3];
 
-/// The program of a system that is not part of Telegraft.
+/// The server binary of a system that is not part of Telegraft.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Package {
@@ -25,12 +25,12 @@ pub struct Package {
     pub warning: fn(Version, Durability) -> Option<&'static str>,
 }
 
-/// The programs that the user names. All others are looked up in `PATH`.
+/// The binaries whose paths the user gives. All others are looked up in `PATH`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Programs {
-    /// The program of etcd.
+    /// The path of `etcd`.
     pub etcd: Option<PathBuf>,
-    /// The program of NATS.
+    /// The path of `nats-server`.
     pub nats: Option<PathBuf>,
 }
 
@@ -45,7 +45,7 @@ impl Programs {
     }
 }
 
-/// A program that can be used.
+/// A binary that was found, and is new enough.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Installed {
     /// The system that it runs.
@@ -82,7 +82,7 @@ pub enum NotInstalled {
         /// Why the program cannot be used.
         reason: String,
     },
-    /// The program lacks something that is used here.
+    /// The binary is older than the driver requires.
     #[error(
         "{} has version {version}, but {}.{}.{} or newer is required. {origin}, or choose another binary with {option}",
         binary.display(), oldest[0], oldest[1], oldest[2]
@@ -101,7 +101,8 @@ pub enum NotInstalled {
     },
 }
 
-/// Finds the program of a system for runs with these durabilities. Returns `None` if it needs none.
+/// Finds the binary of a system for runs with these durabilities. Returns `None` if the system has
+/// no [`Package`].
 pub fn find(
     system: System,
     programs: &Programs,
@@ -112,13 +113,14 @@ pub fn find(
         Some(named) => Some(named.to_owned()),
         None => in_path(package.program),
     };
-    // `Programs` cannot grow, so a later system has no option.
+    // `Programs` is a released struct and cannot get new fields, so a system that is added later
+    // has no `--…-bin` option.
     let option = match system {
         System::File(_) => "PATH".to_owned(),
         _ => format!("--{system}-bin"),
     };
     Some(match binary {
-        Some(binary) => check(system, package, durabilities, binary, option),
+        Some(binary) => check_version(system, package, durabilities, binary, option),
         None => Err(NotInstalled::Missing {
             program: package.program,
             origin: package.origin,
@@ -127,7 +129,7 @@ pub fn find(
     })
 }
 
-fn check(
+fn check_version(
     system: System,
     package: &Package,
     durabilities: &[Durability],
@@ -138,12 +140,14 @@ fn check(
         binary: binary.clone(),
         reason,
     };
-    let asked = Command::new(&binary).arg("--version").output();
-    let output = asked.map_err(|error| unusable(error.to_string()))?.stdout;
+    let result = Command::new(&binary).arg("--version").output();
+    let output = result.map_err(|error| unusable(error.to_string()))?.stdout;
     let output = String::from_utf8_lossy(&output);
-    let (version, parts) = version(&output)
+    let (version, parts) = parse_version(&output)
         .ok_or_else(|| unusable("its --version prints no version number".to_owned()))?;
-    let oldest = durabilities.iter().map(|each| (package.oldest)(*each));
+    let oldest = durabilities
+        .iter()
+        .map(|durability| (package.oldest)(*durability));
     let oldest = oldest.max().unwrap_or_default();
     if parts < oldest {
         return Err(NotInstalled::Old {
@@ -160,22 +164,20 @@ fn check(
         version,
         warning: durabilities
             .iter()
-            .find_map(|each| (package.warning)(parts, *each))
+            .find_map(|durability| (package.warning)(parts, *durability))
             .map(str::to_owned),
     })
 }
 
 /// Returns the version at the end of the first line, and its numbers.
-fn version(output: &str) -> Option<(String, Version)> {
+fn parse_version(output: &str) -> Option<(String, Version)> {
     let word = output.lines().next()?.split_whitespace().next_back()?;
     let version = word.trim_start_matches('v');
     let mut numbers = version.split(['.', '-']).map(|number| number.parse().ok());
-    let parts = [
-        numbers.next()??,
-        numbers.next()??,
-        numbers.next().flatten().unwrap_or(0),
-    ];
-    Some((version.to_owned(), parts))
+    let major = numbers.next().flatten()?;
+    let minor = numbers.next().flatten()?;
+    let patch = numbers.next().flatten().unwrap_or(0);
+    Some((version.to_owned(), [major, minor, patch]))
 }
 
 #[cfg(test)]
@@ -191,11 +193,11 @@ mod tests {
             ("etcd Version: 3.5.30\nGit SHA: x\n", ("3.5.30", [3, 5, 30])),
             ("nats-server: v2.15.1\n", ("2.15.1", [2, 15, 1])),
         ] {
-            let found = version(output).expect(output);
-            assert_eq!((found.0.as_str(), found.1), expected);
+            let (text, parts) = parse_version(output).expect(output);
+            assert_eq!((text.as_str(), parts), expected);
         }
         for output in ["", "\n", "no version", "1", "a.b"] {
-            assert_eq!(version(output), None, "{output:?}");
+            assert_eq!(parse_version(output), None, "{output:?}");
         }
     }
 
@@ -208,7 +210,7 @@ mod tests {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o700)).expect("it is ours");
             path
         };
-        let refused = |binary: PathBuf| {
+        let error_for = |binary: PathBuf| {
             let programs = Programs {
                 nats: Some(binary),
                 ..Programs::default()
@@ -217,28 +219,28 @@ mod tests {
                 find(System::Nats, &programs, &[Durability::Fsync]).expect("another system");
             found.expect_err("it is refused").to_string()
         };
-        let old = refused(program("old", "#!/bin/sh\necho nats-server: v2.9.10\n"));
+        let old = error_for(program("old", "#!/bin/sh\necho nats-server: v2.9.10\n"));
         assert!(
             old.contains("has version 2.9.10, but 2.11.0 or newer is required"),
             "{old}"
         );
         assert!(old.contains("--nats-bin"), "{old}");
-        let silent = refused(program("silent", "#!/bin/sh\n"));
+        let silent = error_for(program("silent", "#!/bin/sh\n"));
         assert!(
             silent.contains("its --version prints no version number"),
             "{silent}"
         );
-        let missing = refused(dir.path().join("missing"));
+        let missing = error_for(dir.path().join("missing"));
         assert!(missing.contains("No such file"), "{missing}");
         assert_eq!(find(System::Null, &Programs::default(), &[]), None);
     }
 
     #[test]
     fn whether_a_version_suits_depends_on_the_durability() {
-        let of = |system: System| driver::of(system).package().expect("it has a program");
-        assert!((of(System::Etcd).oldest)(Durability::Fsync) <= [3, 4, 9]);
-        assert!((of(System::Etcd).oldest)(Durability::None) > [3, 4, 9]);
-        let warning = of(System::Nats).warning;
+        let package = |system: System| driver::of(system).package().expect("it has a program");
+        assert!((package(System::Etcd).oldest)(Durability::Fsync) <= [3, 4, 9]);
+        assert!((package(System::Etcd).oldest)(Durability::None) > [3, 4, 9]);
+        let warning = package(System::Nats).warning;
         assert!(warning([2, 14, 9], Durability::Fsync).is_some());
         assert_eq!(warning([2, 14, 9], Durability::None), None);
         assert_eq!(warning([2, 15, 0], Durability::Fsync), None);

@@ -1,16 +1,17 @@
-//! The drivers of the systems. The rest of the load generator tells systems apart by their promises alone.
+//! The drivers of the systems under test. The rest of the load generator knows a system only by its
+//! driver and its guarantees (`Promises`).
 //!
-//! A [`Driver`] says how its system starts, when it is ready, who leads, and how everything is read back.
-//! Each client of the load has a [`Session`], which sends and reads.
+//! A [`Driver`] says how its system starts, when it is ready, who leads, and how everything is read
+//! back. Each client of the load has a [`Session`], which sends and reads.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `session.rs`, `retry.rs` | a client's operations, and their attempts |
 //! | `set_up.rs`, `read_back.rs` | what a driver does before and after the load |
-//! | `telegraft/`, `null.rs`, `etcd.rs`, `nats.rs` | the drivers |
+//! | `telegraft/`, `etcd.rs`, `nats.rs` | the drivers |
 //! | `file.rs` | the driver of a user's own program |
 //! | `multiplexed.rs` | sessions that share their connections, for etcd and NATS |
-//! | `installed.rs` | finds the programs of other systems on this machine |
+//! | `installed.rs` | finds the binaries of other systems on this machine |
 //!
 //! `docs/peers.md` says how to add a system.
 
@@ -55,30 +56,35 @@ pub fn of(system: System) -> &'static dyn Driver {
     }
 }
 
-/// Everything that the framework needs of a system. Servers are named by addresses like `http://127.0.0.1:8351`, whatever
-/// protocol they speak there.
+/// Everything that the framework needs of a system. Servers are named by addresses like
+/// `http://127.0.0.1:8351`, whatever protocol they speak there.
 pub trait Driver: Debug + Sync {
-    /// Whether a follower passes requests to the leader's address for clients. No proxy is on that way.
+    /// Whether a follower forwards requests to the leader's client address. Such requests bypass
+    /// the proxies between the replicas.
     fn forwards_as_client(&self) -> bool {
         false
     }
 
-    /// Its program; none if that is the `telegraft` binary, or if the user gives the command.
+    /// Describes the system's binary; `None` if it is `telegraft` itself, or if the user gives the
+    /// command.
     fn package(&self) -> Option<&'static Package> {
         None
     }
 
-    /// Makes a cluster with these options run the system. `program` is that of its [`package`](Self::package).
+    /// Changes `options` so that the cluster runs this system. `program` is the binary that was
+    /// found for its [`package`](Self::package).
     fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, added: &Added);
 
-    /// Whether the server takes requests.
+    /// Whether the server is ready for requests.
     fn serves<'a>(&self, url: &'a str) -> BoxFuture<'a, bool>;
 
-    /// Returns the index of the server that says that it leads. Near servers that hang delay this by less than a second.
+    /// Returns the index of the server that claims to be the leader. On a LAN, servers that hang
+    /// delay this by less than a second.
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>>;
 
-    /// Asks the cluster once to let the server with the index `to` lead. Only [`leader`](Self::leader) shows whether that worked.
-    /// Returns `None` if the request failed. The caller limits the time.
+    /// Asks the cluster once to let the server with the index `to` lead. Only
+    /// [`leader`](Self::leader) shows whether that worked. Returns `None` if the request failed.
+    /// The caller limits the time.
     fn move_leader<'a>(&self, _urls: &'a [String], _to: usize) -> BoxFuture<'a, Option<()>> {
         Box::pin(async { None })
     }
@@ -90,8 +96,9 @@ pub trait Driver: Debug + Sync {
         endpoints: &'a [Endpoint],
     ) -> BoxFuture<'a, Result<Populated, SetUpError>>;
 
-    /// Like [`populate`](Self::populate), on a cluster whose earlier runs may have used the room ids up to `used_rooms`. Only a system
-    /// whose clients choose these ids must do anything else.
+    /// Like [`populate`](Self::populate), on a cluster whose earlier runs may have used the room
+    /// ids up to `used_rooms`. Only a system whose clients choose these ids must override this
+    /// method.
     #[doc(hidden)]
     fn populate_after<'a>(
         &self,
@@ -102,11 +109,12 @@ pub trait Driver: Debug + Sync {
         self.populate(params, endpoints)
     }
 
-    /// Asks a server how much it has applied. Returns `None` if its own copy of the messages cannot be read.
+    /// Asks a server how much it has applied. Returns `None` if its own copy of the messages cannot
+    /// be read.
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>>;
 
-    /// Passes all messages of `rooms` to `sink`, as the server has them at `index` or later. Returns the digest of its
-    /// state at `index`, if it has one.
+    /// Passes all messages of `rooms` to `sink`, as the server has them at `index` or later.
+    /// Returns the digest of its state at `index`, if it has one.
     fn read_back<'a>(
         &self,
         url: &'a str,
@@ -115,7 +123,8 @@ pub trait Driver: Debug + Sync {
         sink: &'a mut dyn MessageSink,
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>>;
 
-    /// Like [`read_back`](Self::read_back). If only the leader can be read, this follows a leader change within `cluster`.
+    /// Like [`read_back`](Self::read_back). If only the leader can be read, this follows a leader
+    /// change within `cluster`.
     #[doc(hidden)]
     fn read_back_in<'a>(
         &self,
@@ -128,14 +137,15 @@ pub trait Driver: Debug + Sync {
         self.read_back(url, rooms, index, sink)
     }
 
-    /// Whether the replicas have Telegraft's HTTP routes for their status and for linearizable reads.
+    /// Whether the replicas have Telegraft's HTTP routes for their status and for linearizable
+    /// reads.
     #[doc(hidden)]
     fn has_http_reads(&self) -> bool {
         false
     }
 
-    /// Makes a new replica a voter of the cluster at `urls`, in the place of `replaced` if there is one. Returns `None`
-    /// if the system cannot change its members.
+    /// Makes a new replica a voter of the cluster at `urls`, in the place of `replaced` if there is
+    /// one. Returns `None` if the system cannot change its members.
     fn admit(
         &self,
         _urls: &[String],

@@ -1,5 +1,6 @@
-//! Sessions of systems whose clients share connections. Each thread of the generator has one to each server. With a
-//! connection for each client, etcd and NATS would reach about two thirds of their throughput.
+//! Sessions of systems whose clients share connections. Each thread of the generator has one
+//! connection to each server. With a connection for each client, etcd and NATS would reach about
+//! two thirds of their throughput.
 //!
 //! Such a system has no users, and a room exists once it has a message.
 
@@ -18,23 +19,26 @@ use telegraft_formats::workload::{Share, Targets};
 use tokio::sync::OnceCell;
 use tokio::time::{sleep, timeout};
 
-use super::retry::{Retry, travel};
+use super::retry::{Retry, network_delay};
 use super::{
     Endpoint, Failed, InboxRead, Limits, MessageSink, NewMessage, Page, Pool, Populated, Sent,
     Session, SetUpError, SetUpParams, Tries, Trouble,
 };
 use crate::locked;
 
-/// How long a near server may take to say whether it leads.
-const LEADS_LIMIT: Duration = Duration::from_millis(250);
+/// How long a server on a LAN may take to report whether it is the leader.
+const LEADER_PROBE_TIMEOUT: Duration = Duration::from_millis(250);
 /// The pause between two searches for the leader.
 const SEARCH_PAUSE: Duration = Duration::from_millis(20);
 
 /// One client's handle of a connection to a server. Each call is one attempt.
 pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
-    fn open(url: &str, reads: Consistency) -> impl Future<Output = Result<Self, Trouble>> + Send;
+    fn open(
+        url: &str,
+        consistency: Consistency,
+    ) -> impl Future<Output = Result<Self, Trouble>> + Send;
 
-    /// Returns another client's handle.
+    /// Returns a handle of the same connection, for another client.
     fn share(&self) -> Self;
 
     /// Whether the server says that it leads.
@@ -47,17 +51,17 @@ pub(super) trait Connection: Debug + Send + Sync + Sized + 'static {
     fn read(&mut self, range: Range) -> impl Future<Output = Result<Vec<u64>, Trouble>> + Send;
 }
 
-/// A message on its way. All its attempts are the same.
+/// A message to send. Every attempt sends the same values.
 #[derive(Debug)]
 pub(super) struct Outgoing {
     pub(super) message: NewMessage,
     /// The `seq` that the message gets in a system that assigns none.
     pub(super) number: u64,
-    /// Whether the system shall recognise a repeated attempt.
+    /// Whether the send carries an id, with which the system deduplicates retries.
     pub(super) has_id: bool,
 }
 
-/// The first messages of a room from a `seq` on.
+/// A read of at most `limit` messages of a room, starting at the `seq` in `from`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Range {
     pub(super) room_id: u64,
@@ -67,21 +71,21 @@ pub(super) struct Range {
     pub(super) newest: u64,
 }
 
-/// What a session asks of a connection.
+/// A send or a read, which a session may attempt several times.
 trait Call: Sync {
-    type Answer: Send;
+    type Response: Send;
 
     fn attempt<C: Connection>(
         &self,
         connection: &mut C,
-    ) -> impl Future<Output = Result<Self::Answer, Trouble>> + Send;
+    ) -> impl Future<Output = Result<Self::Response, Trouble>> + Send;
 
-    /// Whether a second attempt does no harm if the first one had its effect.
+    /// Whether a retry is safe even if an earlier attempt took effect.
     fn is_repeatable(&self) -> bool;
 }
 
 impl Call for Outgoing {
-    type Answer = u64;
+    type Response = u64;
 
     fn attempt<C: Connection>(
         &self,
@@ -96,7 +100,7 @@ impl Call for Outgoing {
 }
 
 impl Call for Range {
-    type Answer = Vec<u64>;
+    type Response = Vec<u64>;
 
     fn attempt<C: Connection>(
         &self,
@@ -113,31 +117,39 @@ impl Call for Range {
 /// Connects to the server that says that it leads, and returns its index too.
 pub(super) async fn leader<C: Connection>(
     urls: &[String],
-    reads: Consistency,
+    consistency: Consistency,
 ) -> Option<(usize, C)> {
-    let mut asked: Vec<BoxFuture<'_, Result<(usize, C), Trouble>>> = Vec::new();
-    for (nth, url) in urls.iter().enumerate() {
-        let asking = timeout(limit_at(url, LEADS_LIMIT), async move {
-            let mut connection = C::open(url, reads).await?;
-            let leads = connection.leads().await?;
-            leads.then_some((nth, connection)).ok_or(Trouble::Refused)
+    let mut probes: Vec<BoxFuture<'_, Result<(usize, C), Trouble>>> = Vec::new();
+    for (index, url) in urls.iter().enumerate() {
+        let probe = timeout(limit_at(url, LEADER_PROBE_TIMEOUT), async move {
+            let mut connection = C::open(url, consistency).await?;
+            if !connection.leads().await? {
+                return Err(Trouble::Refused);
+            }
+            Ok((index, connection))
         });
-        asked.push(Box::pin(async { asking.await.or(Err(Trouble::Timeout))? }));
+        probes.push(Box::pin(async {
+            probe.await.unwrap_or(Err(Trouble::Timeout))
+        }));
     }
-    if asked.is_empty() {
+    if probes.is_empty() {
         return None;
     }
-    let (found, _) = select_ok(asked).await.ok()?;
+    let (found, _) = select_ok(probes).await.ok()?;
     Some(found)
 }
 
 /// Returns the ids of the users and rooms, and the sessions, for an empty cluster.
 pub(super) fn populate<C: Connection>(params: &SetUpParams, endpoints: &[Endpoint]) -> Populated {
-    let (users, rooms) = (params.people.users(), params.people.rooms());
+    let users = params.people.users();
+    let rooms = params.people.rooms();
     let cluster = Arc::new(Cluster {
-        urls: endpoints.iter().map(|each| each.url.clone()).collect(),
+        urls: endpoints
+            .iter()
+            .map(|endpoint| endpoint.url.clone())
+            .collect(),
         targets: params.targets,
-        reads: params.consistency,
+        consistency: params.consistency,
         has_ids: params.has_ids,
         share: params.share,
         rooms: (0..=rooms).map(|_| RoomSeqs::default()).collect(),
@@ -152,8 +164,8 @@ pub(super) fn populate<C: Connection>(params: &SetUpParams, endpoints: &[Endpoin
 }
 
 /// Passes a message that was read back to the audit.
-pub(super) fn pass_on(sink: &mut dyn MessageSink, room: usize, seq: u64, content: &[u8]) {
-    // The audit reports anything else as a message that was never sent.
+pub(super) fn pass_to_audit(sink: &mut dyn MessageSink, room: usize, seq: u64, content: &[u8]) {
+    // Content that cannot be parsed becomes the body, which the audit reports as never sent.
     let api::NewMessage { author, body } =
         serde_json::from_slice(content).unwrap_or_else(|_| api::NewMessage {
             author: 0,
@@ -173,7 +185,7 @@ pub(super) fn pass_on(sink: &mut dyn MessageSink, room: usize, seq: u64, content
 struct Cluster {
     urls: Vec<String>,
     targets: Targets,
-    reads: Consistency,
+    consistency: Consistency,
     has_ids: bool,
     /// This generator's share of the numbers that clients give to messages.
     share: Share,
@@ -194,10 +206,11 @@ impl Cluster {
     /// Connects to a server. The caller limits the time.
     async fn connect<C: Connection>(&self, to: Destination) -> Result<C, Trouble> {
         match to {
-            Destination::Server(nth) => C::open(&self.urls[nth], self.reads).await,
-            // A follower would pass a write on to a leader that is gone, and answer only at its own time limit.
+            Destination::Server(index) => C::open(&self.urls[index], self.consistency).await,
+            // Wait for a leader: a follower would forward a write to a leader that is gone, and
+            // respond only after its own timeout.
             Destination::Leader => loop {
-                if let Some((_, connection)) = leader(&self.urls, self.reads).await {
+                if let Some((_, connection)) = leader(&self.urls, self.consistency).await {
                     return Ok(connection);
                 }
                 sleep(SEARCH_PAUSE).await;
@@ -206,11 +219,12 @@ impl Cluster {
     }
 }
 
-/// What the clients know of a room. The system may not number its messages, or have numbers with gaps.
+/// What the clients know of a room. The system may not number its messages, or have numbers with
+/// gaps.
 #[derive(Debug, Default)]
 struct RoomSeqs {
     /// The number of messages that clients began to send.
-    begun: AtomicU64,
+    sends_started: AtomicU64,
     /// The `seq`s of the newest acknowledged messages, in their order.
     newest: Mutex<VecDeque<u64>>,
 }
@@ -220,22 +234,32 @@ impl RoomSeqs {
     fn add(&self, seq: u64) {
         let mut newest = locked(&self.newest);
         // Acknowledgements come nearly in order.
-        let later = newest.iter().rev().take_while(|it| **it > seq).count();
-        let place = newest.len() - later;
-        newest.insert(place, seq);
+        let later = newest
+            .iter()
+            .rev()
+            .take_while(|other| **other > seq)
+            .count();
+        let position = newest.len() - later;
+        newest.insert(position, seq);
         if newest.len() > MAX_LIMIT {
             newest.pop_front();
         }
     }
 
+    /// Converts a page to a range. Without `after`, the range starts at the oldest of the `limit`
+    /// newest messages.
     fn range(&self, page: Page) -> Range {
         let newest = locked(&self.newest);
-        let latest = || newest.iter().rev().take(page.limit).next_back().copied();
+        let from = match page.after {
+            Some(after) => after + 1,
+            None => {
+                let first = newest.len().saturating_sub(page.limit);
+                newest.get(first).copied().unwrap_or(1)
+            }
+        };
         Range {
             room_id: page.room_id,
-            from: page
-                .after
-                .map_or_else(|| latest().unwrap_or(1), |after| after + 1),
+            from,
             limit: page.limit,
             newest: newest.back().copied().unwrap_or(0),
         }
@@ -249,7 +273,7 @@ enum Destination {
     Server(usize),
 }
 
-/// A connection that the first client to need it opens.
+/// A lazily opened connection.
 type Slot<C> = Arc<OnceCell<C>>;
 
 /// The connections of a thread. Clones share them.
@@ -261,10 +285,10 @@ struct MultiplexedSession<C> {
     slots: Slots<C>,
     /// This client's handles, each with the slot that it came from.
     handles: BTreeMap<Destination, (Slot<C>, C)>,
-    /// The server for the next attempt, modulo their number, unless the clients send to the leader.
-    next: usize,
-    /// Where the last attempt went.
-    last: Destination,
+    /// The index of the next attempt's server, modulo the number of servers. Unused if the clients
+    /// send to the leader.
+    next_server: usize,
+    last_destination: Destination,
     delay: Duration,
 }
 
@@ -274,25 +298,26 @@ impl<C: Connection> MultiplexedSession<C> {
             cluster: Arc::clone(cluster),
             slots: slots.clone(),
             handles: BTreeMap::new(),
-            next: client,
-            last: Destination::Leader,
+            next_server: client,
+            last_destination: Destination::Leader,
             delay: Duration::ZERO,
         })
     }
 
     /// Returns where the next attempt goes.
     fn destination(&mut self) -> Destination {
-        let server = Destination::Server(self.next % self.cluster.urls.len());
+        let server = Destination::Server(self.next_server % self.cluster.urls.len());
         match self.cluster.targets {
             Targets::Leader => Destination::Leader,
             Targets::Any => server,
             Targets::RoundRobin => {
-                self.next += 1;
+                self.next_server += 1;
                 server
             }
         }
     }
 
+    /// Returns this client's handle for a destination, and connects first if necessary.
     async fn handle(&mut self, to: Destination) -> Result<&mut C, Trouble> {
         if !self.handles.contains_key(&to) {
             let slot = Arc::clone(locked(&self.slots).entry(to).or_default());
@@ -302,39 +327,50 @@ impl<C: Connection> MultiplexedSession<C> {
             let handle = connection.share();
             self.handles.insert(to, (slot, handle));
         }
-        Ok(&mut self.handles.get_mut(&to).expect("it was just made").1)
+        let (_, handle) = self.handles.get_mut(&to).expect("it was just made");
+        Ok(handle)
     }
 
     /// Gives up the connection on which an attempt has failed, and turns to the next server.
-    fn leave(&mut self, to: Destination) {
-        self.next += usize::from(self.cluster.targets == Targets::Any);
-        if let Some((own, _)) = self.handles.remove(&to) {
+    fn abandon(&mut self, to: Destination) {
+        if self.cluster.targets == Targets::Any {
+            self.next_server += 1;
+        }
+        if let Some((failed_slot, _)) = self.handles.remove(&to) {
             let mut slots = locked(&self.slots);
             // Another client may have connected again already.
-            if slots.get(&to).is_some_and(|slot| Arc::ptr_eq(slot, &own)) {
+            if slots
+                .get(&to)
+                .is_some_and(|slot| Arc::ptr_eq(slot, &failed_slot))
+            {
                 slots.remove(&to);
             }
         }
     }
 
-    /// Repeats a call as long as that can help.
-    async fn repeat<A: Call>(&mut self, tries: &mut Tries, call: &A) -> Result<A::Answer, Failed> {
+    /// Retries a call until it succeeds, fails permanently or reaches its deadline.
+    async fn call_with_retries<A: Call>(
+        &mut self,
+        tries: &mut Tries,
+        call: &A,
+    ) -> Result<A::Response, Failed> {
         let mut retry = Retry::new(Limits::default());
         loop {
-            let (to, delay) = (self.destination(), self.delay);
+            let to = self.destination();
+            let delay = self.delay;
             tries.attempts += 1;
-            self.last = to;
-            let attempt = retry.limit(async {
-                travel(delay).await;
-                let done = call.attempt(self.handle(to).await?).await;
-                travel(delay).await;
-                done
+            self.last_destination = to;
+            let attempt = retry.with_timeout(async {
+                network_delay(delay).await;
+                let response = call.attempt(self.handle(to).await?).await;
+                network_delay(delay).await;
+                response
             });
             match attempt.await {
-                Ok(done) => return Ok(done),
+                Ok(response) => return Ok(response),
                 Err(trouble) => {
                     tries.troubles.push(trouble);
-                    self.leave(to);
+                    self.abandon(to);
                     if trouble.may_have_happened() && !call.is_repeatable() {
                         return Err(trouble.into());
                     }
@@ -356,7 +392,7 @@ impl<C: Connection> Session for MultiplexedSession<C> {
     }
 
     fn last_endpoint(&self) -> Option<usize> {
-        match self.last {
+        match self.last_destination {
             Destination::Server(index) => Some(index),
             Destination::Leader => None,
         }
@@ -389,13 +425,15 @@ impl<C: Connection> Session for MultiplexedSession<C> {
     ) -> BoxFuture<'a, Result<Sent, Failed>> {
         Box::pin(async move {
             let room_id = message.room_id;
-            let begun = &self.cluster.room(room_id).begun;
+            let sends_started = &self.cluster.room(room_id).sends_started;
             let outgoing = Outgoing {
                 message,
-                number: self.cluster.number(begun.fetch_add(1, Ordering::Relaxed)),
+                number: self
+                    .cluster
+                    .number(sends_started.fetch_add(1, Ordering::Relaxed)),
                 has_id: self.cluster.has_ids,
             };
-            let seq = self.repeat(tries, &outgoing).await?;
+            let seq = self.call_with_retries(tries, &outgoing).await?;
             self.cluster.room(room_id).add(seq);
             Ok(Sent {
                 room_id,
@@ -412,7 +450,7 @@ impl<C: Connection> Session for MultiplexedSession<C> {
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
         Box::pin(async move {
             let range = self.cluster.room(page.room_id).range(page);
-            self.repeat(tries, &range).await
+            self.call_with_retries(tries, &range).await
         })
     }
 

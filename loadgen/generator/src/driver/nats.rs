@@ -1,7 +1,8 @@
-//! NATS with JetStream. A message goes to the subject of its room, and one stream keeps all of them.
+//! The driver for NATS with JetStream. A message goes to the subject of its room, and one stream
+//! stores all subjects.
 //!
-//! This speaks the JSON interface of JetStream through the plain client. Its own client library would take several times as
-//! long to compile.
+//! The driver calls JetStream's JSON API through the core client, because the JetStream client
+//! library would take several times as long to compile.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -34,7 +35,8 @@ use super::{
 const PACKAGE: Package = Package {
     program: "nats-server",
     origin: "Install it from github.com/nats-io/nats-server or the package nats-server (Debian 14 or newer)",
-    // The first one that returns several messages for one request, and lets a leader name its successor.
+    // The first version that returns several messages for one request, and lets a leader name its
+    // successor.
     oldest: |_| [2, 11, 0],
     warning: |version, durability| {
         (version < [2, 15, 0] && durability == Durability::Fsync)
@@ -42,11 +44,12 @@ const PACKAGE: Package = Package {
     },
 };
 
-/// How long the audit waits for its next message. A replica that was down may have to catch up first.
+/// How long the audit waits for its next message. A replica that was down may have to catch up
+/// first.
 const AUDIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before the audit asks again, after a replica that lags has answered.
 const AUDIT_PAUSE: Duration = Duration::from_millis(10);
-/// The most messages in one answer to the audit are a page, or this many bytes.
+/// The byte limit of one batch that the audit reads.
 const AUDIT_BYTES: usize = 8 << 20;
 /// How long a server may take to create or describe the stream.
 const STREAM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -57,8 +60,8 @@ const STEP_DOWN: Subject = Subject::from_static("$JS.API.STREAM.LEADER.STEPDOWN.
 const GET: Subject = Subject::from_static("$JS.API.DIRECT.GET.chat");
 
 /// The status of the message that ends a page.
-const END: u16 = 204;
-/// The status of the answer if there are no messages.
+const END_OF_BATCH: u16 = 204;
+/// The status of the response if there are no messages.
 const NOT_FOUND: u16 = 404;
 
 /// The error for a message whose earlier attempt is still being stored.
@@ -68,7 +71,7 @@ fn subject(room_id: u64) -> String {
     format!("room.{room_id}")
 }
 
-/// Returns the address at which clients reach a server, from its HTTP one.
+/// Converts a server's `http:` URL to the `nats:` URL that clients connect to.
 fn address(url: &str) -> String {
     url.replacen("http:", "nats:", 1)
 }
@@ -93,8 +96,8 @@ impl Driver for Nats {
     }
 
     fn leader<'a>(&self, urls: &'a [String]) -> BoxFuture<'a, Option<usize>> {
-        let found = multiplexed::leader::<NatsConnection>(urls, Consistency::Local);
-        Box::pin(async move { Some(found.await?.0) })
+        let search = multiplexed::leader::<NatsConnection>(urls, Consistency::Local);
+        Box::pin(async move { search.await.map(|(index, _)| index) })
     }
 
     fn move_leader<'a>(&self, urls: &'a [String], to: usize) -> BoxFuture<'a, Option<()>> {
@@ -103,8 +106,8 @@ impl Driver for Nats {
             let (mut target, _) = describe_stream(&urls[to]).await.ok()?;
             let name = target.client.server_info().server_name;
             let body = json!({ "placement": { "preferred": name } }).to_string();
-            let answer = target.ask(STEP_DOWN, None, body.into()).await;
-            answer.ok().map(drop)
+            let response = target.call_api(STEP_DOWN, None, body.into()).await;
+            response.ok().map(drop)
         })
     }
 
@@ -118,7 +121,8 @@ impl Driver for Nats {
 
     fn applied<'a>(&self, url: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
         Box::pin(async move {
-            // A client cannot choose the replica that answers a read. So the audit reads the stream once, through the leader.
+            // A client cannot choose the replica that answers a read. So the audit reads the stream
+            // once, through the leader.
             let (connection, stream) = describe_stream(url).await?;
             Ok(connection.is_leader_of(&stream).then_some(Applied {
                 id: None,
@@ -137,15 +141,18 @@ impl Driver for Nats {
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
         Box::pin(async move {
             let mut connection = NatsConnection::open(url, Consistency::Local).await?;
-            let rooms = rooms.iter().map(|room_id| subject(*room_id));
-            let rooms: HashMap<String, usize> = rooms.zip(0..).collect();
+            let subjects = rooms.iter().map(|room_id| subject(*room_id));
+            let room_by_subject: HashMap<String, usize> = subjects.zip(0..).collect();
             let mut last = 0;
             while last < index {
-                let messages = timeout(AUDIT_TIMEOUT, connection.after(last)).await;
-                for message in messages.map_err(|_| Incomplete { last, index })?? {
+                let Ok(messages) = timeout(AUDIT_TIMEOUT, connection.messages_after(last)).await
+                else {
+                    return Err(Incomplete { last, index }.into());
+                };
+                for message in messages? {
                     last = seq(&message)?;
-                    if let Some(room) = rooms.get(header(&message, "Nats-Subject")?) {
-                        multiplexed::pass_on(sink, *room, last, &message.payload);
+                    if let Some(room) = room_by_subject.get(header(&message, "Nats-Subject")?) {
+                        multiplexed::pass_to_audit(sink, *room, last, &message.payload);
                     }
                 }
             }
@@ -166,25 +173,26 @@ struct Incomplete {
 async fn describe_stream(url: &str) -> Result<(NatsConnection, StreamInfo), Trouble> {
     let mut connection = NatsConnection::open(url, Consistency::Local).await?;
     let stream = timeout(STREAM_TIMEOUT + margin([url]), connection.describe()).await;
-    Ok((connection, stream.map_err(|_| Trouble::Timeout)??))
+    let stream = stream.unwrap_or(Err(Trouble::Timeout))?;
+    Ok((connection, stream))
 }
 
-/// An answer of JetStream. It has the fields that were asked for, or an error.
+/// A response of JetStream. It has the fields that were asked for, or an error.
 #[derive(Deserialize)]
-struct ApiAnswer {
+struct ApiResponse {
     error: Option<ApiError>,
-    /// The number of an acknowledged message. A repeated one gets the first number.
+    /// The sequence number of an acknowledged message. A duplicate gets the original's number.
     seq: Option<u64>,
     state: Option<StreamState>,
     cluster: Option<StreamCluster>,
 }
 
-impl ApiAnswer {
+impl ApiResponse {
     fn parse(json: &[u8]) -> Result<Self, Trouble> {
-        let answer: ApiAnswer = serde_json::from_slice(json).map_err(|_| Trouble::Malformed)?;
-        match &answer.error {
+        let response: ApiResponse = serde_json::from_slice(json).map_err(|_| Trouble::Malformed)?;
+        match &response.error {
             Some(error) => Err(error.trouble()),
-            None => Ok(answer),
+            None => Ok(response),
         }
     }
 
@@ -205,7 +213,8 @@ struct ApiError {
 
 impl ApiError {
     fn trouble(&self) -> Trouble {
-        // A server that says 503 may have proposed the message all the same.
+        // A server that responds with 503 may still have proposed the message, so report 500, which
+        // means an unknown outcome.
         if self.code >= 500 || self.err_code == DUPLICATE_IN_PROCESS {
             Trouble::Status(500)
         } else {
@@ -238,13 +247,13 @@ struct NatsProgram {
 }
 
 impl NatsProgram {
-    /// Returns the configuration of a server. Strings have the same form as in JSON.
+    /// Returns the configuration file of a server. Its strings are quoted as in JSON.
     fn configuration(&self, members: &[Replica], member: &Replica) -> String {
         let directory = json!(member.data_dir.to_string_lossy());
         let listen = member.url.trim_start_matches("http://");
         let sync = match self.durability {
             Durability::Fsync => "always",
-            // The default. Nothing is synced within a run.
+            // The default interval. There is no fsync within a run.
             Durability::None => "2m",
         };
         let mut text = format!(
@@ -257,12 +266,13 @@ impl NatsProgram {
             let routes: Vec<String> = others
                 .map(|other| format!("\"nats://{}\"", other.peer))
                 .collect();
-            // Servers tell each other their addresses. Without `advertise`, they would dial past the proxies.
-            let dialled = members.iter().find(|each| each.id == member.id);
+            // Servers tell each other their addresses. Without `advertise`, they would bypass the
+            // proxies.
+            let advertised = members.iter().find(|replica| replica.id == member.id);
             text.push_str(&format!(
                 "cluster {{ name: chat, listen: \"{}\", advertise: \"{}\", routes: [{}] }}\n",
                 member.peer,
-                dialled.expect("it is a member").peer,
+                advertised.expect("it is a member").peer,
                 routes.join(", ")
             ));
         }
@@ -291,12 +301,12 @@ impl Program for NatsProgram {
                 "num_replicas": members.len(),
                 "allow_direct": true,
             });
-            let creating = connection.ask(CREATE, None, stream.to_string().into());
+            let creating = connection.call_api(CREATE, None, stream.to_string().into());
             let created = timeout(STREAM_TIMEOUT + margin([&members[0].url]), creating).await;
             let created = created
                 .unwrap_or(Err(Trouble::Timeout))
-                .and_then(ApiAnswer::stream)
-                .map_err(|why| format!("the stream cannot be created: {why}"))?;
+                .and_then(ApiResponse::stream)
+                .map_err(|trouble| format!("the stream cannot be created: {trouble}"))?;
             if created
                 .cluster
                 .is_some_and(|cluster| cluster.leader.is_none())
@@ -315,14 +325,15 @@ struct NatsConnection {
     inbox: Option<Inbox>,
 }
 
-/// The subscription on which one client gets all its answers. The library's own requests have longer subjects, and cost
-/// both sides more.
+/// The subscription on which one client gets all its responses. The library's own requests have
+/// longer subjects, and cost both client and server more.
 #[derive(Debug)]
 struct Inbox {
     prefix: String,
-    answers: Subscriber,
+    responses: Subscriber,
     requests: u64,
-    /// The subject of the answers to the last request. A late answer to an earlier one has another subject.
+    /// The subject of the responses to the last request. A late response to an earlier one has
+    /// another subject.
     subject: Subject,
 }
 
@@ -333,16 +344,16 @@ impl Inbox {
         let subscribed = client.subscribe(subject.clone()).await;
         Ok(Inbox {
             prefix,
-            answers: subscribed.map_err(|_| Trouble::Refused)?,
+            responses: subscribed.map_err(|_| Trouble::Refused)?,
             requests: 0,
             subject,
         })
     }
 
-    /// Waits for an answer to the last request.
+    /// Waits for a response to the last request.
     async fn next(&mut self) -> Result<Message, Trouble> {
         loop {
-            let message = self.answers.next().await.ok_or(Trouble::Reset)?;
+            let message = self.responses.next().await.ok_or(Trouble::Reset)?;
             if message.subject == self.subject {
                 return Ok(message);
             }
@@ -351,7 +362,7 @@ impl Inbox {
 }
 
 impl NatsConnection {
-    /// Sends a request, and returns the inbox for its answers.
+    /// Sends a request, and returns the inbox for its responses.
     async fn request(
         &mut self,
         subject: Subject,
@@ -379,54 +390,54 @@ impl NatsConnection {
         Ok(inbox)
     }
 
-    /// Sends a request, and reads the JSON of its answer.
-    async fn ask(
+    /// Sends a request, and reads the JSON of its response.
+    async fn call_api(
         &mut self,
         subject: Subject,
         headers: Option<HeaderMap>,
         payload: Bytes,
-    ) -> Result<ApiAnswer, Trouble> {
+    ) -> Result<ApiResponse, Trouble> {
         let inbox = self.request(subject, headers, payload).await?;
-        let answer = inbox.next().await?;
-        match answer.status {
+        let response = inbox.next().await?;
+        match response.status {
             // 503 says that no server has taken the request.
             Some(status) => Err(Trouble::Status(status.as_u16())),
-            None => ApiAnswer::parse(&answer.payload),
+            None => ApiResponse::parse(&response.payload),
         }
     }
 
     async fn describe(&mut self) -> Result<StreamInfo, Trouble> {
-        self.ask(INFO, None, Bytes::new()).await?.stream()
+        self.call_api(INFO, None, Bytes::new()).await?.stream()
     }
 
     /// Whether this server leads the stream. A single server has no cluster.
     fn is_leader_of(&self, stream: &StreamInfo) -> bool {
-        let own = Some(self.client.server_info().server_name);
+        let own_name = Some(self.client.server_info().server_name);
         stream
             .cluster
             .as_ref()
-            .is_none_or(|cluster| cluster.leader == own)
+            .is_none_or(|cluster| cluster.leader == own_name)
     }
 
-    /// Asks any replica for several messages, and passes each to `take`.
-    async fn get(
+    /// Asks any replica for several messages, and passes each to `on_message`.
+    async fn direct_get(
         &mut self,
         request: serde_json::Value,
-        mut take: impl FnMut(Message) -> Result<(), Trouble>,
+        mut on_message: impl FnMut(Message) -> Result<(), Trouble>,
     ) -> Result<(), Trouble> {
         let inbox = self.request(GET, None, request.to_string().into()).await?;
         loop {
             let message = inbox.next().await?;
             match message.status.map(|status| status.as_u16()) {
-                None => take(message)?,
-                Some(END | NOT_FOUND) => return Ok(()),
+                None => on_message(message)?,
+                Some(END_OF_BATCH | NOT_FOUND) => return Ok(()),
                 Some(status) => return Err(Trouble::Status(status)),
             }
         }
     }
 
     /// Waits until a replica returns messages of any room after `last`.
-    async fn after(&mut self, last: u64) -> Result<Vec<Message>, Trouble> {
+    async fn messages_after(&mut self, last: u64) -> Result<Vec<Message>, Trouble> {
         let mut messages = Vec::new();
         loop {
             let request = json!({
@@ -435,11 +446,11 @@ impl NatsConnection {
                 "batch": MAX_LIMIT,
                 "max_bytes": AUDIT_BYTES,
             });
-            let take = |message| {
+            let on_message = |message| {
                 messages.push(message);
                 Ok(())
             };
-            self.get(request, take).await?;
+            self.direct_get(request, on_message).await?;
             if !messages.is_empty() {
                 return Ok(messages);
             }
@@ -463,8 +474,9 @@ fn seq(message: &Message) -> Result<u64, Trouble> {
 
 impl Connection for NatsConnection {
     async fn open(url: &str, _: Consistency) -> Result<Self, Trouble> {
-        // The client would keep requests until it has connected again, perhaps to another server. With these options they
-        // fail when the server is gone, and the session decides where they go next.
+        // By default, the client buffers requests until it has reconnected, perhaps to another
+        // server. With these options, requests fail when the server is gone, and the session
+        // decides where they go next.
         let options = ConnectOptions::new()
             .connection_timeout(limit_at(url, CONNECT_TIMEOUT))
             .ignore_discovered_servers()
@@ -497,9 +509,10 @@ impl Connection for NatsConnection {
             headers.insert(NATS_MESSAGE_ID, id);
             headers
         });
-        let (subject, content) = (subject(message.room_id).into(), message.content.clone());
-        let answer = self.ask(subject, headers, content).await?;
-        answer.seq.ok_or(Trouble::Malformed)
+        let subject = subject(message.room_id).into();
+        let content = message.content.clone();
+        let response = self.call_api(subject, headers, content).await?;
+        response.seq.ok_or(Trouble::Malformed)
     }
 
     async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
@@ -509,8 +522,11 @@ impl Connection for NatsConnection {
             "batch": range.limit,
         });
         let mut seqs = Vec::new();
-        let take = |message: Message| seq(&message).map(|seq| seqs.push(seq));
-        self.get(request, take).await?;
+        let on_message = |message: Message| {
+            seqs.push(seq(&message)?);
+            Ok(())
+        };
+        self.direct_get(request, on_message).await?;
         Ok(seqs)
     }
 }
@@ -545,7 +561,7 @@ mod tests {
 
     #[test]
     fn answers_with_an_error_are_not_taken_for_acknowledgements() {
-        let read = |text: &str| ApiAnswer::parse(text.as_bytes()).map(|answer| answer.seq);
+        let read = |text: &str| ApiResponse::parse(text.as_bytes()).map(|response| response.seq);
         assert_eq!(read(r#"{"stream":"chat","seq":7}"#), Ok(Some(7)));
         let refused = r#"{"error":{"code":503,"description":"no"},"stream":"chat","seq":0}"#;
         assert!(read(refused).unwrap_err().may_have_happened());

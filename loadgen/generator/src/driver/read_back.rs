@@ -7,10 +7,11 @@ use telegraft_cluster::http::api::Message;
 /// Why a server cannot be read. Each driver has its own reasons, and the audit only prints them.
 pub type ReadBackError = Box<dyn Error + Send + Sync>;
 
-/// How far a server has come. The indexes count in the system's own way.
+/// How much of its log a server has applied. Each system defines its own indexes, such as etcd's
+/// revisions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Applied {
-    /// The replica's id, if the system says it.
+    /// The replica's id, if the system reports one.
     pub id: Option<u64>,
     /// Reads see everything up to this index.
     pub index: u64,
@@ -18,9 +19,10 @@ pub struct Applied {
     pub last_index: u64,
 }
 
-/// Takes the messages of a server. Rooms are named by their indexes in the list of all rooms.
+/// Receives the messages of a server. A room is identified by its index in the list of all rooms.
 pub trait MessageSink: Send {
-    /// Notes that the cluster has dropped the messages below a log index. This comes before the first message.
+    /// Notes that the cluster has dropped the messages below a log index. This comes before the
+    /// first message.
     fn dropped_below(&mut self, index: u64);
 
     /// Takes the next message of a room.

@@ -1,4 +1,4 @@
-//! The attempts of an operation. All systems get the same time limits, and the same pauses between attempts.
+//! Timeouts, retries and backoff for an operation. They are the same for all systems.
 
 use std::fmt;
 use std::time::Duration;
@@ -11,18 +11,18 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 /// The time limit of one operation with all its retries. It is longer than an election and a
 /// server's own deadline together.
 pub const OPERATION_DEADLINE: Duration = Duration::from_secs(10);
-/// The time limit of one try. It is longer than a server's own deadline, because a server's answer
-/// says more than a time-out, and shorter than the operation's, so that after a replica that hangs
-/// there is time for another.
+/// The time limit of one attempt. It exceeds a server's own deadline, because an error response is
+/// more informative than a timeout. It is below the operation's limit, to leave time for another
+/// replica if one hangs.
 pub const ATTEMPT_LIMIT: Duration = Duration::from_secs(6);
 /// The pause before the first retry; it doubles from retry to retry. It is short, and ignores
 /// `Retry-After`, because a run also measures how soon a cluster serves again.
 const FIRST_PAUSE: Duration = Duration::from_millis(2);
 /// The longest pause between retries: long enough that the clients' retries do not load a cluster
 /// without a leader.
-const LONGEST_PAUSE: Duration = Duration::from_millis(64);
+const MAX_PAUSE: Duration = Duration::from_millis(64);
 
-/// Why one try failed.
+/// Why one attempt failed.
 #[derive(
     Clone,
     Copy,
@@ -43,34 +43,34 @@ pub enum Trouble {
     /// The connection broke.
     #[error("reset")]
     Reset,
-    /// No answer came in time.
+    /// No response came in time.
     #[error("timeout")]
     Timeout,
-    /// The answer cannot be parsed.
+    /// The response cannot be parsed.
     #[error("malformed")]
     Malformed,
-    /// The answer contradicts an earlier one.
+    /// The response contradicts an earlier one.
     #[error("wrong")]
     Wrong,
-    /// The answer is an error, with the HTTP status of the same meaning.
+    /// The response is an error, with the HTTP status of the same meaning.
     #[error("{0}")]
     Status(u16),
 }
 
 impl Trouble {
-    /// Whether the cluster may have applied the write all the same.
+    /// Whether the cluster may have applied the write despite this failure.
     pub(crate) fn may_have_happened(self) -> bool {
         match self {
             Trouble::Refused => false,
             Trouble::Reset | Trouble::Timeout | Trouble::Malformed | Trouble::Wrong => true,
-            // 409 answers a key whose outcome the cluster has forgotten, and 410 one whose session
-            // it has forgotten. Neither says whether an earlier try was applied; that try's own
-            // failure does.
+            // 409 means that the cluster has forgotten the key's outcome, and 410 that it has
+            // forgotten the session. Neither says whether an earlier attempt was applied; that
+            // attempt's own failure does.
             Trouble::Status(status) => status >= 500 && status != 503,
         }
     }
 
-    /// Whether another try may succeed.
+    /// Whether another attempt may succeed.
     pub fn is_transient(self) -> bool {
         match self {
             Trouble::Refused | Trouble::Reset | Trouble::Timeout => true,
@@ -83,9 +83,9 @@ impl Trouble {
 /// Why an operation failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct Failed {
-    /// Why the last try failed.
+    /// Why the last attempt failed.
     pub trouble: Trouble,
-    /// Whether the cluster may have applied the write all the same, by any of the tries.
+    /// Whether any of the attempts may have applied the write despite the failure.
     pub maybe: bool,
     /// The server's explanation; may be empty.
     pub detail: String,
@@ -101,17 +101,18 @@ impl fmt::Display for Failed {
     }
 }
 
-/// Counts the tries of one operation.
+/// Counts the attempts of one operation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tries {
-    /// The number of tries.
+    /// The number of attempts.
     pub attempts: u64,
-    /// Why tries failed, one entry for each that did.
+    /// The reason for each failed attempt.
     pub troubles: Vec<Trouble>,
 }
 
 impl Tries {
-    /// Counts an attempt at an operation that the system does not have. It fails like a request for an unknown path.
+    /// Counts an attempt at an operation that the system does not have. It fails like a request for
+    /// an unknown path.
     pub(super) fn unsupported(&mut self) -> Failed {
         self.attempts += 1;
         self.troubles.push(Trouble::Status(404));
@@ -125,25 +126,26 @@ impl Tries {
     }
 }
 
-/// The time limits of an operation and of each of its tries.
+/// The time limits of an operation and of each of its attempts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The limit of the operation with all its tries.
+    /// The limit of the operation with all its attempts.
     pub operation: Duration,
-    /// The limit of one try.
+    /// The limit of one attempt.
     pub attempt: Duration,
 }
 
 impl Limits {
-    /// Extends limits that suit a near cluster by the `margin` of a far one.
+    /// Extends limits that suit a LAN by the `margin` that a WAN needs.
     #[must_use]
     pub fn extended(self, margin: Duration) -> Limits {
-        let [operation, attempt] =
-            [self.operation, self.attempt].map(|it| it.saturating_add(margin));
-        Limits { operation, attempt }
+        Limits {
+            operation: self.operation.saturating_add(margin),
+            attempt: self.attempt.saturating_add(margin),
+        }
     }
 
-    /// Extends the limits by the margin of the farthest cluster that this process knows.
+    /// Extends the limits by the largest WAN margin among the clusters that this process knows.
     #[must_use]
     pub fn with_distance(self) -> Limits {
         self.extended(limit_across(Duration::ZERO))
@@ -159,16 +161,16 @@ impl Default for Limits {
     }
 }
 
-/// The attempts of one operation.
+/// The deadlines and the backoff of one operation.
 #[derive(Debug)]
 pub struct Retry {
     attempt_limit: Duration,
     deadline: Instant,
-    /// When the next attempt is given up.
-    until: Instant,
+    /// When the next attempt times out.
+    attempt_deadline: Instant,
     pause: Duration,
     /// Whether an earlier attempt may have had an effect.
-    maybe: bool,
+    may_have_happened: bool,
 }
 
 impl Retry {
@@ -178,23 +180,22 @@ impl Retry {
         Retry {
             attempt_limit: limits.attempt,
             deadline: now + limits.operation,
-            until: now + limits.operation.min(limits.attempt),
+            attempt_deadline: now + limits.operation.min(limits.attempt),
             pause: FIRST_PAUSE,
-            maybe: false,
+            may_have_happened: false,
         }
     }
 
-    /// Returns when the next attempt is given up.
-    pub(super) fn until(&self) -> Instant {
-        self.until
+    pub(super) fn attempt_deadline(&self) -> Instant {
+        self.attempt_deadline
     }
 
-    /// Gives `attempt` the time of one attempt.
-    pub(super) async fn limit<T>(
+    /// Runs `attempt` until its deadline at most.
+    pub(super) async fn with_timeout<T>(
         &self,
         attempt: impl Future<Output = Result<T, Trouble>>,
     ) -> Result<T, Trouble> {
-        timeout_at(self.until, attempt)
+        timeout_at(self.attempt_deadline, attempt)
             .await
             .unwrap_or(Err(Trouble::Timeout))
     }
@@ -204,15 +205,15 @@ impl Retry {
     /// # Errors
     /// The failure of the operation, if another attempt cannot help or there is no time for one.
     pub async fn pause(&mut self, failed: Failed) -> Result<(), Failed> {
-        self.maybe |= failed.maybe;
+        self.may_have_happened |= failed.maybe;
         if !failed.trouble.is_transient() || Instant::now() + self.pause >= self.deadline {
-            let maybe = self.maybe;
+            let maybe = self.may_have_happened;
             return Err(Failed { maybe, ..failed });
         }
-        // Without the box, the future of every operation would have room for the timer.
+        // Boxed, so that the timer does not enlarge the future of every operation.
         Box::pin(sleep(self.pause)).await;
-        self.until = self.deadline.min(Instant::now() + self.attempt_limit);
-        self.pause = (self.pause * 2).min(LONGEST_PAUSE);
+        self.attempt_deadline = self.deadline.min(Instant::now() + self.attempt_limit);
+        self.pause = (self.pause * 2).min(MAX_PAUSE);
         Ok(())
     }
 }
@@ -227,18 +228,18 @@ impl From<Trouble> for Failed {
     }
 }
 
-/// Waits for the additional delay of a message.
-pub(super) async fn travel(delay: Duration) {
+/// Waits for the emulated one-way delay between a client and a server.
+pub(super) async fn network_delay(delay: Duration) {
     if !delay.is_zero() {
-        // Without the box, the future of every operation would have room for the timers.
-        Box::pin(arrive(Instant::now() + delay)).await;
+        // Boxed, so that the timers do not enlarge the future of every operation.
+        Box::pin(sleep_precisely_until(Instant::now() + delay)).await;
     }
 }
 
-async fn arrive(arrival: Instant) {
-    let exactly = async { Timer::new()?.until(arrival).await };
-    if exactly.await.is_err() {
-        // There is no open file left for a timer. The runtime's own one is up to a millisecond late.
+async fn sleep_precisely_until(arrival: Instant) {
+    let precise_sleep = async { Timer::new()?.until(arrival).await };
+    if precise_sleep.await.is_err() {
+        // No file descriptor is left for a timer. Tokio's timer is up to a millisecond late.
         sleep_until(arrival).await;
     }
 }

@@ -1,4 +1,4 @@
-//! The operations of one client.
+//! The [`Session`] trait, through which a client of the engine sends and reads on any system.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -18,7 +18,7 @@ pub struct NewMessage {
     pub id: MessageId,
     /// The id of its room.
     pub room_id: u64,
-    /// Its author and its text, as JSON. All systems get the same.
+    /// The author and the text, as JSON. All systems get the same bytes.
     pub content: Bytes,
 }
 
@@ -29,7 +29,8 @@ pub struct Sent {
     pub room_id: u64,
     /// The message's number in the room. Later messages have higher numbers.
     pub seq: u64,
-    /// The index that a replica must have applied to have it; 0 if the system does not say it.
+    /// The log index that a replica must have applied to have the message; 0 if the system does not
+    /// report it.
     pub index: u64,
 }
 
@@ -51,7 +52,7 @@ pub struct Delivered {
     pub room_id: u64,
     /// The message's number in the room.
     pub seq: u64,
-    /// The message that its text claims to be; none if no load has sent it.
+    /// The id in the message's body; `None` if the body is not from a load generator.
     pub id: Option<MessageId>,
 }
 
@@ -64,7 +65,8 @@ pub struct InboxRead {
     pub cursor: String,
 }
 
-/// The connections of one thread of the generator. Its sessions share them, and the driver chooses their type.
+/// The connections of one thread of the generator. Its sessions share them, and the driver chooses
+/// their type.
 #[derive(Debug, Default)]
 pub struct Pool(OnceLock<Box<dyn Any + Send + Sync>>);
 
@@ -72,21 +74,22 @@ impl Pool {
     /// Returns a handle of the connections.
     pub(super) fn get<T: Any + Clone + Default + Send + Sync>(&self) -> T {
         let any = self.0.get_or_init(|| Box::new(T::default()));
-        let own = any.downcast_ref::<T>();
-        own.expect("a load uses one driver").clone()
+        let connections = any.downcast_ref::<T>();
+        connections.expect("a load uses one driver").clone()
     }
 }
 
-/// A client's session with a system. It has one operation open at a time, and repeats it until it succeeds, fails for good
-/// or has no time left. `tries` gets the count of the attempts, and the reason of each that failed.
+/// A client's session with a system. It has one operation in flight at a time, and retries it until
+/// it succeeds, fails permanently or times out. `tries` records the number of attempts, and the
+/// reason for each failed one.
 pub trait Session: Debug + Send + Sync {
     /// Uses the connections of another thread from now on.
     fn move_to(&mut self, pool: &Pool);
 
-    /// Adds a delay to each request, and to each answer.
+    /// Adds a delay to each request, and to each response.
     fn set_delay(&mut self, delay: Duration);
 
-    /// Sends its HTTP requests with reqwest, from its next move on.
+    /// Sends HTTP requests with reqwest after the next call of [`move_to`](Self::move_to).
     fn use_reqwest(&mut self) {}
 
     /// Returns the index of the endpoint that got its last attempt, if the driver knows it.
@@ -94,18 +97,20 @@ pub trait Session: Debug + Send + Sync {
         None
     }
 
-    /// Returns the address of a leader that the session should have used but did not know.
+    /// Returns the address of a leader that a replica has named, but that is not among the
+    /// session's endpoints.
     fn outsider(&self) -> Option<&str> {
         None
     }
 
-    /// Opens the connections that its first operation needs. If that fails, the operation tries again and counts the failure.
+    /// Opens the connections that its first operation needs. If that fails, the operation tries
+    /// again and counts the failure.
     fn connect(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
     }
 
-    /// Opens a session like this one for the client with this number, through the connections of `pool`. Only an open loop without
-    /// a fixed number of connections needs it.
+    /// Opens a session like this one for the client with this number, through the connections of
+    /// `pool`. Only an open loop without a fixed number of connections needs it.
     fn another(
         &self,
         client: usize,
@@ -126,7 +131,8 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>>;
 
-    /// Creates a room, and returns its id. Without [`Accounts`](telegraft_formats::systems::Promise::Accounts), a run creates one at most.
+    /// Creates a room, and returns its id. Without
+    /// [`Accounts`](telegraft_formats::systems::Promise::Accounts), a run creates one at most.
     fn create_room<'a>(
         &'a mut self,
         name: String,
@@ -134,7 +140,8 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<u64, Failed>>;
 
-    /// Reads a user's inbox after a cursor. Fails without [`Inbox`](telegraft_formats::systems::Promise::Inbox).
+    /// Reads a user's inbox after a cursor. Fails without
+    /// [`Inbox`](telegraft_formats::systems::Promise::Inbox).
     fn inbox<'a>(
         &'a mut self,
         user_id: u64,
@@ -143,7 +150,8 @@ pub trait Session: Debug + Send + Sync {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<InboxRead, Failed>>;
 
-    /// Makes a user a member of a room. Fails without [`Accounts`](telegraft_formats::systems::Promise::Accounts).
+    /// Makes a user a member of a room. Fails without
+    /// [`Accounts`](telegraft_formats::systems::Promise::Accounts).
     fn join<'a>(
         &'a mut self,
         room_id: u64,

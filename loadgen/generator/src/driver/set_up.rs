@@ -1,4 +1,5 @@
-//! What a driver gets to prepare a cluster for a run, and what it returns.
+//! Prepares a cluster for a run: the parameters, results and errors of `Driver::populate`, and
+//! helpers that limit its concurrency.
 
 use std::str::FromStr;
 use std::sync::Arc;
@@ -17,14 +18,14 @@ use crate::plan::People;
 
 /// The most clients that create the population at the same time. More would not be quicker.
 const MAX_WORKERS: usize = 64;
-/// The most sessions that are opened at the same time, if the load may need no connection for each.
+/// The most sessions that are opened at once if clients can share connections.
 pub(crate) const MAX_OPENED_TOGETHER: usize = 256;
-/// The number of sessions that the first round opens together. No later round is limited to fewer.
-const FEWEST_TOGETHER: usize = 4;
-/// How long the cluster may take for the requests that are made together. A request times out after 5 s.
-const ROUND: Duration = Duration::from_secs(2);
+/// The size of the first round of [`paced`], and the lower bound for later rounds.
+const MIN_ROUND_SIZE: usize = 4;
+/// The target duration of a round of concurrent requests. A request times out after 5 s.
+const ROUND_DURATION: Duration = Duration::from_secs(2);
 
-/// A replica under both of its addresses.
+/// The two addresses of a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
     /// The address at which this machine reaches it, as `http://127.0.0.1:8351`.
@@ -56,9 +57,9 @@ pub struct SetUpParams {
     pub consistency: Consistency,
     /// The replicas that the clients send to.
     pub targets: Targets,
-    /// How their sends and reads get there, if the system has a choice.
+    /// The transport of sends and reads, if the system has several.
     pub transport: Transport,
-    /// Whether sends have ids, if the system has a choice.
+    /// Whether sends carry ids for deduplication, if that is optional in the system.
     pub has_ids: bool,
     /// The size of each message that a room begins with, in bytes.
     pub prefill_bytes: usize,
@@ -77,8 +78,8 @@ impl SetUpParams {
     }
 
     /// The name of a user or a room. Every machine derives the same one.
-    pub(crate) fn name(&self, what: &str, number: usize) -> String {
-        format!("{}-{what}-{number}", self.nonce)
+    pub(crate) fn name(&self, kind: &str, number: usize) -> String {
+        format!("{}-{kind}-{number}", self.nonce)
     }
 
     /// Whether the user belongs to this machine.
@@ -92,8 +93,8 @@ impl SetUpParams {
     }
 }
 
-pub(super) fn to_u32(place: usize) -> u32 {
-    u32::try_from(place).expect("populations are bounded")
+pub(super) fn to_u32(index: usize) -> u32 {
+    u32::try_from(index).expect("populations are bounded")
 }
 
 /// A cluster that is ready for a run.
@@ -144,7 +145,7 @@ pub enum SetUpError {
         /// The connections of all machines together.
         connections: usize,
     },
-    /// A request failed for good.
+    /// A request failed, and retries did not help.
     #[error("{method} {path}: {reason}")]
     Request {
         /// The request's method.
@@ -154,14 +155,14 @@ pub enum SetUpError {
         /// Why it failed.
         reason: Failed,
     },
-    /// An answer is not the expected JSON.
+    /// A response is not the expected JSON.
     #[error("{method} {path}: invalid response: {reason}")]
     Answer {
         /// The request's method.
         method: Method,
         /// The request's path.
         path: String,
-        /// What is wrong with the answer.
+        /// What is wrong with the response.
         reason: serde_json::Error,
     },
     /// Another machine has not created something in time.
@@ -182,30 +183,34 @@ pub enum SetUpError {
 }
 
 /// Runs `work` on all `items` at once. Returns the results in the order of the items.
-async fn at_once<T, R, F>(items: Vec<T>, work: impl Fn(T) -> F) -> Result<Vec<R>, SetUpError>
+async fn run_concurrently<T, R, F>(
+    items: Vec<T>,
+    work: impl Fn(T) -> F,
+) -> Result<Vec<R>, SetUpError>
 where
     F: Future<Output = Result<R, SetUpError>> + Send + 'static,
     R: Send + 'static,
 {
     let mut tasks = JoinSet::new();
-    for (nth, item) in items.into_iter().enumerate() {
+    for (index, item) in items.into_iter().enumerate() {
         let work = work(item);
-        tasks.spawn(async move { (nth, work.await) });
+        tasks.spawn(async move { (index, work.await) });
     }
     let mut done: Vec<(usize, R)> = Vec::new();
     while let Some(task) = tasks.join_next().await {
-        let (nth, result) = task?;
-        done.push((nth, result?));
+        let (index, result) = task?;
+        done.push((index, result?));
     }
-    done.sort_unstable_by_key(|(nth, _)| *nth);
+    done.sort_unstable_by_key(|(index, _)| *index);
     Ok(done.into_iter().map(|(_, result)| result).collect())
 }
 
-/// Runs `work` on all `items`, in rounds of at most `most` that the cluster can answer in time. Returns the results in the order
-/// of the items, and the size that suits a further round. `margin` is what the cluster's distance adds to a round.
+/// Runs `work` on all `items` in concurrent rounds, sized so that the cluster responds in time.
+/// `margin` is the time that WAN latency adds to a round. Returns the results in the order of the
+/// items, and the size that suits a further round.
 pub(crate) async fn paced<T, R, F>(
     items: Vec<T>,
-    most: usize,
+    max_round_size: usize,
     margin: Duration,
     work: impl Fn(T) -> F,
 ) -> Result<(Vec<R>, usize), SetUpError>
@@ -213,17 +218,20 @@ where
     F: Future<Output = Result<R, SetUpError>> + Send + 'static,
     R: Send + 'static,
 {
-    let (mut items, mut done, mut together) = (items.into_iter(), Vec::new(), FEWEST_TOGETHER);
+    let mut items = items.into_iter();
+    let mut done = Vec::new();
+    let mut round_size = MIN_ROUND_SIZE;
     while items.len() > 0 {
         let began = Instant::now();
-        let round = at_once(items.by_ref().take(together).collect(), &work).await?;
-        if round.len() == together {
-            let fitting = together as f64 * (ROUND + margin).div_duration_f64(began.elapsed());
-            together = (fitting as usize).clamp(FEWEST_TOGETHER, most);
+        let round = run_concurrently(items.by_ref().take(round_size).collect(), &work).await?;
+        if round.len() == round_size {
+            let size_for_target =
+                round_size as f64 * (ROUND_DURATION + margin).div_duration_f64(began.elapsed());
+            round_size = (size_for_target as usize).clamp(MIN_ROUND_SIZE, max_round_size);
         }
         done.extend(round);
     }
-    Ok((done, together))
+    Ok((done, round_size))
 }
 
 /// Runs `work` for each number below `count`, distributed over at most [`MAX_WORKERS`] of the
@@ -244,7 +252,7 @@ where
     let busy_count = workers.len();
     let work = Arc::new(work);
     let busy: Vec<(usize, W)> = std::mem::take(workers).into_iter().enumerate().collect();
-    let done = at_once(busy, |(first, mut worker)| {
+    let done = run_concurrently(busy, |(first, mut worker)| {
         let work = Arc::clone(&work);
         async move {
             let mut results = Vec::new();
@@ -272,13 +280,16 @@ mod tests {
 
     use super::*;
 
-    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest wait, and the whole time.
-    async fn waits(batch: usize) -> (Duration, Duration) {
-        let (cluster, began) = (Arc::new(Semaphore::new(batch)), Instant::now());
+    /// Opens 512 sessions at a cluster that takes 20 ms for a `batch` of them. Returns the longest
+    /// wait, and the whole time.
+    async fn open_sessions(batch: usize) -> (Duration, Duration) {
+        let cluster = Arc::new(Semaphore::new(batch));
+        let began = Instant::now();
         let open = |()| {
-            let (cluster, sent) = (Arc::clone(&cluster), Instant::now());
+            let cluster = Arc::clone(&cluster);
+            let sent = Instant::now();
             async move {
-                let _turn = cluster.acquire().await;
+                let _permit = cluster.acquire().await;
                 sleep(Duration::from_millis(20)).await;
                 Ok(sent.elapsed())
             }
@@ -292,9 +303,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn sessions_open_as_fast_as_the_cluster_takes_them() {
-        let (longest, _) = waits(1).await;
-        assert!(longest <= ROUND, "{longest:?}");
-        let (_, all) = waits(1_024).await;
-        assert!(all <= Duration::from_millis(3 * 20), "{all:?}");
+        let (longest, _) = open_sessions(1).await;
+        assert!(longest <= ROUND_DURATION, "{longest:?}");
+        let (_, total) = open_sessions(1_024).await;
+        assert!(total <= Duration::from_millis(3 * 20), "{total:?}");
     }
 }

@@ -1,16 +1,18 @@
 use super::*;
 use crate::body::MessageId;
 
-/// A server whose address says what it does: `leader`, `follower`, `breaks` (at each send) or `down`. It acknowledges a
-/// message with its address's length as the `seq`, plus 100 times the message's number.
+/// A server whose address says what it does: `leader`, `follower`, `breaks` (at each send) or
+/// `down`. It acknowledges a message with its address's length as the `seq`, plus 100 times the
+/// message's number.
 #[derive(Clone, Debug)]
 struct Scripted(String);
 
 impl Connection for Scripted {
     async fn open(url: &str, _: Consistency) -> Result<Self, Trouble> {
-        (url != "down")
-            .then(|| Scripted(url.to_owned()))
-            .ok_or(Trouble::Refused)
+        if url == "down" {
+            return Err(Trouble::Refused);
+        }
+        Ok(Scripted(url.to_owned()))
     }
 
     fn share(&self) -> Self {
@@ -22,8 +24,10 @@ impl Connection for Scripted {
     }
 
     async fn send(&mut self, send: &Outgoing) -> Result<u64, Trouble> {
-        let seq = send.number * 100 + self.0.len() as u64;
-        (self.0 != "breaks").then_some(seq).ok_or(Trouble::Reset)
+        if self.0 == "breaks" {
+            return Err(Trouble::Reset);
+        }
+        Ok(send.number * 100 + self.0.len() as u64)
     }
 
     async fn read(&mut self, range: Range) -> Result<Vec<u64>, Trouble> {
@@ -36,7 +40,7 @@ fn sessions(urls: &[&str], targets: Targets, clients: usize) -> Vec<MultiplexedS
     let cluster = Arc::new(Cluster {
         urls: urls.iter().map(|url| (*url).to_owned()).collect(),
         targets,
-        reads: Consistency::Local,
+        consistency: Consistency::Local,
         has_ids: true,
         share: Share::WHOLE,
         rooms: vec![RoomSeqs::default()],
@@ -46,8 +50,8 @@ fn sessions(urls: &[&str], targets: Targets, clients: usize) -> Vec<MultiplexedS
         cluster: Arc::clone(&cluster),
         slots: slots.clone(),
         handles: BTreeMap::new(),
-        next: client,
-        last: Destination::Leader,
+        next_server: client,
+        last_destination: Destination::Leader,
         delay: Duration::ZERO,
     };
     (0..clients).map(session).collect()
@@ -67,17 +71,23 @@ async fn send(session: &mut impl Session) -> (Result<u64, Failed>, Vec<Trouble>)
     (sent.map(|sent| sent.seq), tries.troubles)
 }
 
+/// Sends a message, and returns the address length of the server that acknowledged it.
+async fn responding_server(session: &mut impl Session) -> u64 {
+    let (seq, _) = send(session).await;
+    seq.unwrap() % 100
+}
+
 #[tokio::test]
 async fn the_clients_of_one_thread_reach_every_server() {
     let urls = ["a", "bb", "ccc"];
     for (client, mut session) in (1..).zip(sessions(&urls, Targets::Any, 3)) {
         for _ in 0..2 {
-            assert_eq!(send(&mut session).await.0.unwrap() % 100, client);
+            assert_eq!(responding_server(&mut session).await, client);
         }
     }
     let mut session = sessions(&urls, Targets::RoundRobin, 1).remove(0);
     for server in [1, 2, 3, 1] {
-        assert_eq!(send(&mut session).await.0.unwrap() % 100, server);
+        assert_eq!(responding_server(&mut session).await, server);
     }
 }
 
@@ -109,7 +119,7 @@ async fn clients_of_the_leader_send_to_no_other_server() {
 }
 
 #[test]
-fn a_page_of_the_newest_messages_begins_as_far_back_as_it_is_long() {
+fn the_latest_page_starts_limit_messages_before_the_end() {
     let room = RoomSeqs::default();
     let from = |limit| {
         let page = Page {

@@ -19,15 +19,17 @@ const LOOK_UP_PAUSE: Duration = Duration::from_millis(50);
 
 const NOT_FOUND: Trouble = Trouble::Status(StatusCode::NOT_FOUND.as_u16());
 
-/// The answer to `POST /v1/sessions`. Another program may have no window.
+/// The response to `POST /v1/sessions`.
 #[derive(Deserialize)]
 pub struct Opened {
     /// The id of the session.
     pub session_id: u64,
+    /// See [`Keys::window`]. A user's own system may omit it.
     window: Option<u64>,
 }
 
-/// Creates users, rooms and memberships through its own session. After the set-up, the session serves a client of the load.
+/// Creates users, rooms and memberships through its own session. After the set-up, the session
+/// serves a client of the load.
 pub struct Builder {
     pub(super) caller: Caller,
     /// The source of idempotency keys; none if the system has no sessions.
@@ -42,9 +44,9 @@ impl Builder {
         }
         // The request has no idempotency key, so a retry may open a second session. That one stays
         // unused, which does no harm.
-        let made: Opened = post(&mut caller, "/v1/sessions", None, None).await?;
-        let mut keys = Keys::new(made.session_id);
-        keys.window = made.window;
+        let created: Opened = post(&mut caller, "/v1/sessions", None, None).await?;
+        let mut keys = Keys::new(created.session_id);
+        keys.window = created.window;
         Ok(Builder {
             caller,
             keys: Some(keys),
@@ -63,8 +65,8 @@ impl Builder {
 
     /// Creates a user and returns its id.
     pub async fn create_user(&mut self, name: String) -> Result<u64, SetUpError> {
-        let made: UserCreated = self.create("/v1/users", &NewUser { name }).await?;
-        Ok(made.user_id)
+        let created: UserCreated = self.create("/v1/users", &NewUser { name }).await?;
+        Ok(created.user_id)
     }
 
     /// Creates a room and returns its id.
@@ -74,8 +76,8 @@ impl Builder {
             description: String::new(),
             creator,
         };
-        let made: RoomCreated = self.create("/v1/rooms", &room).await?;
-        Ok(made.room_id)
+        let created: RoomCreated = self.create("/v1/rooms", &room).await?;
+        Ok(created.room_id)
     }
 
     /// Polls `path` until another machine has created the user or room there.
@@ -87,7 +89,7 @@ impl Builder {
         let request = Request::get(path);
         loop {
             match self.caller.call(&request, &mut Tries::default()).await {
-                Ok(answer) => return parse(&Method::GET, path, &answer),
+                Ok(response) => return parse(&Method::GET, path, &response),
                 Err(failed) if failed.trouble != NOT_FOUND => {
                     return Err(request_error(Method::GET, path)(failed));
                 }
@@ -106,8 +108,10 @@ impl Builder {
         let path = format!("/v1/rooms/{room}/members/{user}");
         let key = self.keys.as_mut().map(Keys::take);
         let request = Request::new(&Method::PUT, &path, None, key);
-        let done = self.caller.call(&request, &mut Tries::default()).await;
-        done.map(drop).map_err(request_error(Method::PUT, &path))
+        let response = self.caller.call(&request, &mut Tries::default()).await;
+        response
+            .map(drop)
+            .map_err(request_error(Method::PUT, &path))
     }
 }
 
@@ -118,13 +122,17 @@ async fn post<T: DeserializeOwned>(
     key: Option<SessionKey>,
 ) -> Result<T, SetUpError> {
     let request = Request::new(&Method::POST, path, body, key);
-    let answer = caller.call(&request, &mut Tries::default()).await;
-    let answer = answer.map_err(request_error(Method::POST, path))?;
-    parse(&Method::POST, path, &answer)
+    let response = caller.call(&request, &mut Tries::default()).await;
+    let response = response.map_err(request_error(Method::POST, path))?;
+    parse(&Method::POST, path, &response)
 }
 
-fn parse<T: DeserializeOwned>(method: &Method, path: &str, answer: &[u8]) -> Result<T, SetUpError> {
-    serde_json::from_slice(answer).map_err(|reason| SetUpError::Answer {
+fn parse<T: DeserializeOwned>(
+    method: &Method,
+    path: &str,
+    response: &[u8],
+) -> Result<T, SetUpError> {
+    serde_json::from_slice(response).map_err(|reason| SetUpError::Answer {
         method: method.clone(),
         path: path.to_owned(),
         reason,

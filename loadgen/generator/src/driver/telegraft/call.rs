@@ -1,5 +1,6 @@
-//! Sends a request and retries it until the operation's deadline. All tries of a write carry the
-//! same idempotency key, so the cluster applies it once. A write without a key is tried again only if it certainly had no effect.
+//! Sends a request and retries it until the operation's deadline. All attempts of a write carry the
+//! same idempotency key, so the cluster applies it once. A write without a key is tried again only
+//! if it certainly had no effect.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,25 +16,25 @@ use telegraft_formats::workload::Transport;
 use telegraft_formats::workload::text::excerpt;
 
 use super::connections::Connections;
-use super::frame::{Answer, Operation};
+use super::frame::{Operation, Response};
 use super::routes::{ReplicaIndex, Routes};
-use crate::driver::retry::{Retry, travel};
+use crate::driver::retry::{Retry, network_delay};
 use crate::driver::{Failed, Limits, Tries, Trouble};
 
 const IDEMPOTENCY: HeaderName = HeaderName::from_static(IDEMPOTENCY_HEADER);
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
-/// With round robin, this many clients connect to every replica before the load. Each further client adds one connection, and
-/// shares the others.
+/// With round robin, this many clients connect to every replica before the load. Each further
+/// client adds one connection, and shares the others.
 const CONNECTED_TO_ALL: usize = 64;
 
-/// A failed try, with the replica's answer.
+/// A failed attempt, with the replica's response.
 #[derive(Debug)]
 pub struct FailedTry {
     /// Why it failed, and whether it may have had an effect.
     pub failed: Failed,
-    /// Whether the answer named a leader.
+    /// Whether the response named a leader.
     pub names_leader: bool,
-    /// Empty if there was no answer.
+    /// Empty if there was no response.
     pub body: Bytes,
 }
 
@@ -84,8 +85,11 @@ impl<'a> Request<'a> {
 
     /// Creates a send. `body` has its author and its text, as JSON.
     pub fn send(room_id: u64, body: Bytes, key: Option<SessionKey>) -> Self {
-        let (route, body) = (Route::Send(room_id), Some(body));
-        Request { route, body, key }
+        Request {
+            route: Route::Send(room_id),
+            body: Some(body),
+            key,
+        }
     }
 
     pub(super) fn new(
@@ -148,9 +152,9 @@ pub struct Caller {
     pub operations: u64,
     /// The time limits of each operation.
     pub limits: Limits,
-    /// An additional delay of each request, and of each answer.
+    /// An additional delay of each request, and of each response.
     pub delay: Duration,
-    /// How sends and reads travel. All other requests use HTTP.
+    /// The transport of sends and reads. All other requests use HTTP.
     pub transport: Transport,
 }
 
@@ -170,121 +174,142 @@ impl Caller {
 
     /// Opens a connection to each replica that this client sends to.
     pub(super) async fn connect(&self) {
-        let (routes, client) = (&self.routes, self.client);
-        let turns = if client < CONNECTED_TO_ALL {
+        let routes = &self.routes;
+        let client = self.client;
+        let operations_ahead = if client < CONNECTED_TO_ALL {
             routes.count()
         } else {
             1
         };
-        let places: BTreeSet<_> = (0..)
-            .take(turns)
+        let replicas: BTreeSet<_> = (0..)
+            .take(operations_ahead)
             .map(|nth| routes.first(client, nth))
             .collect();
-        for place in places {
+        for replica in replicas {
             if self.transport == Transport::WebSocket {
-                self.connections.sockets.open(routes, place, client).await;
+                self.connections.sockets.open(routes, replica, client).await;
             } else {
-                self.connections.open(routes.server(place)).await;
+                self.connections.open(routes.server(replica)).await;
             }
         }
     }
 
-    /// Sends `request`, with retries, until it succeeds, fails for good or its deadline passes.
-    /// Returns the whole body of the answer.
+    /// Sends `request`, with retries, until it succeeds, fails permanently or its deadline passes.
+    /// Returns the whole body of the response.
     ///
     /// # Errors
-    /// When no try succeeded; `tries` has the reason of each.
+    /// When no attempt succeeded; `tries` has the reason of each.
     pub async fn call(
         &mut self,
         request: &Request<'_>,
         tries: &mut Tries,
     ) -> Result<Bytes, Failed> {
-        self.call_noting(request, tries, &mut 0).await
+        self.call_tracking_replica(request, tries, &mut 0).await
     }
 
-    /// Does the same as [`call`](Self::call), and keeps the replica of the current try in `last`.
-    pub(super) async fn call_noting(
+    /// Does the same as [`call`](Self::call), and keeps the replica of the current attempt in
+    /// `last_replica`.
+    pub(super) async fn call_tracking_replica(
         &mut self,
         request: &Request<'_>,
         tries: &mut Tries,
-        last: &mut ReplicaIndex,
+        last_replica: &mut ReplicaIndex,
     ) -> Result<Bytes, Failed> {
         let mut retry = Retry::new(self.limits);
-        let mut place = self.routes.first(self.client, self.operations);
+        let mut replica = self.routes.first(self.client, self.operations);
         self.operations += 1;
         loop {
-            *last = place;
-            let failed = match self.attempt(request, place, &retry, tries).await {
+            *last_replica = replica;
+            let FailedTry {
+                failed,
+                names_leader,
+                ..
+            } = match self.attempt(request, replica, &retry, tries).await {
                 Ok(body) => return Ok(body),
                 Err(failed) => failed,
             };
-            // A write without a body opens a session or adds a member, and is safe to repeat. Any other write without a key is
-            // not.
-            if failed.failed.maybe && request.body.is_some() && request.key.is_none() {
+            // A write without a body opens a session or adds a member, and is safe to repeat. Any
+            // other write without a key is not.
+            if failed.maybe && request.body.is_some() && request.key.is_none() {
                 // The next operation must not go to the same replica.
-                self.routes.after_failure(place, failed.names_leader);
-                return Err(failed.failed);
+                self.routes.after_failure(replica, names_leader);
+                return Err(failed);
             }
-            retry.pause(failed.failed).await?;
-            place = self.routes.after_failure(place, failed.names_leader);
+            retry.pause(failed).await?;
+            replica = self.routes.after_failure(replica, names_leader);
         }
     }
 
-    /// Sends `request` once, to the replica at `place`. Returns the whole body of the answer.
+    /// Sends `request` once, to `replica`. Returns the whole body of the response.
     ///
     /// # Errors
-    /// When it fails, or takes longer than one try may; `tries` has the reason.
+    /// When it fails, or takes longer than one attempt may; `tries` has the reason.
     pub async fn once(
         &self,
         request: &Request<'_>,
-        place: ReplicaIndex,
+        replica: ReplicaIndex,
         tries: &mut Tries,
     ) -> Result<Bytes, Failed> {
-        let answer = self.try_once(request, place, tries).await;
-        answer.map_err(|error| error.failed)
+        let response = self.try_once(request, replica, tries).await;
+        response.map_err(|error| error.failed)
     }
 
-    /// Like [`once`](Self::once), but the error has the replica's answer.
+    /// Like [`once`](Self::once), but the error has the replica's response.
     pub async fn try_once(
         &self,
         request: &Request<'_>,
-        place: ReplicaIndex,
+        replica: ReplicaIndex,
         tries: &mut Tries,
     ) -> Result<Bytes, FailedTry> {
         let retry = Retry::new(self.limits);
-        self.attempt(request, place, &retry, tries).await
+        self.attempt(request, replica, &retry, tries).await
     }
 
-    /// Makes one try within the limits.
+    /// Makes one attempt within the limits.
     pub async fn attempt(
         &self,
         request: &Request<'_>,
-        place: ReplicaIndex,
+        replica: ReplicaIndex,
         retry: &Retry,
         tries: &mut Tries,
     ) -> Result<Bytes, FailedTry> {
         tries.attempts += 1;
-        let on_socket = (self.transport == Transport::WebSocket).then(|| Operation::of(request));
-        let (sockets, routes) = (&self.connections.sockets, &self.routes);
-        let send = |operation| sockets.send(routes, place, self.client, operation, retry.until());
-        let reply = match on_socket.flatten() {
-            // Each nested future costs a cache miss, so the common case, a request on a socket without a delay, is awaited
-            // directly.
+        let socket_operation = match self.transport {
+            Transport::WebSocket => Operation::from_request(request),
+            _ => None,
+        };
+        let sockets = &self.connections.sockets;
+        let routes = &self.routes;
+        let send = |operation| {
+            sockets.send(
+                routes,
+                replica,
+                self.client,
+                operation,
+                retry.attempt_deadline(),
+            )
+        };
+        let reply = match socket_operation {
+            // Each nested future costs a cache miss, so the common case, a request on a socket
+            // without a delay, is awaited directly.
             Some(operation) if self.delay.is_zero() => match send(operation).await {
-                Ok(answer) => answer.await.map(|it| self.reply_on_socket(place, it)),
+                Ok(pending) => pending
+                    .await
+                    .map(|response| self.reply_on_socket(replica, response)),
                 Err(trouble) => Err(trouble),
             },
             // This future is large. Without the box, every operation would copy it.
-            on_socket => {
-                Box::pin(retry.limit(async {
-                    travel(self.delay).await;
-                    let reply = match on_socket {
+            socket_operation => {
+                Box::pin(retry.with_timeout(async {
+                    network_delay(self.delay).await;
+                    let reply = match socket_operation {
                         Some(operation) => {
-                            self.reply_on_socket(place, send(operation).await?.await?)
+                            let pending = send(operation).await?;
+                            self.reply_on_socket(replica, pending.await?)
                         }
-                        None => self.over_http(request, place).await?,
+                        None => self.over_http(request, replica).await?,
                     };
-                    travel(self.delay).await;
+                    network_delay(self.delay).await;
                     Ok(reply)
                 }))
                 .await
@@ -298,22 +323,32 @@ impl Caller {
         Err(FailedTry::new(trouble, reply.names_leader, reply.body))
     }
 
-    fn reply_on_socket(&self, place: ReplicaIndex, answer: Answer) -> Reply {
-        let leader = answer.leader.as_deref().map(str::as_bytes);
-        let mut reply = self.reply(place, answer.status, leader, answer.body);
-        // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must keep its clients, or each
-        // refusal would send all of them to a follower.
-        reply.names_leader |= answer.status == 503 && is_overloaded(&reply.body);
+    fn reply_on_socket(&self, replica: ReplicaIndex, response: Response) -> Reply {
+        let leader = response.leader.as_deref().map(str::as_bytes);
+        let mut reply = self.reply(replica, response.status, leader, response.body);
+        // On a socket, only followers name the leader. ⚠ A leader that is merely overloaded must
+        // keep its clients, or each refusal would send all of them to a follower.
+        reply.names_leader |= response.status == 503 && is_overloaded(&reply.body);
         reply
     }
 
-    /// Describes an answer, and learns from it which replica leads.
-    fn reply(&self, place: ReplicaIndex, status: u16, leader: Option<&[u8]>, body: Bytes) -> Reply {
-        if let Some(named) = leader {
-            self.routes.learn(place, named);
+    /// Converts a response to a [`Reply`], and records the leader that it names.
+    fn reply(
+        &self,
+        replica: ReplicaIndex,
+        status: u16,
+        leader: Option<&[u8]>,
+        body: Bytes,
+    ) -> Reply {
+        if let Some(leader_url) = leader {
+            self.routes.learn(replica, leader_url);
         }
+        let trouble = match status {
+            200..300 => None,
+            _ => Some(Trouble::Status(status)),
+        };
         Reply {
-            trouble: (!(200..300).contains(&status)).then_some(Trouble::Status(status)),
+            trouble,
             names_leader: leader.is_some(),
             body,
         }
@@ -322,35 +357,37 @@ impl Caller {
     async fn over_http(
         &self,
         request: &Request<'_>,
-        place: ReplicaIndex,
+        replica: ReplicaIndex,
     ) -> Result<Reply, Trouble> {
-        let (method, mut sent) = match request.route {
+        let (method, mut http_request) = match request.route {
             Route::Send(room_id) => (
                 &Method::POST,
                 self.routes
-                    .request(place, &format!("/v1/rooms/{room_id}/messages")),
+                    .request(replica, &format!("/v1/rooms/{room_id}/messages")),
             ),
-            Route::Other(method, path) => (method, self.routes.request(place, path)),
+            Route::Other(method, path) => (method, self.routes.request(replica, path)),
         };
-        *sent.method_mut() = method.clone();
+        *http_request.method_mut() = method.clone();
         if let Some(body) = &request.body {
-            sent.headers_mut().insert(CONTENT_TYPE, JSON);
-            *sent.body_mut() = Full::new(body.clone());
+            http_request.headers_mut().insert(CONTENT_TYPE, JSON);
+            *http_request.body_mut() = Full::new(body.clone());
         }
         if let Some(key) = request.key {
             let key = HeaderValue::try_from(format!("{}/{}", key.session_id, key.sequence));
-            sent.headers_mut()
+            http_request
+                .headers_mut()
                 .insert(IDEMPOTENCY, key.expect("digits and a slash are visible"));
         }
         let (head, body) = self
             .connections
-            .exchange(self.routes.server(place), sent)
+            .exchange(self.routes.server(replica), http_request)
             .await?;
         let leader = head.headers.get(LEADER_HEADER).map(HeaderValue::as_bytes);
-        Ok(self.reply(place, head.status.as_u16(), leader, body))
+        Ok(self.reply(replica, head.status.as_u16(), leader, body))
     }
 }
 
+/// A replica's response, independent of the transport.
 struct Reply {
     trouble: Option<Trouble>,
     names_leader: bool,

@@ -12,8 +12,8 @@ use telegraft_cluster::client::{ExchangeError, MAX_ANSWER_BYTES, Pool, Server};
 use super::socket::Sockets;
 use crate::driver::retry::Trouble;
 
-/// HTTP connections and WebSockets. Clones share them. All users must run on the same runtime, because that is where the
-/// connections live.
+/// HTTP connections and WebSockets. Clones share them. All users must run on the same runtime,
+/// because that is where the connections live.
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
     pub(super) pool: Pool,
@@ -26,7 +26,8 @@ impl Connections {
     /// Sends all further HTTP requests with reqwest.
     pub(super) fn use_reqwest(&self) {
         self.reqwest.get_or_init(|| {
-            // ⚠ Each attempt must reach the chosen replica at most once, or the audit would blame the cluster for a duplicate.
+            // ⚠ Each attempt must reach the chosen replica at most once, or the audit would blame
+            // the cluster for a duplicate.
             let builder = reqwest::Client::builder()
                 .no_proxy()
                 .redirect(reqwest::redirect::Policy::none())
@@ -35,7 +36,8 @@ impl Connections {
         });
     }
 
-    /// Opens an HTTP connection for a later request. reqwest cannot do that, so its first requests connect.
+    /// Opens an HTTP connection for a later request. reqwest cannot do that, so its first requests
+    /// connect.
     pub(super) async fn open(&self, server: &Server) {
         if self.reqwest.get().is_none() {
             // Ignore a failure: the first request connects again.
@@ -43,14 +45,14 @@ impl Connections {
         }
     }
 
-    /// Sends a request over HTTP. Returns the head and the whole body of the answer.
+    /// Sends a request over HTTP. Returns the head and the whole body of the response.
     pub async fn exchange(
         &self,
         server: &Server,
         request: Request<Full<Bytes>>,
     ) -> Result<(response::Parts, Bytes), Trouble> {
         if let Some(client) = self.reqwest.get() {
-            // Without the box, the future of every request would have room for reqwest's.
+            // Boxed, so that reqwest's future does not enlarge the future of every request.
             return Box::pin(with_reqwest(client, server, request)).await;
         }
         self.pool
@@ -73,7 +75,7 @@ async fn with_reqwest(
     let url = format!("http://{}{}", server.address(), head.uri);
     let request = client.request(head.method, url).headers(head.headers);
     let (head, body) = match request.body(body.to_bytes()).send().await {
-        Ok(answer) => hyper::Response::from(answer).into_parts(),
+        Ok(response) => hyper::Response::from(response).into_parts(),
         Err(error) if error.is_connect() => return Err(Trouble::Refused),
         Err(_) => return Err(Trouble::Reset),
     };
@@ -93,7 +95,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let server = Server::at(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
         let serving = tokio::spawn(async move {
-            for answer in [
+            for response in [
                 "HTTP/1.1 307 X\r\nlocation: /b\r\nconnection: close\r\n\r\n",
                 "",
             ] {
@@ -104,14 +106,14 @@ mod tests {
                 }
                 // Only reqwest adds this header.
                 assert!(request.starts_with("GET /a ") && request.contains("accept: */*"));
-                stream.write_all(answer.as_bytes()).await.unwrap();
+                stream.write_all(response.as_bytes()).await.unwrap();
             }
         });
         let connections = Connections::default();
         connections.use_reqwest();
         for expected in [Ok(307), Err(Trouble::Reset)] {
-            let answer = connections.exchange(&server, server.request("/a")).await;
-            assert_eq!(answer.map(|(head, _)| head.status.as_u16()), expected);
+            let response = connections.exchange(&server, server.request("/a")).await;
+            assert_eq!(response.map(|(head, _)| head.status.as_u16()), expected);
         }
         serving.await.unwrap();
     }

@@ -1,4 +1,4 @@
-//! The texts of requests and answers on a WebSocket.
+//! Encodes requests as WebSocket text frames, and parses the responses.
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use hyper::Method;
@@ -12,7 +12,7 @@ use crate::driver::Trouble;
 
 /// A frame from a replica. Its `body` can be read like that of the same route over HTTP.
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct Response {
     pub(super) id: u64,
     pub(super) status: u16,
     /// The leader's URL, if a follower has answered.
@@ -20,9 +20,11 @@ pub(super) struct Answer {
     pub(super) body: Bytes,
 }
 
-impl Answer {
+impl Response {
     /// Parses a frame. Returns `None` for a ping or a pong.
-    pub(super) fn of(frame: Option<Result<Message, Error>>) -> Result<Option<Answer>, Trouble> {
+    pub(super) fn parse(
+        frame: Option<Result<Message, Error>>,
+    ) -> Result<Option<Response>, Trouble> {
         #[derive(Deserialize)]
         struct Head {
             id: u64,
@@ -34,7 +36,7 @@ impl Answer {
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => return Ok(None),
             _ => return Err(Trouble::Reset),
         };
-        let Head { id, status, leader } = match take_usual_head(&mut text.as_bytes()) {
+        let Head { id, status, leader } = match take_success_head(&mut text.as_bytes()) {
             Some((id, status)) => Head {
                 id,
                 status,
@@ -42,7 +44,7 @@ impl Answer {
             },
             None => serde_json::from_str(&text).map_err(|_| Trouble::Malformed)?,
         };
-        Ok(Some(Answer {
+        Ok(Some(Response {
             id,
             status,
             leader,
@@ -57,29 +59,31 @@ fn take_number(text: &mut &[u8], field: &str) -> Option<u64> {
     let length = rest.iter().position(|byte| !byte.is_ascii_digit())?;
     let (digits, rest) = rest.split_at(length);
     *text = rest;
-    let number = || {
-        digits
-            .iter()
-            .fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'))
-    };
     // A number of more than 19 digits may overflow a `u64`.
-    (1..=19).contains(&length).then(number)
+    if !(1..=19).contains(&length) {
+        return None;
+    }
+    let number = digits
+        .iter()
+        .fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'));
+    Some(number)
 }
 
-/// The fast path for a leader's answer to a successful request: takes the id and the status from the front of the text. The
-/// client parses the rest.
-fn take_usual_head(text: &mut &[u8]) -> Option<(u64, u16)> {
+/// The fast path for a leader's response to a successful request: takes the id and the status from
+/// the front of the text. The client parses the rest.
+fn take_success_head(text: &mut &[u8]) -> Option<(u64, u16)> {
     let id = take_number(text, r#"{"id":"#)?;
     let status = take_number(text, r#","status":"#)?.try_into().ok()?;
-    let is_usual = (200..300).contains(&status)
+    let is_leader_success = (200..300).contains(&status)
         && text.starts_with(b",")
         && !text.starts_with(br#","leader""#);
-    is_usual.then_some((id, status))
+    is_leader_success.then_some((id, status))
 }
 
-/// Reads the answer to a send, if it is exactly what a leader writes on a socket. Other answers need the slower parser of JSON.
-pub(super) fn usual_sent(mut text: &[u8]) -> Option<MessageSent> {
-    take_usual_head(&mut text)?;
+/// Parses the response to a send, if it is exactly what a leader writes on a socket. Other
+/// responses need the slower JSON parser.
+pub(super) fn parse_sent_fast(mut text: &[u8]) -> Option<MessageSent> {
+    take_success_head(&mut text)?;
     let sent = MessageSent {
         room_id: take_number(&mut text, r#","room_id":"#)?,
         seq: take_number(&mut text, r#","seq":"#)?,
@@ -89,39 +93,44 @@ pub(super) fn usual_sent(mut text: &[u8]) -> Option<MessageSent> {
     (text == b"}").then_some(sent)
 }
 
+/// Parses a path that consists of `prefix`, an id and `suffix`.
+fn id_between(path: &str, prefix: &str, suffix: &str) -> Option<u64> {
+    path.strip_prefix(prefix)?
+        .strip_suffix(suffix)?
+        .parse()
+        .ok()
+}
+
 /// A request that can also be sent on a WebSocket.
 #[derive(Debug)]
 pub(super) struct Operation<'a> {
     /// The text of the frame between its id and the id of its room or user.
     op: &'static str,
-    subject: u64,
+    /// The id of the room or user.
+    subject_id: u64,
     query: &'a str,
     request: &'a Request<'a>,
 }
 
 impl<'a> Operation<'a> {
     /// Returns `None` for a route that only HTTP has.
-    pub(super) fn of(request: &'a Request<'a>) -> Option<Self> {
-        let (op, subject, query) = match request.route {
+    pub(super) fn from_request(request: &'a Request<'a>) -> Option<Self> {
+        let (op, subject_id, query) = match request.route {
             Route::Send(room_id) => (r#","op":"send","room_id":"#, room_id, ""),
             Route::Other(method, path) if method == Method::GET => {
                 let (path, query) = path.split_once('?').unwrap_or((path, ""));
-                let between =
-                    |start, end| path.strip_prefix(start)?.strip_suffix(end)?.parse().ok();
-                match between("/v1/rooms/", "/messages") {
-                    Some(room_id) => (r#","op":"read","room_id":"#, room_id, query),
-                    None => (
-                        r#","op":"inbox","user_id":"#,
-                        between("/v1/users/", "/inbox")?,
-                        query,
-                    ),
+                if let Some(room_id) = id_between(path, "/v1/rooms/", "/messages") {
+                    (r#","op":"read","room_id":"#, room_id, query)
+                } else {
+                    let user_id = id_between(path, "/v1/users/", "/inbox")?;
+                    (r#","op":"inbox","user_id":"#, user_id, query)
                 }
             }
             Route::Other(..) => return None,
         };
         Some(Operation {
             op,
-            subject,
+            subject_id,
             query,
             request,
         })
@@ -130,15 +139,19 @@ impl<'a> Operation<'a> {
     /// Appends the text of the frame. Nothing in our own paths and keys needs escaping.
     pub(super) fn write(&self, id: u64, frame: &mut BytesMut) {
         put_field(frame, r#"{"id":"#, id);
-        put_field(frame, self.op, self.subject);
+        put_field(frame, self.op, self.subject_id);
         if !self.query.is_empty() {
-            for (name, value) in self.query.split('&').filter_map(|it| it.split_once('=')) {
+            for (name, value) in self
+                .query
+                .split('&')
+                .filter_map(|pair| pair.split_once('='))
+            {
                 let is_number = value.bytes().all(|byte| byte.is_ascii_digit());
                 let quote = if is_number { "" } else { "\"" };
                 frame.extend(
                     [",\"", name, "\":", quote, value, quote]
                         .iter()
-                        .flat_map(|it| it.bytes()),
+                        .flat_map(|part| part.bytes()),
                 );
             }
         }
@@ -147,6 +160,7 @@ impl<'a> Operation<'a> {
             put_field(frame, "/", key.sequence);
             frame.put_u8(b'"');
         }
+        // The body is a JSON object. Its fields and its closing brace complete the frame.
         match self.request.body.as_deref() {
             Some([b'{', fields @ ..]) => {
                 frame.put_u8(b',');
@@ -166,7 +180,7 @@ mod tests {
     fn a_frame_has_the_fields_and_parameters_of_its_route() {
         let frame = |request: Request<'_>| {
             let mut frame = BytesMut::new();
-            Operation::of(&request)?.write(7, &mut frame);
+            Operation::from_request(&request)?.write(7, &mut frame);
             Some(String::from_utf8(frame.to_vec()).unwrap())
         };
         let body = r#"{"author":1,"body":"hi"}"#.into();
@@ -187,10 +201,10 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_gives_its_id_its_status_and_the_leader() {
+    fn a_response_gives_its_id_its_status_and_the_leader() {
         let head = |text: &str| {
-            let answer = Answer::of(Some(Ok(Message::text(text))))?.unwrap();
-            Ok((answer.id, answer.status, answer.leader))
+            let response = Response::parse(Some(Ok(Message::text(text))))?.unwrap();
+            Ok((response.id, response.status, response.leader))
         };
         assert_eq!(head(r#"{"id":7,"status":201,"seq":1}"#), Ok((7, 201, None)));
         assert_eq!(head(r#"{"id":7,"status":204}"#), Ok((7, 204, None)));
@@ -208,11 +222,11 @@ mod tests {
     }
 
     #[test]
-    fn the_short_way_reads_a_send_as_the_parser_does_or_not_at_all() {
+    fn the_fast_path_parses_a_send_correctly_or_declines() {
         let usual = r#"{"id":7,"status":201,"room_id":5,"seq":60,"index":700,"term":8}"#;
-        let fields = |it: MessageSent| [it.room_id, it.seq, it.index, it.term];
+        let fields = |sent: MessageSent| [sent.room_id, sent.seq, sent.index, sent.term];
         assert_eq!(
-            usual_sent(usual.as_bytes()).map(fields),
+            parse_sent_fast(usual.as_bytes()).map(fields),
             Some([5, 60, 700, 8])
         );
         for (part, other) in [
@@ -225,7 +239,7 @@ mod tests {
             ("201", "503"),
         ] {
             let text = usual.replace(part, other);
-            assert!(usual_sent(text.as_bytes()).is_none(), "{text}");
+            assert!(parse_sent_fast(text.as_bytes()).is_none(), "{text}");
         }
     }
 }

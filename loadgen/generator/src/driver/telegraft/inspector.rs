@@ -11,21 +11,22 @@ use telegraft_cluster::http::api::{DigestAnswer, MemberStatus};
 
 use crate::driver::ReadBackError;
 
-/// The time limit of a request on a near network. A replica that takes longer is treated as not knowing the leader.
-const ANSWER: Duration = Duration::from_millis(400);
+/// The timeout of a request on a LAN. A replica that takes longer is treated as not knowing the
+/// leader.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them from 1, in the order of
-/// their addresses.
+/// Asks replicas at the same time, and leaves out those that do not answer in time. It numbers them
+/// from 1, in the order of their addresses.
 #[derive(Clone, Debug)]
 pub struct Inspector {
     client: ReplicaClient,
     urls: Arc<[String]>,
 }
 
-/// The fields of `GET /v1/status` that every program has.
+/// The fields of `GET /v1/status` that a user's own system must report too.
 #[derive(Clone, Debug, Deserialize)]
 pub struct Status {
-    /// The replica's role, as the program spells it.
+    /// The replica's role, such as `leader`.
     pub role: String,
     /// The replica's current term.
     pub term: u64,
@@ -51,23 +52,24 @@ pub(super) async fn status(client: &ReplicaClient, url: &str) -> Result<Status, 
     serde_json::from_slice(&body).map_err(unreadable)
 }
 
-/// Returns the leader and its term. If several replicas report that they lead, the highest term wins.
+/// Returns the leader and its term. If several replicas report that they lead, the highest term
+/// wins.
 pub fn leader(statuses: &Statuses) -> Option<(u64, u64)> {
     let leaders = statuses.iter().filter(|(_, status)| status.leads());
     let leader = leaders.max_by_key(|(_, status)| status.term);
     leader.map(|(number, status)| (*number, status.term))
 }
 
-/// Whether a replica takes requests.
+/// Whether a replica is ready for requests.
 pub(super) async fn serves(url: &str) -> bool {
-    ReplicaClient::new(ANSWER).ready(url).await.is_ok()
+    ReplicaClient::new(REQUEST_TIMEOUT).ready(url).await.is_ok()
 }
 
 impl Inspector {
     /// Returns an inspector of the replicas at these addresses.
     pub fn new(urls: &[String]) -> Self {
         Inspector {
-            client: ReplicaClient::new(ANSWER),
+            client: ReplicaClient::new(REQUEST_TIMEOUT),
             urls: urls.into(),
         }
     }
@@ -84,8 +86,13 @@ impl Inspector {
 
     /// Asks all replicas for their status.
     pub async fn statuses(&self) -> Statuses {
-        let asked = self.urls.iter().map(|url| status(&self.client, url));
-        answered((1..).zip(join_all(asked.collect::<Vec<_>>()).await))
+        let requests: Vec<_> = self
+            .urls
+            .iter()
+            .map(|url| status(&self.client, url))
+            .collect();
+        let responses = join_all(requests).await;
+        keep_successes((1..).zip(responses))
     }
 
     /// Asks a replica of Telegraft for the members of its cluster, if it leads.
@@ -94,23 +101,25 @@ impl Inspector {
         (status.role == "leader").then_some(status.members)
     }
 
-    /// Asks some replicas for their digests at a log index. Replicas that do not have it are left out.
-    pub async fn digests(&self, of: Vec<u64>, index: u64) -> BTreeMap<u64, DigestAnswer> {
-        let asked = of
+    /// Asks some replicas for their digests at a log index. Replicas that do not have it are left
+    /// out.
+    pub async fn digests(&self, numbers: Vec<u64>, index: u64) -> BTreeMap<u64, DigestAnswer> {
+        let requests = numbers
             .iter()
             .map(|number| self.client.digest(self.url(*number), index));
-        let answers = join_all(asked.collect::<Vec<_>>()).await;
-        answered(of.into_iter().zip(answers))
+        let responses = join_all(requests.collect::<Vec<_>>()).await;
+        keep_successes(numbers.into_iter().zip(responses))
     }
 
     /// Asks a replica for a counter of its metrics.
     pub async fn counter(&self, number: u64, name: &str) -> Option<u64> {
-        let value = self.client.metric(self.url(number), name).await.ok()??;
-        Some(value as u64)
+        let value = self.client.metric(self.url(number), name).await.ok()?;
+        value.map(|value| value as u64)
     }
 }
 
-fn answered<T, E>(answers: impl Iterator<Item = (u64, Result<T, E>)>) -> BTreeMap<u64, T> {
-    let answers = answers.filter_map(|(number, answer)| Some((number, answer.ok()?)));
-    answers.collect()
+fn keep_successes<T, E>(responses: impl Iterator<Item = (u64, Result<T, E>)>) -> BTreeMap<u64, T> {
+    responses
+        .filter_map(|(number, response)| Some((number, response.ok()?)))
+        .collect()
 }

@@ -1,7 +1,8 @@
 //! Makes an idle leader commit the entries that it has inherited.
 //!
-//! A leader commits entries of earlier terms only together with one of its own (Raft paper, §5.4.2). A user's program need not
-//! append a no-op after an election, so its `applied_index` may stay behind until the next request.
+//! A leader commits entries of earlier terms only together with one of its own (Raft paper,
+//! §5.4.2). A user's program need not append a no-op after an election, so its `applied_index` may
+//! stay behind until the next request.
 
 use std::time::Duration;
 
@@ -11,26 +12,34 @@ use tokio::time::Instant;
 use super::inspector::{Inspector, leader};
 use crate::driver::{ATTEMPT_LIMIT, Driver};
 
-/// How long the replicas get to catch up by themselves, before the first read and between two attempts.
+/// How long the replicas get to catch up by themselves, before the first read and between two
+/// attempts.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// Makes one successful read at the leader in each term, while the caller waits for the replicas to catch up.
+/// Makes one successful read at the leader in each term, while the caller waits for the replicas to
+/// catch up.
 #[derive(Debug)]
 pub struct LeaderRead {
     inspector: Inspector,
     /// The room to read; `None` if the system has no such route.
     room_id: Option<u64>,
     next_attempt: Instant,
-    /// The leader and the term of the last successful read. A program without terms reports a constant.
+    /// The leader and the term of the last successful read. A program without terms reports a
+    /// constant.
     last_success: Option<(u64, u64)>,
 }
 
 impl LeaderRead {
     /// Begins a wait for the replicas at `urls`, which have these `rooms`.
     pub fn new(driver: &dyn Driver, urls: &[String], rooms: &[u64]) -> Self {
+        let room_id = if driver.has_http_reads() {
+            rooms.first().copied()
+        } else {
+            None
+        };
         LeaderRead {
             inspector: Inspector::new(urls),
-            room_id: rooms.first().copied().filter(|_| driver.has_http_reads()),
+            room_id,
             next_attempt: Instant::now() + GRACE,
             last_success: None,
         }
@@ -38,16 +47,19 @@ impl LeaderRead {
 
     /// Call this after each poll that shows a replica behind.
     pub async fn read_if_due(&mut self) {
-        let Some(room_id) = self.room_id.filter(|_| Instant::now() >= self.next_attempt) else {
+        let Some(room_id) = self.room_id else {
             return;
         };
+        if Instant::now() < self.next_attempt {
+            return;
+        }
         if let Some((number, term)) = leader(&self.inspector.statuses().await)
             && self.last_success != Some((number, term))
         {
             let client = ReplicaClient::new(ATTEMPT_LIMIT);
             let path = format!("/v1/rooms/{room_id}/messages?limit=1");
             let error = client.get(self.inspector.url(number), &path).await.err();
-            // A leader that has lost the room has answered too.
+            // A 404 is a completed read too, by a leader that has lost the room.
             if error.is_none_or(|error| error.status() == Some(404)) {
                 self.last_success = Some((number, term));
             }
@@ -55,7 +67,8 @@ impl LeaderRead {
         self.next_attempt = Instant::now() + GRACE;
     }
 
-    /// Whether a leader has answered. The read is linearizable, so that leader claims to have every acknowledged write.
+    /// Whether a leader has answered. The read is linearizable, so that leader claims to have every
+    /// acknowledged write.
     pub(crate) fn has_succeeded(&self) -> bool {
         self.last_success.is_some()
     }

@@ -10,11 +10,10 @@ use tokio::time::sleep;
 
 use super::inspector::{Inspector, leader};
 
-/// The time limit for the answer to a change of members. The replica itself gives up after 5 s.
-const ANSWER: Duration = Duration::from_secs(8);
+/// The timeout of a membership change. The replica itself gives up after 5 s.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// How often to ask again.
-const POLL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A replica whose membership changes.
 #[derive(Debug)]
@@ -30,7 +29,7 @@ impl Member {
     /// Prepares to admit `replica` to the cluster of `inspector`.
     pub fn new(inspector: Inspector, replica: &Replica) -> Self {
         Member {
-            client: ReplicaClient::new(ANSWER),
+            client: ReplicaClient::new(REQUEST_TIMEOUT),
             inspector,
             id: replica.id,
             peer: replica.peer.clone(),
@@ -46,29 +45,29 @@ impl Member {
         self.client.remove_member(url, self.id).await.is_ok()
     }
 
-    /// Makes the replica a voter, whether it is a learner now or no member at all. It takes the place of `replaced`, if that is
-    /// given.
+    /// Makes the replica a voter, whether it is a learner now or no member at all. It takes the
+    /// place of `replaced`, if that is given.
     pub async fn join(&self, replaced: Option<NodeId>) {
         loop {
             if let Some((leader, _)) = leader(&self.inspector.statuses().await)
                 && let Some(members) = self.inspector.members(leader).await
             {
-                let mut members = members.iter();
-                let member = members.find(|member| member.id == self.id);
+                let member = members.iter().find(|member| member.id == self.id);
                 if member.is_some_and(|member| member.voter) {
                     return;
                 }
+                // A new replica joins as a learner first, and is promoted in a later iteration.
+                let is_learner = member.is_some();
                 let wanted = MemberWanted {
                     peer: self.peer.clone(),
-                    // A new replica joins as a learner first.
-                    voter: member.is_some(),
-                    replaces: replaced.filter(|_| member.is_some()),
+                    voter: is_learner,
+                    replaces: if is_learner { replaced } else { None },
                 };
                 let url = self.inspector.url(leader);
                 // The next status shows whether the change was made.
                 let _ = self.client.put_member(url, self.id, &wanted).await;
             }
-            sleep(POLL).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 }

@@ -1,12 +1,15 @@
-//! The driver of Telegraft's own cluster, and of the null system. The driver of system files shares its parts.
+//! The driver of Telegraft's own cluster, and of the null system. The driver for a user's own
+//! system (`file.rs`) reuses these modules.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `session.rs`, `call.rs` | a client's operations as requests, and their attempts |
 //! | `routes.rs`, `connections.rs` | which replica a request goes to, and on which connection |
-//! | `socket.rs`, `frame.rs`, `subscription.rs` | requests on a shared WebSocket, and the pages of a subscription |
+//! | `socket.rs`, `frame.rs` | requests on a shared WebSocket |
+//! | `subscription.rs` | the pages of a subscription |
 //! | `populate.rs`, `builder.rs` | users, rooms and sessions before the load |
-//! | `read_back.rs`, `leader_read.rs` | all messages after the load, and the read that makes a new leader commit |
+//! | `read_back.rs` | all messages after the load |
+//! | `leader_read.rs` | the read that makes a new leader commit |
 //! | `inspector.rs`, `members.rs` | the replicas' status, and changes of the members |
 //! | `target/` | a cluster that is already up |
 
@@ -42,11 +45,11 @@ use super::{
     SetUpParams,
 };
 
-/// What is behind Telegraft's HTTP server.
+/// The two systems that use Telegraft's HTTP server.
 #[derive(Debug, PartialEq)]
 pub(super) enum Telegraft {
     Cluster,
-    /// Nothing: the null system.
+    /// The server alone, which stores nothing.
     Null,
 }
 
@@ -55,12 +58,12 @@ impl Driver for Telegraft {
         *self == Telegraft::Cluster
     }
 
-    fn configure(&self, options: &mut LocalOptions, baseline: Option<&Path>, _: &Added) {
+    fn configure(&self, options: &mut LocalOptions, program: Option<&Path>, _: &Added) {
         options.system = match self {
             Telegraft::Cluster => local::System::Telegraft,
             Telegraft::Null => local::System::Null,
         };
-        if let (Telegraft::Cluster, Some(binary)) = (self, baseline) {
+        if let (Telegraft::Cluster, Some(binary)) = (self, program) {
             binary.clone_into(&mut options.binary);
         }
     }

@@ -1,7 +1,8 @@
 //! Prepares a cluster for a run: opens sessions, and creates users, rooms and memberships.
 //!
-//! Several machines can share a workload. Each creates its own users and the rooms whose creators are
-//! among them. It looks up the others that it needs by name until another machine has created them.
+//! Several machines can share a workload. Each creates its own users and the rooms whose creators
+//! are among them. It looks up the others that it needs by name until another machine has created
+//! them.
 
 use std::sync::Arc;
 
@@ -17,7 +18,8 @@ use super::session::HttpSession;
 use crate::driver::set_up::{MAX_OPENED_TOGETHER, distribute, paced, to_u32};
 use crate::driver::{Endpoint, Populated, Session, SetUpError, SetUpParams};
 
-/// Without accounts, the rooms get the ids after `used_rooms`, and one more id is kept spare.
+/// Implements `Driver::populate` over HTTP. In a system without accounts, the rooms get the ids
+/// after `used_rooms`, and one more id is reserved for [`Session::create_room`].
 pub(in crate::driver) async fn populate(
     params: &SetUpParams,
     endpoints: &[Endpoint],
@@ -28,19 +30,22 @@ pub(in crate::driver) async fn populate(
     let connections = Connections::default();
     let params = Arc::new(params.clone());
     let caller = |client| Caller::new(connections.clone(), Arc::clone(&routes), client);
-    // Sessions are opened over HTTP. With WebSockets, limit how many are opened at once, so that not every client needs a file
-    // descriptor.
-    let most = match params.transport {
+    // Sessions are opened over HTTP. With WebSockets, limit how many are opened at once, so that
+    // not every client needs a file descriptor.
+    let max_round_size = match params.transport {
         Transport::WebSocket => MAX_OPENED_TOGETHER,
         _ => usize::MAX,
     };
     let callers = params.clients().map(caller).collect();
     let open = |caller| Builder::open(caller, promises);
-    let (mut builders, together) = paced(callers, most, routes.margin, open).await?;
-    // Create the population with only as many parallel requests as the cluster handled well for the sessions.
-    let idle = builders.split_off(together.min(builders.len()));
+    let (mut builders, round_size) = paced(callers, max_round_size, routes.margin, open).await?;
+    // Create the population with only as many parallel requests as the cluster handled well for the
+    // sessions.
+    let idle = builders.split_off(round_size.min(builders.len()));
 
-    let (users, rooms, unused_room);
+    let users;
+    let rooms;
+    let unused_room;
     if promises.has(Promise::Accounts) {
         users = create_users(&params, &mut builders).await?;
         rooms = create_rooms(&params, &mut builders, &users).await?;
@@ -99,7 +104,8 @@ async fn create_rooms(
     builders: &mut Vec<Builder>,
     users: &[u64],
 ) -> Result<Vec<u64>, SetUpError> {
-    let (count, users) = (params.people.rooms(), users.to_vec());
+    let count = params.people.rooms();
+    let users = users.to_vec();
     let params = Arc::clone(params);
     distribute(builders, count, move |builder, room| {
         let params = Arc::clone(&params);
@@ -125,7 +131,9 @@ async fn join_rooms(
     users: &[u64],
     rooms: &[u64],
 ) -> Result<(), SetUpError> {
-    let (count, user_ids, room_ids) = (params.people.users(), users.to_vec(), rooms.to_vec());
+    let count = params.people.users();
+    let user_ids = users.to_vec();
+    let room_ids = rooms.to_vec();
     let params = Arc::clone(params);
     let joined = distribute(builders, count, move |builder, user| {
         let people = &params.people;

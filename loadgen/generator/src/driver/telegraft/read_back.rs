@@ -1,4 +1,4 @@
-//! Reads everything from a replica.
+//! Reads all messages and the state digest of a replica over HTTP, for the audit.
 
 use std::time::Duration;
 
@@ -12,8 +12,9 @@ use super::inspector::{self, Inspector, Status, leader};
 use crate::driver::{Applied, MessageSink, ReadBackError};
 
 /// The time limit for one request of the audit. The replica has no other load at that time.
-const ANSWER: Duration = Duration::from_secs(20);
-/// How long a request is retried. This counts from its first failure, because a deposed leader may never respond.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a request is retried. This counts from its first failure, because a deposed leader may
+/// never respond.
 const RETRY_LIMIT: Duration = Duration::from_secs(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
@@ -26,11 +27,11 @@ struct Unreadable {
 }
 
 pub(in crate::driver) async fn status(url: &str) -> Result<Status, ReadBackError> {
-    inspector::status(&ReplicaClient::new(ANSWER), url).await
+    inspector::status(&ReplicaClient::new(REQUEST_TIMEOUT), url).await
 }
 
 pub(super) async fn applied(url: &str) -> Result<Option<Applied>, ReadBackError> {
-    let status = ReplicaClient::new(ANSWER).status(url).await?;
+    let status = ReplicaClient::new(REQUEST_TIMEOUT).status(url).await?;
     Ok(Some(Applied {
         id: Some(status.id),
         index: status.applied_index,
@@ -41,14 +42,16 @@ pub(super) async fn applied(url: &str) -> Result<Option<Applied>, ReadBackError>
 /// The replica that the audit reads.
 struct Source<'a> {
     url: &'a str,
-    /// The replicas that may take its place as the leader. Empty for local reads, which must stay at their replica.
+    /// The replicas that may take its place as the leader. Empty for local reads, which must stay
+    /// at their replica.
     successors: &'a [String],
 }
 
 impl<'a> Source<'a> {
     /// Retries a request after a 5xx or a missing response.
     ///
-    /// ⚠ Only the failed request is repeated. Reading earlier pages again could hide a violation that they showed.
+    /// ⚠ Only the failed request is repeated. Reading earlier pages again could hide a violation
+    /// that they showed.
     async fn retry<T, F: Future<Output = Result<T, AskError>>>(
         &mut self,
         sink: &mut dyn MessageSink,
@@ -80,23 +83,26 @@ pub(in crate::driver) async fn read_back(
     sink: &mut dyn MessageSink,
     promises: Promises,
 ) -> Result<Option<String>, ReadBackError> {
-    let client = ReplicaClient::new(ANSWER);
-    let (local, successors) = if promises.has(Promise::LocalReads) {
-        (format!("&consistency=local&min_index={index}"), &[][..])
-    } else {
-        (String::new(), cluster)
+    let client = ReplicaClient::new(REQUEST_TIMEOUT);
+    let mut source = Source {
+        url,
+        successors: cluster,
     };
-    let mut source = Source { url, successors };
+    let mut consistency_query = String::new();
+    if promises.has(Promise::LocalReads) {
+        source.successors = &[];
+        consistency_query = format!("&consistency=local&min_index={index}");
+    }
     // Earlier versions drop nothing, and do not have this metric.
-    let kept_from = |url| client.metric(url, "telegraft_kept_from_index");
+    let request_metric = |url| client.metric(url, "telegraft_kept_from_index");
     if promises.has(Promise::Metrics)
-        && let Some(kept_from) = source.retry(sink, kept_from).await?
+        && let Some(kept_from) = source.retry(sink, request_metric).await?
     {
         sink.dropped_below(kept_from as u64);
     }
-    // Another program may cap its pages below the requested limit. So read on until a page is empty, or its remaining messages
-    // would seem lost.
-    let full_page = if promises.has(Promise::Metrics) {
+    // A user's own system may cap its pages below the requested limit. So read on until a page is
+    // empty, or its remaining messages would seem lost.
+    let full_page_len = if promises.has(Promise::Metrics) {
         MAX_LIMIT
     } else {
         1
@@ -104,24 +110,25 @@ pub(in crate::driver) async fn read_back(
     for (room, room_id) in rooms.iter().enumerate() {
         let mut after = 0;
         loop {
-            let path =
-                format!("/v1/rooms/{room_id}/messages?after={after}&limit={MAX_LIMIT}{local}");
+            let path = format!(
+                "/v1/rooms/{room_id}/messages?after={after}&limit={MAX_LIMIT}{consistency_query}"
+            );
             let bytes = match source.retry(sink, |url| client.get(url, &path)).await {
                 Err(error) if error.status() == Some(404) => {
                     sink.no_room(room);
                     break;
                 }
-                answer => answer?,
+                response => response?,
             };
             let page: MessagePage<'_> =
                 serde_json::from_slice(&bytes).map_err(|reason| Unreadable { path, reason })?;
-            let before = after;
+            let previous_after = after;
             for message in &page.messages {
                 sink.message(room, message);
                 after = after.max(message.seq);
             }
             // A page without a new message ends the room, whether it is empty or wrong.
-            if page.messages.len() < full_page || after == before {
+            if page.messages.len() < full_page_len || after == previous_after {
                 break;
             }
         }

@@ -16,14 +16,14 @@ pub use crate::driver::set_up::RoutesError;
 /// The replicas' addresses, and the replica that is believed to lead.
 #[derive(Debug)]
 pub struct Routes {
-    /// What the distance of these replicas adds to a time limit.
+    /// The time that the WAN latency of these replicas adds to a timeout.
     pub margin: Duration,
     /// The address by which the cluster names each replica.
     advertised: Vec<String>,
     servers: Vec<Server>,
     targets: Targets,
     leader: AtomicUsize,
-    /// The first leader named in an answer that is not among these replicas.
+    /// The first leader named in a response that is not among these replicas.
     outsider: OnceLock<String>,
 }
 
@@ -56,9 +56,12 @@ impl Routes {
             })
         };
         Ok(Routes {
-            margin: distance::margin(endpoints.iter().map(|it| &it.url)),
+            margin: distance::margin(endpoints.iter().map(|endpoint| &endpoint.url)),
             servers: endpoints.iter().map(server).collect::<Result<_, _>>()?,
-            advertised: endpoints.iter().map(|e| e.advertised.clone()).collect(),
+            advertised: endpoints
+                .iter()
+                .map(|endpoint| endpoint.advertised.clone())
+                .collect(),
             targets,
             leader: AtomicUsize::new(0),
             outsider: OnceLock::new(),
@@ -71,18 +74,18 @@ impl Routes {
     }
 
     /// Returns a `GET` request for `path`, which begins with a slash, on a replica.
-    pub fn request(&self, place: ReplicaIndex, path: &str) -> Request<Full<Bytes>> {
-        self.servers[place].request(path)
+    pub fn request(&self, replica: ReplicaIndex, path: &str) -> Request<Full<Bytes>> {
+        self.servers[replica].request(path)
     }
 
     /// Returns the server of a replica.
-    pub fn server(&self, place: ReplicaIndex) -> &Server {
-        &self.servers[place]
+    pub fn server(&self, replica: ReplicaIndex) -> &Server {
+        &self.servers[replica]
     }
 
     /// Returns host and port of a replica.
-    pub fn address(&self, place: ReplicaIndex) -> &str {
-        self.servers[place].address()
+    pub fn address(&self, replica: ReplicaIndex) -> &str {
+        self.servers[replica].address()
     }
 
     /// Returns the replica that is believed to lead.
@@ -103,45 +106,49 @@ impl Routes {
         }
     }
 
-    /// Records which replica leads: the replica at `place` has `named` the leader by its URL.
-    pub fn learn(&self, place: ReplicaIndex, named: &[u8]) {
+    /// Records the leader that `replica` has named in a response.
+    pub fn learn(&self, replica: ReplicaIndex, leader_url: &[u8]) {
         // The fast path: the leader has not changed.
-        if named == self.advertised[self.leader()].as_bytes() {
+        if leader_url == self.advertised[self.leader()].as_bytes() {
             return;
         }
-        let known = self.advertised.iter();
-        match known.map(String::as_bytes).position(|known| known == named) {
+        match self
+            .advertised
+            .iter()
+            .position(|url| url.as_bytes() == leader_url)
+        {
             Some(new) => {
-                tracing::debug!(from = place, leader = new, "the leader has changed");
+                tracing::debug!(from = replica, leader = new, "the leader has changed");
                 self.leader.store(new, Ordering::Relaxed);
             }
             None if self.targets != Targets::Leader => {}
             None => {
-                let name = || String::from_utf8_lossy(named).into_owned();
+                let name = || String::from_utf8_lossy(leader_url).into_owned();
                 self.outsider.get_or_init(name);
             }
         }
     }
 
-    /// Returns the first leader named in an answer that is not among these replicas. Requests for
+    /// Returns the first leader named in a response that is not among these replicas. Requests for
     /// the leader went to these replicas instead, which forwarded them.
     pub fn outsider(&self) -> Option<&str> {
         self.outsider.get().map(String::as_str)
     }
 
-    /// Returns the replica to which a request goes next after it failed at `place`. If the replica
-    /// has answered and `named_leader`, the request goes to the leader that it named.
-    pub fn after_failure(&self, place: ReplicaIndex, named_leader: bool) -> ReplicaIndex {
-        let next = (place + 1) % self.servers.len();
+    /// Returns where a request goes next after it failed at `replica`. If the response has named a
+    /// leader, a request for the leader goes there.
+    pub fn after_failure(&self, replica: ReplicaIndex, named_leader: bool) -> ReplicaIndex {
+        let next = (replica + 1) % self.servers.len();
         if self.targets != Targets::Leader {
             return next;
         }
         if !named_leader {
-            // The first client whose request fails advances the assumed leader for all clients. For the others, the
-            // compare-and-exchange fails, because the leader is no longer `place`.
-            let _ = self
-                .leader
-                .compare_exchange(place, next, Ordering::Relaxed, Ordering::Relaxed);
+            // The first client whose request fails advances the assumed leader for all clients. For
+            // the others, the compare-and-exchange fails, because the leader is no longer
+            // `replica`.
+            let _ =
+                self.leader
+                    .compare_exchange(replica, next, Ordering::Relaxed, Ordering::Relaxed);
         }
         self.leader()
     }
@@ -210,11 +217,11 @@ mod tests {
     fn other_targets_spread_requests_over_the_replicas() {
         let any = routes(Targets::Any);
         any.learn(0, b"http://h:3");
-        let places: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();
-        assert_eq!(places, [0, 1, 2, 0, 1, 2]);
+        let replicas: Vec<ReplicaIndex> = (0..6).map(|client| any.first(client, 77)).collect();
+        assert_eq!(replicas, [0, 1, 2, 0, 1, 2]);
         let round = routes(Targets::RoundRobin);
-        let places: Vec<ReplicaIndex> = (0..6).map(|nth| round.first(1, nth)).collect();
-        assert_eq!(places, [1, 2, 0, 1, 2, 0]);
+        let replicas: Vec<ReplicaIndex> = (0..6).map(|nth| round.first(1, nth)).collect();
+        assert_eq!(replicas, [1, 2, 0, 1, 2, 0]);
         assert_eq!(round.after_failure(2, true), 0);
         assert!(Routes::new(&[], Targets::Any).is_err());
         assert!(Routes::new(&["nonsense".to_owned()], Targets::Any).is_err());

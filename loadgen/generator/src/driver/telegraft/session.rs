@@ -1,4 +1,4 @@
-//! A client's operations as requests of the HTTP interface.
+//! Implements [`Session`] with requests to Telegraft's HTTP API.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use telegraft_formats::systems::{Promise, Promises};
 
 use super::builder::Builder;
 use super::call::{Caller, Keys, Request};
-use super::frame::usual_sent;
+use super::frame::parse_sent_fast;
 use super::routes::ReplicaIndex;
 use crate::body;
 use crate::driver::{
@@ -25,24 +25,26 @@ use crate::driver::{
 pub struct HttpSession {
     caller: Caller,
     keys: Option<Keys>,
-    /// For a system without accounts, where a room exists as soon as it is named: one that the load does not use.
+    /// A room id that the load does not use, which `create_room` returns. Only set for a system
+    /// without accounts, whose rooms need not be created.
     pub(super) unused_room: Option<u64>,
     /// The part of a read's URL that asks for the consistency.
     consistency: &'static str,
     uses_reqwest: bool,
     /// The replica of the last attempt.
-    last: ReplicaIndex,
+    last_replica: ReplicaIndex,
 }
 
 impl HttpSession {
-    /// Uses a session that the cluster has opened. Without `keys`, a write with an unknown outcome is not repeated.
+    /// Uses a session that the cluster has opened. Without `keys`, a write with an unknown outcome
+    /// is not repeated.
     pub fn new(caller: Caller, keys: Option<Keys>, consistency: Consistency) -> Self {
         HttpSession {
             caller,
             keys,
             unused_room: None,
             uses_reqwest: false,
-            last: 0,
+            last_replica: 0,
             consistency: match consistency {
                 Consistency::Linearizable => "",
                 Consistency::Lease => "&consistency=lease",
@@ -56,7 +58,8 @@ impl HttpSession {
         request: &Request<'_>,
         tries: &mut Tries,
     ) -> impl Future<Output = Result<Bytes, Failed>> {
-        self.caller.call_noting(request, tries, &mut self.last)
+        self.caller
+            .call_tracking_replica(request, tries, &mut self.last_replica)
     }
 
     fn next_key(&mut self) -> Option<SessionKey> {
@@ -77,7 +80,7 @@ impl Session for HttpSession {
     }
 
     fn last_endpoint(&self) -> Option<usize> {
-        Some(self.last)
+        Some(self.last_replica)
     }
 
     fn set_delay(&mut self, delay: Duration) {
@@ -98,8 +101,10 @@ impl Session for HttpSession {
         pool: &Pool,
     ) -> BoxFuture<'static, Result<Box<dyn Session>, SetUpError>> {
         let mut session = self.clone();
-        (session.caller.client, session.caller.operations) = (client, 0);
-        // The client with the leader's number begins at the leader, which answers soonest.
+        session.caller.client = client;
+        session.caller.operations = 0;
+        // With the leader's index as its client number, the opener tries the leader first, which
+        // responds soonest.
         let routes = &self.caller.routes;
         let opener = Caller::new(pool.get(), Arc::clone(routes), routes.leader());
         Box::pin(async move {
@@ -119,9 +124,11 @@ impl Session for HttpSession {
     ) -> BoxFuture<'a, Result<Sent, Failed>> {
         let request = Request::send(message.room_id, message.content, self.next_key());
         Box::pin(async move {
-            let answer = self.call(&request, tries).await?;
-            let sent: MessageSent =
-                usual_sent(&answer).map_or_else(|| parsed("send", &answer, tries), Ok)?;
+            let response = self.call(&request, tries).await?;
+            let sent: MessageSent = match parse_sent_fast(&response) {
+                Some(sent) => sent,
+                None => parse_response("send", &response, tries)?,
+            };
             Ok(Sent {
                 room_id: sent.room_id,
                 seq: sent.seq,
@@ -136,14 +143,15 @@ impl Session for HttpSession {
         tries: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
         Box::pin(async move {
-            let (room_id, limit, consistency) = (page.room_id, page.limit, self.consistency);
+            let Page { room_id, limit, .. } = page;
+            let consistency = self.consistency;
             let mut path = format!("/v1/rooms/{room_id}/messages?limit={limit}{consistency}");
             if let Some(after) = page.after {
                 path.push_str("&after=");
                 path.push_str(&after.to_string());
             }
-            let answer = self.call(&Request::get(&path), tries).await?;
-            let page: MessagePage<'_> = parsed("read", &answer, tries)?;
+            let response = self.call(&Request::get(&path), tries).await?;
+            let page: MessagePage<'_> = parse_response("read", &response, tries)?;
             Ok(page.messages.iter().map(|message| message.seq).collect())
         })
     }
@@ -170,9 +178,9 @@ impl Session for HttpSession {
                 Some(body.into()),
                 self.next_key(),
             );
-            let answer = self.call(&request, tries).await?;
-            let made: RoomCreated = parsed("create-room", &answer, tries)?;
-            Ok(made.room_id)
+            let response = self.call(&request, tries).await?;
+            let created: RoomCreated = parse_response("create-room", &response, tries)?;
+            Ok(created.room_id)
         })
     }
 
@@ -192,8 +200,8 @@ impl Session for HttpSession {
                 path.push_str("&after=");
                 path.push_str(cursor);
             }
-            let answer = self.call(&Request::get(&path), tries).await?;
-            parsed::<InboxPage<'_>>("inbox", &answer, tries).map(InboxRead::from)
+            let response = self.call(&Request::get(&path), tries).await?;
+            parse_response::<InboxPage<'_>>("inbox", &response, tries).map(InboxRead::from)
         })
     }
 
@@ -228,16 +236,16 @@ impl From<InboxPage<'_>> for InboxRead {
     }
 }
 
-/// Parses the answer to an operation.
-fn parsed<'a, T: serde::Deserialize<'a>>(
-    what: &str,
+/// Parses a JSON response. A malformed one is recorded in `tries`.
+fn parse_response<'a, T: serde::Deserialize<'a>>(
+    operation: &str,
     bytes: &'a [u8],
     tries: &mut Tries,
 ) -> Result<T, Failed> {
     serde_json::from_slice(bytes).map_err(|error| {
         tries.troubles.push(Trouble::Malformed);
         Failed {
-            detail: format!("invalid response to a {what}: {error}"),
+            detail: format!("invalid response to a {operation}: {error}"),
             ..Trouble::Malformed.into()
         }
     })

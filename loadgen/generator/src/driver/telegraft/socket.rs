@@ -1,7 +1,7 @@
 //! Requests on a WebSocket that the clients of a thread share.
 //!
-//! A client writes its request into the socket's buffer. One task sends all requests that wait, hands each answer to its
-//! client, and keeps one timer for the request that times out first.
+//! A client writes its request into the socket's buffer. One task sends all requests that wait,
+//! hands each response to its client, and keeps one timer for the request that times out first.
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -25,19 +25,22 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::{Data, OpCode};
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::frame::{Answer, Operation};
+use super::frame::{Operation, Response};
 use super::routes::{ReplicaIndex, Routes};
 use crate::driver::{OPERATION_DEADLINE, Trouble};
 use crate::locked;
 
 /// The most clients that share a socket. A replica serves each socket on one thread.
 const CLIENTS_PER_SOCKET: usize = 1024;
-/// The most bytes that wait to be written: the longest request of each client. Further requests are refused.
+/// The most bytes that wait to be written: the longest request of each client. Further requests are
+/// refused.
 const MAX_UNWRITTEN_BYTES: usize = CLIENTS_PER_SOCKET * (64 << 10);
-/// How much of the answers is read at once, in bytes. The WebSocket crate zeroes this many bytes before each read.
+/// How much of the responses is read at once, in bytes. The WebSocket crate zeroes this many bytes
+/// before each read.
 const READ_BYTES: usize = 16 << 10;
-/// A request's id modulo this number is its slot among the open requests. Each client has only a few open.
-const SLOTS: u64 = 100_000;
+/// A request's id modulo this number is its key in [`Socket::open`]. Each client has only a few
+/// requests in flight, so keys stay below it.
+const KEY_MODULUS: u64 = 100_000;
 
 pub(super) type Stream = WebSocketStream<Box<dyn env::Stream>>;
 
@@ -47,12 +50,15 @@ pub(super) async fn open(
     to: ReplicaIndex,
     read_bytes: usize,
 ) -> Result<Stream, Trouble> {
-    let (address, plain) = (routes.address(to), routes.request(to, "/v1/socket"));
-    let request = format!("ws://{address}{}", plain.uri()).into_client_request();
+    let address = routes.address(to);
+    let http_request = routes.request(to, "/v1/socket");
+    let request = format!("ws://{address}{}", http_request.uri()).into_client_request();
     let mut request = request.map_err(|_| Trouble::Refused)?;
-    let authorization = plain.headers().get(AUTHORIZATION).cloned();
-    let headers = request.headers_mut();
-    headers.extend(authorization.map(|value| (AUTHORIZATION, value)));
+    if let Some(authorization) = http_request.headers().get(AUTHORIZATION) {
+        request
+            .headers_mut()
+            .append(AUTHORIZATION, authorization.clone());
+    }
     let config = WebSocketConfig::default()
         .read_buffer_size(read_bytes)
         .max_frame_size(Some(MAX_ANSWER_BYTES))
@@ -65,18 +71,20 @@ pub(super) async fn open(
     match client_async_with_config(request, stream, Some(config)).await {
         Ok((stream, _)) => Ok(stream),
         // No request was sent, so a 5xx must not look like an unknown outcome.
-        Err(Error::Http(answer)) if answer.status().is_client_error() => {
-            Err(Trouble::Status(answer.status().as_u16()))
+        Err(Error::Http(response)) if response.status().is_client_error() => {
+            Err(Trouble::Status(response.status().as_u16()))
         }
         Err(_) => Err(Trouble::Refused),
     }
 }
 
 fn wake(waker: &mut Option<Waker>) {
-    waker.take().into_iter().for_each(Waker::wake);
+    if let Some(waker) = waker.take() {
+        waker.wake();
+    }
 }
 
-/// A socket that the first client to need it opens.
+/// A lazily opened socket.
 #[derive(Debug)]
 struct Slot {
     /// The replica's address.
@@ -88,8 +96,16 @@ struct Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        self.socket.get().inspect(|(_, task)| task.abort());
+        if let Some((_, task)) = self.socket.get() {
+            task.abort();
+        }
     }
+}
+
+/// The result of [`Sockets::find`].
+enum Lookup {
+    Open(Arc<Mutex<Socket>>),
+    Unopened(Arc<Slot>),
 }
 
 /// The sockets of a thread. Clones share them. A socket closes with the last clone.
@@ -97,61 +113,62 @@ impl Drop for Slot {
 pub(super) struct Sockets(Arc<Mutex<Vec<Arc<Slot>>>>);
 
 impl Sockets {
-    /// Sends a request that times out at `until`. If the result is dropped, the request may still take effect.
+    /// Sends a request that times out at `deadline`. If the result is dropped, the request may
+    /// still take effect.
     pub(super) async fn send(
         &self,
         routes: &Routes,
         to: ReplicaIndex,
         client: usize,
         operation: Operation<'_>,
-        until: Instant,
-    ) -> Result<AwaitedAnswer, Trouble> {
+        deadline: Instant,
+    ) -> Result<PendingResponse, Trouble> {
         let socket = match self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
-            Ok(socket) => socket,
-            Err(slot) => {
+            Lookup::Open(socket) => socket,
+            Lookup::Unopened(slot) => {
                 // This future is large. Without the box, every operation would copy it.
                 let opening = Box::pin(timeout_at(
-                    until,
+                    deadline,
                     slot.socket.get_or_try_init(|| start(routes, to)),
                 ));
-                Arc::clone(&opening.await.map_err(|_| Trouble::Timeout)??.0)
+                let (socket, _) = opening.await.unwrap_or(Err(Trouble::Timeout))?;
+                Arc::clone(socket)
             }
         };
-        let place = locked(&socket).send(&operation, until)?;
-        Ok(AwaitedAnswer { socket, place })
+        let key = locked(&socket).send(&operation, deadline)?;
+        Ok(PendingResponse { socket, key })
     }
 
     /// Opens the socket of a client to a replica, unless it is open.
     pub(super) async fn open(&self, routes: &Routes, to: ReplicaIndex, client: usize) {
-        if let Err(slot) = self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
+        if let Lookup::Unopened(slot) = self.find(routes.address(to), client / CLIENTS_PER_SOCKET) {
             // Ignore a failure: the first request connects again.
             let _ = slot.socket.get_or_try_init(|| start(routes, to)).await;
         }
     }
 
     /// Returns the socket to a replica, or the slot in which to open one.
-    fn find(&self, address: &str, number: usize) -> Result<Arc<Mutex<Socket>>, Arc<Slot>> {
+    fn find(&self, address: &str, number: usize) -> Lookup {
         let mut slots = locked(&self.0);
-        if let Some(at) = slots
+        if let Some(index) = slots
             .iter()
             .position(|slot| slot.number == number && slot.address == address)
         {
-            match slots[at].socket.get() {
-                None => return Err(Arc::clone(&slots[at])),
+            match slots[index].socket.get() {
+                None => return Lookup::Unopened(Arc::clone(&slots[index])),
                 Some((socket, _)) if !locked(socket).has_ended => {
-                    return Ok(Arc::clone(socket));
+                    return Lookup::Open(Arc::clone(socket));
                 }
-                Some(_) => drop(slots.swap_remove(at)),
+                Some(_) => drop(slots.swap_remove(index)),
             }
         }
-        let (address, socket) = (address.to_owned(), OnceCell::new());
         let slot = Arc::new(Slot {
-            address,
+            address: address.to_owned(),
             number,
-            socket,
+            socket: OnceCell::new(),
         });
         slots.push(Arc::clone(&slot));
-        Err(slot)
+        Lookup::Unopened(slot)
     }
 }
 
@@ -168,19 +185,20 @@ async fn start(
         open: Slab::new(),
         sent: 0,
         next_timeout: Instant::now(),
-        task: None,
+        task_waker: None,
     }));
-    let served = CloseGuard(Arc::clone(&socket));
+    let guard = CloseGuard(Arc::clone(&socket));
     let task = tokio::spawn(async move {
         let mut timer = pin!(sleep_until(Instant::now()));
-        poll_fn(
-            |context| match locked(&served.0).turn(context, &mut stream, timer.as_mut()) {
+        poll_fn(|context| {
+            let mut socket = locked(&guard.0);
+            match socket.drive(context, &mut stream, timer.as_mut()) {
                 Some(()) => Poll::Pending,
                 None => Poll::Ready(()),
-            },
-        )
+            }
+        })
         .await;
-        drop(served);
+        drop(guard);
     });
     Ok((socket, task.abort_handle()))
 }
@@ -198,44 +216,44 @@ impl Drop for CloseGuard {
     }
 }
 
-/// A request whose client has not taken the answer yet.
+/// A request whose client has not taken the response yet.
 #[derive(Debug)]
 struct OpenRequest {
     id: u64,
-    until: Instant,
-    answer: Option<Result<Answer, Trouble>>,
-    client: Option<Waker>,
+    deadline: Instant,
+    response: Option<Result<Response, Trouble>>,
+    client_waker: Option<Waker>,
 }
 
 impl OpenRequest {
     /// Ends the request, unless it has ended already.
-    fn end(&mut self, answer: Result<Answer, Trouble>) {
-        self.answer.get_or_insert(answer);
-        wake(&mut self.client);
+    fn end(&mut self, response: Result<Response, Trouble>) {
+        self.response.get_or_insert(response);
+        wake(&mut self.client_waker);
     }
 }
 
-/// The answer to a request.
-pub(super) struct AwaitedAnswer {
+/// The future of a request's response. Dropping it frees the request's key.
+pub(super) struct PendingResponse {
     socket: Arc<Mutex<Socket>>,
-    place: usize,
+    key: usize,
 }
 
-impl Future for AwaitedAnswer {
-    type Output = Result<Answer, Trouble>;
+impl Future for PendingResponse {
+    type Output = Result<Response, Trouble>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let request = &mut locked(&self.socket).open[self.place];
-        if request.answer.is_none() {
-            request.client = Some(context.waker().clone());
+        let request = &mut locked(&self.socket).open[self.key];
+        if request.response.is_none() {
+            request.client_waker = Some(context.waker().clone());
         }
-        request.answer.take().map_or(Poll::Pending, Poll::Ready)
+        request.response.take().map_or(Poll::Pending, Poll::Ready)
     }
 }
 
-impl Drop for AwaitedAnswer {
+impl Drop for PendingResponse {
     fn drop(&mut self) {
-        locked(&self.socket).open.remove(self.place);
+        locked(&self.socket).open.remove(self.key);
     }
 }
 
@@ -247,37 +265,39 @@ struct Socket {
     unwritten: BytesMut,
     lengths: VecDeque<usize>,
     open: Slab<OpenRequest>,
-    /// The number of requests so far. It is part of each id, so that a late answer cannot match a later request.
+    /// The number of requests so far. It is part of each id, so that a late response cannot match a
+    /// later request.
     sent: u64,
     /// A lower bound for the deadlines of all open requests.
     next_timeout: Instant,
     /// Wakes the task; none if it is woken already.
-    task: Option<Waker>,
+    task_waker: Option<Waker>,
 }
 
 impl Socket {
-    /// Writes a request into the buffer, and returns its place.
-    fn send(&mut self, operation: &Operation<'_>, until: Instant) -> Result<usize, Trouble> {
+    /// Writes a request into the buffer, and returns its key in `open`.
+    fn send(&mut self, operation: &Operation<'_>, deadline: Instant) -> Result<usize, Trouble> {
         let before = self.unwritten.len();
         if self.has_ended || before >= MAX_UNWRITTEN_BYTES {
             return Err(Trouble::Refused);
         }
         self.sent += 1;
-        let id = self.sent * SLOTS + self.open.vacant_key() as u64;
+        let id = self.sent * KEY_MODULUS + self.open.vacant_key() as u64;
         operation.write(id, &mut self.unwritten);
         self.lengths.push_back(self.unwritten.len() - before);
-        wake(&mut self.task);
-        self.next_timeout = self.next_timeout.min(until);
+        wake(&mut self.task_waker);
+        self.next_timeout = self.next_timeout.min(deadline);
         Ok(self.open.insert(OpenRequest {
             id,
-            until,
-            answer: None,
-            client: None,
+            deadline,
+            response: None,
+            client_waker: None,
         }))
     }
 
-    /// Reads and writes as far as that is possible without waiting. Returns `None` if the socket ends.
-    fn turn(
+    /// Reads and writes as far as that is possible without waiting. Returns `None` if the socket
+    /// ends.
+    fn drive(
         &mut self,
         context: &mut Context<'_>,
         stream: &mut Stream,
@@ -285,11 +305,11 @@ impl Socket {
     ) -> Option<()> {
         while let Poll::Ready(frame) = stream.poll_next_unpin(context) {
             // The client may have given up.
-            if let Some(answer) = Answer::of(frame).ok()?
-                && let Some(request) = self.open.get_mut((answer.id % SLOTS) as usize)
-                && request.id == answer.id
+            if let Some(response) = Response::parse(frame).ok()?
+                && let Some(request) = self.open.get_mut((response.id % KEY_MODULUS) as usize)
+                && request.id == response.id
             {
-                request.end(Ok(answer));
+                request.end(Ok(response));
             }
         }
         while let Poll::Ready(ready) = stream.poll_ready_unpin(context)
@@ -308,22 +328,22 @@ impl Socket {
                 timer.as_mut().reset(self.next_timeout);
             }
             if timer.as_mut().poll(context).is_pending() {
-                self.task = Some(context.waker().clone());
+                self.task_waker = Some(context.waker().clone());
                 return Some(());
             }
             self.time_out();
         }
     }
 
-    /// Ends the requests whose time is over, and finds the next timeout.
+    /// Ends the requests whose deadline has passed, and finds the next timeout.
     fn time_out(&mut self) {
         let now = Instant::now();
         self.next_timeout = now + OPERATION_DEADLINE;
         for (_, request) in &mut self.open {
-            if request.until <= now {
+            if request.deadline <= now {
                 request.end(Err(Trouble::Timeout));
             } else {
-                self.next_timeout = self.next_timeout.min(request.until);
+                self.next_timeout = self.next_timeout.min(request.deadline);
             }
         }
     }
@@ -353,35 +373,38 @@ mod tests {
         serde_json::from_str::<Value>(&text).unwrap()["id"].take()
     }
 
-    async fn answer(replica: &mut Replica, id: Value, status: u16) {
+    async fn respond(replica: &mut Replica, id: Value, status: u16) {
         let text = json!({"id": id, "status": status}).to_string();
         replica.send(Message::text(text)).await.unwrap();
     }
 
     #[tokio::test]
-    async fn each_request_gets_its_own_answer_its_timeout_or_the_end_of_the_socket() {
+    async fn each_request_ends_with_its_response_a_timeout_or_a_reset() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let routes = Routes::new(&[url], Targets::Leader).unwrap();
-        let (sockets, request) = (Sockets::default(), Request::get("/v1/users/1/inbox"));
+        let sockets = Sockets::default();
+        let request = Request::get("/v1/users/1/inbox");
         let send = async |limit_ms| {
-            let until = Instant::now() + Duration::from_millis(limit_ms);
-            let operation = Operation::of(&request).unwrap();
-            sockets.send(&routes, 0, 0, operation, until).await
+            let deadline = Instant::now() + Duration::from_millis(limit_ms);
+            let operation = Operation::from_request(&request).unwrap();
+            sockets.send(&routes, 0, 0, operation, deadline).await
         };
-        let status = async |sent: Result<AwaitedAnswer, _>| sent.unwrap().await.map(|it| it.status);
+        let status = async |sent: Result<PendingResponse, _>| {
+            sent.unwrap().await.map(|response| response.status)
+        };
 
         let (patient, mut replica) = tokio::join!(send(600_000), accept(&listener));
         let patient_id = next_id(&mut replica).await;
         assert_eq!(status(send(5).await).await, Err(Trouble::Timeout));
         let late_id = next_id(&mut replica).await;
 
-        // This request takes the place of the one that has timed out.
+        // This request reuses the key of the one that has timed out.
         let next = send(600_000).await;
         let id = next_id(&mut replica).await;
-        answer(&mut replica, late_id, 500).await;
-        answer(&mut replica, id, 200).await;
-        answer(&mut replica, patient_id, 404).await;
+        respond(&mut replica, late_id, 500).await;
+        respond(&mut replica, id, 200).await;
+        respond(&mut replica, patient_id, 404).await;
         assert_eq!(status(next).await, Ok(200));
         assert_eq!(status(patient).await, Ok(404));
 
@@ -391,7 +414,7 @@ mod tests {
 
         let (again, mut replica) = tokio::join!(send(600_000), accept(&listener));
         let id = next_id(&mut replica).await;
-        answer(&mut replica, id, 200).await;
+        respond(&mut replica, id, 200).await;
         assert_eq!(status(again).await, Ok(200));
 
         drop(sockets);

@@ -1,4 +1,4 @@
-//! A subscription on a socket of its own.
+//! Subscribes to a room or an inbox, with one WebSocket for each subscription.
 
 use std::time::Duration;
 
@@ -8,12 +8,13 @@ use serde_json::{Value, json};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::call::FailedTry;
-use super::frame::Answer;
+use super::frame::Response;
 use super::routes::{ReplicaIndex, Routes};
 use super::socket::{self, Stream};
 use crate::driver::Trouble;
 
-/// How long a replica may send nothing. It sends an empty page after 5 s, and refuses a first page after as long.
+/// How long a replica may stay silent. It sends an empty page after 5 s without messages, and an
+/// error if the first page is not ready after 5 s.
 pub const SILENCE_LIMIT: Duration = Duration::from_secs(7);
 /// The size of the buffer, in bytes. It is small, because there may be thousands of subscriptions.
 const READ_BYTES: usize = 4 << 10;
@@ -23,14 +24,16 @@ const READ_BYTES: usize = 4 << 10;
 pub struct Subscription(Stream);
 
 impl Subscription {
-    /// Subscribes at a replica. `request` is an object with `room_id` or `user_id`, and the parameters of a read.
+    /// Subscribes at a replica. `request` is an object with `room_id` or `user_id`, and the
+    /// parameters of a read.
     pub async fn open(
         routes: &Routes,
-        at: ReplicaIndex,
+        replica: ReplicaIndex,
         mut request: Value,
     ) -> Result<Self, FailedTry> {
-        let mut stream = socket::open(routes, at, READ_BYTES).await?;
-        (request["id"], request["op"]) = (json!(1), json!("subscribe"));
+        let mut stream = socket::open(routes, replica, READ_BYTES).await?;
+        request["id"] = json!(1);
+        request["op"] = json!("subscribe");
         let sent = stream.send(Message::text(request.to_string())).await;
         sent.map_err(|_| Trouble::Reset)?;
         Ok(Subscription(stream))
@@ -42,14 +45,14 @@ impl Subscription {
     /// When the subscription has ended.
     pub async fn page(&mut self) -> Result<Bytes, FailedTry> {
         loop {
-            match Answer::of(self.0.next().await)? {
+            match Response::parse(self.0.next().await)? {
                 None => {}
-                Some(answer) if answer.status == 200 => return Ok(answer.body),
-                Some(answer) => {
+                Some(response) if response.status == 200 => return Ok(response.body),
+                Some(response) => {
                     return Err(FailedTry::new(
-                        Trouble::Status(answer.status),
+                        Trouble::Status(response.status),
                         false,
-                        answer.body,
+                        response.body,
                     ));
                 }
             }

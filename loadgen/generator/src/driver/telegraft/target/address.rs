@@ -1,4 +1,4 @@
-//! The addresses that users write after `--target`.
+//! Parses the replica addresses of `--target`.
 
 use std::str::FromStr;
 
@@ -40,7 +40,6 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
     if text.is_empty() {
         return Err(AddressError::Empty);
     }
-    let refused = |error: fn(String) -> AddressError| Err(error(text.to_owned()));
     let parsed = if text.contains("://") {
         Url::parse(text)
     } else {
@@ -52,7 +51,7 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
     })?;
     let scheme = url.scheme();
     if !matches!(scheme, "http" | "https") {
-        return refused(AddressError::NotHttp);
+        return Err(AddressError::NotHttp(text.to_owned()));
     }
     let bare = url.path() == "/"
         && url.query().is_none()
@@ -60,12 +59,12 @@ pub fn parse_target(text: &str) -> Result<String, AddressError> {
         && url.username().is_empty()
         && url.password().is_none();
     if !bare {
-        return refused(AddressError::NotBare);
+        return Err(AddressError::NotBare(text.to_owned()));
     }
     // The address always has its port, so that messages show which one was tried.
     match (url.host_str(), url.port_or_known_default()) {
         (Some(host), Some(port)) => Ok(format!("{scheme}://{host}:{port}")),
-        _ => refused(AddressError::NoHost),
+        _ => Err(AddressError::NoHost(text.to_owned())),
     }
 }
 
@@ -75,7 +74,7 @@ mod tests {
 
     #[test]
     fn addresses_are_parsed_as_users_write_them() {
-        for (written, read) in [
+        for (written, expected) in [
             ("http://127.0.0.1:8351", "http://127.0.0.1:8351"),
             ("http://127.0.0.1:8351/", "http://127.0.0.1:8351"),
             (" HTTP://LocalHost:8351 ", "http://localhost:8351"),
@@ -85,9 +84,9 @@ mod tests {
             ("https://h", "https://h:443"),
             ("http://node-1.example", "http://node-1.example:80"),
         ] {
-            assert_eq!(parse_target(written).expect(written), read);
+            assert_eq!(parse_target(written).expect(written), expected);
         }
-        for (written, why) in [
+        for (written, reason) in [
             ("", "empty"),
             ("http://", "not a URL"),
             ("http://h:99999", "invalid port"),
@@ -97,7 +96,7 @@ mod tests {
             ("http://me:secret@h:8351", "only a host"),
         ] {
             let error = parse_target(written).expect_err(written).to_string();
-            assert!(error.contains(why), "{error}");
+            assert!(error.contains(reason), "{error}");
             assert!(error.contains("http://127.0.0.1:8351"), "{error}");
         }
     }

@@ -1,5 +1,5 @@
-//! The cluster behind `--target`: which replicas the addresses belong to, and which replicas they
-//! leave out.
+//! Identifies the cluster behind `--target`: which replicas the addresses belong to, and which
+//! replicas they leave out.
 
 mod address;
 
@@ -80,14 +80,14 @@ pub enum TargetError {
 #[derive(Debug, thiserror::Error)]
 pub enum StatusError {
     /// The request fails.
-    #[error("{}", refusal(.0))]
+    #[error("{}", describe_failure(.0))]
     Request(#[from] AskError),
-    /// The answer is not a replica's status.
+    /// The response is not a replica's status.
     #[error("its response to GET /v1/status is not that of a telegraft replica")]
     NotReplica,
 }
 
-fn refusal(error: &AskError) -> String {
+fn describe_failure(error: &AskError) -> String {
     match (error.problem(), error.status()) {
         (Some(problem), Some(400 | 401)) => problem.detail,
         (_, Some(_)) => error.to_string(),
@@ -119,7 +119,7 @@ impl TargetCluster {
     /// When one does not answer, or when they are not replicas of one cluster of that system.
     pub async fn identify(urls: &[String], system: System) -> Result<Self, TargetError> {
         let client = ReplicaClient::new(STATUS_TIMEOUT);
-        let mut answers = Vec::new();
+        let mut statuses = Vec::new();
         for url in urls {
             let status = status(&client, url).await;
             let status = status.map_err(|reason| TargetError::Unusable {
@@ -127,40 +127,35 @@ impl TargetCluster {
                 reason,
                 is_only_one: urls.len() == 1,
             })?;
-            answers.push((url.clone(), status));
+            statuses.push((url.clone(), status));
         }
-        TargetCluster::new(&answers, system)
+        TargetCluster::new(&statuses, system)
     }
 
     /// Describes the cluster from what its replicas report.
-    fn new(answers: &[(String, NodeStatus)], system: System) -> Result<Self, TargetError> {
-        let Some((_, first)) = answers.first() else {
+    fn new(statuses: &[(String, NodeStatus)], system: System) -> Result<Self, TargetError> {
+        let Some((_, first)) = statuses.first() else {
             return Err(TargetError::Empty);
         };
-        for (url, status) in answers {
+        for (url, status) in statuses {
             check_system(system, url, status)?;
         }
-        if system == System::Null && answers.len() > 1 {
+        if system == System::Null && statuses.len() > 1 {
             return Err(TargetError::SeveralNulls);
         }
-        check_distinct(answers)?;
-        let is_target = |id: u64| answers.iter().any(|(_, status)| status.id == id);
-        // A replica knows its own address from the start, and another's once they have connected.
-        let address = |id: u64| {
-            let members = answers.iter().flat_map(|(_, status)| &status.members);
-            let known = members.filter(|member| member.id == id);
-            known.filter_map(|member| member.url.clone()).next()
-        };
-        let endpoints = answers.iter().map(|(url, status)| Endpoint {
+        check_distinct(statuses)?;
+        let is_target = |id: u64| statuses.iter().any(|(_, status)| status.id == id);
+        let endpoints = statuses.iter().map(|(url, status)| Endpoint {
             url: url.clone(),
-            advertised: address(status.id).unwrap_or_else(|| url.clone()),
+            advertised: advertised_url(statuses, status.id).unwrap_or_else(|| url.clone()),
         });
-        let newest = answers.iter().max_by_key(|(_, status)| status.term);
-        let leader = newest.and_then(|(_, status)| status.leader.clone());
+        let highest_term = statuses.iter().max_by_key(|(_, status)| status.term);
+        let leader = highest_term.and_then(|(_, status)| status.leader.clone());
         let others = first.members.iter().filter(|member| !is_target(member.id));
-        let lowest = answers.iter().min_by_key(|(_, status)| status.id);
+        let lowest_id = statuses.iter().min_by_key(|(_, status)| status.id);
+        let (clock_url, _) = lowest_id.expect("there is a target");
         Ok(TargetCluster {
-            clock_url: lowest.expect("there is a target").0.clone(),
+            clock_url: clock_url.clone(),
             endpoints: endpoints.collect(),
             system,
             replicas: if system.promises().has(Promise::Stores) {
@@ -168,12 +163,15 @@ impl TargetCluster {
             } else {
                 0
             },
-            others: others.filter_map(|member| address(member.id)).collect(),
+            others: others
+                .filter_map(|member| advertised_url(statuses, member.id))
+                .collect(),
             outside_leader: leader.filter(|leader| !is_target(leader.id)),
         })
     }
 
-    /// Returns how many seconds this machine's clock is ahead of the cluster's; none if the cluster does not tell its time.
+    /// Returns how many seconds this machine's clock is ahead of the cluster's; none if the cluster
+    /// does not tell its time.
     pub async fn clock_offset_s(&self) -> Option<f64> {
         ReplicaClient::new(STATUS_TIMEOUT)
             .clock_offset_s(&self.clock_url)
@@ -218,6 +216,16 @@ impl TargetCluster {
     }
 }
 
+/// Returns the address of replica `id`, if a target knows it. A replica knows its own address from
+/// the start, and another's once they have connected.
+fn advertised_url(statuses: &[(String, NodeStatus)], id: u64) -> Option<String> {
+    statuses
+        .iter()
+        .flat_map(|(_, status)| &status.members)
+        .filter(|member| member.id == id)
+        .find_map(|member| member.url.clone())
+}
+
 /// Asks the replica at `url` for its status.
 async fn status(client: &ReplicaClient, url: &str) -> Result<NodeStatus, StatusError> {
     let bytes = client.get(url, "/v1/status").await?;
@@ -225,19 +233,19 @@ async fn status(client: &ReplicaClient, url: &str) -> Result<NodeStatus, StatusE
 }
 
 /// Refuses targets of different clusters, and several addresses of one replica.
-fn check_distinct(answers: &[(String, NodeStatus)]) -> Result<(), TargetError> {
-    for (nth, (url, status)) in answers.iter().enumerate() {
-        let (first_url, first) = &answers[0];
+fn check_distinct(statuses: &[(String, NodeStatus)]) -> Result<(), TargetError> {
+    for (index, (url, status)) in statuses.iter().enumerate() {
+        let (first_url, first) = &statuses[0];
         if status.cluster_id != first.cluster_id {
             return Err(TargetError::DifferentClusters(Box::new([
                 (first_url.clone(), first.cluster_id.clone()),
                 (url.clone(), status.cluster_id.clone()),
             ])));
         }
-        let twin = answers[..nth]
+        let duplicate = statuses[..index]
             .iter()
             .find(|(_, other)| other.id == status.id);
-        if let Some((other, _)) = twin {
+        if let Some((other, _)) = duplicate {
             return Err(TargetError::SameReplica {
                 urls: Box::new([other.clone(), url.clone()]),
                 id: status.id,
@@ -250,11 +258,13 @@ fn check_distinct(answers: &[(String, NodeStatus)]) -> Result<(), TargetError> {
 
 /// Refuses a target that is not of the system that the user wants to measure.
 fn check_system(system: System, url: &str, status: &NodeStatus) -> Result<(), TargetError> {
+    if driver::of(system).package().is_some() {
+        return Err(TargetError::Other(system));
+    }
     // A cluster may have the null system's id, but its members have peer addresses.
     let is_null = status.cluster_id == Null::CLUSTER_ID
         && status.members.iter().all(|member| member.peer.is_empty());
     match (system, is_null) {
-        _ if driver::of(system).package().is_some() => Err(TargetError::Other(system)),
         (System::Telegraft, true) => Err(TargetError::IsNull(url.to_owned())),
         (System::Null, false) => Err(TargetError::IsReplica {
             url: url.to_owned(),
@@ -271,7 +281,7 @@ mod tests {
     use super::*;
 
     /// The status of replica `id` in a cluster of three, which replica 3 leads.
-    fn answer(url: &str, id: u64, cluster_id: &str) -> (String, NodeStatus) {
+    fn target_status(url: &str, id: u64, cluster_id: &str) -> (String, NodeStatus) {
         let address = |id| Some(format!("http://10.0.0.{id}:8351"));
         let status = NodeStatus {
             id,
@@ -302,11 +312,11 @@ mod tests {
 
     #[test]
     fn targets_are_identified_by_their_replica_ids() {
-        let (one, two, three) = ("http://a:1", "http://b:1", "http://localhost:7");
+        let [one, two, three] = ["http://a:1", "http://b:1", "http://localhost:7"];
         let all = [
-            answer(one, 1, "c"),
-            answer(two, 2, "c"),
-            answer(three, 3, "c"),
+            target_status(one, 1, "c"),
+            target_status(two, 2, "c"),
+            target_status(three, 3, "c"),
         ];
         let cluster = TargetCluster::new(&all, System::Telegraft).expect("one cluster");
         assert_eq!(cluster.replicas, 3);
@@ -314,30 +324,30 @@ mod tests {
         assert_eq!(cluster.reachable(Targets::Leader), Targets::Leader);
         assert_eq!(cluster.left_out(Targets::Leader, true), None);
 
-        let refused = |answers: &[(String, NodeStatus)], system, part: &str| {
-            let error = TargetCluster::new(answers, system)
+        let assert_refused = |statuses: &[(String, NodeStatus)], system, part: &str| {
+            let error = TargetCluster::new(statuses, system)
                 .expect_err(part)
                 .to_string();
             assert!(error.contains(part), "{error}");
         };
-        let twice = [answer(one, 1, "c"), answer(three, 1, "c")];
-        refused(
+        let twice = [target_status(one, 1, "c"), target_status(three, 1, "c")];
+        assert_refused(
             &twice,
             System::Telegraft,
             "http://a:1 and http://localhost:7 are the same replica",
         );
-        let mixed = [answer(one, 1, "c"), answer(two, 1, "d")];
-        refused(
+        let mixed = [target_status(one, 1, "c"), target_status(two, 1, "d")];
+        assert_refused(
             &mixed,
             System::Telegraft,
             "http://a:1 belongs to c, http://b:1 to d",
         );
-        refused(&all, System::Null, "omit --system null");
+        assert_refused(&all, System::Null, "omit --system null");
     }
 
     #[test]
     fn the_note_names_the_replicas_that_are_no_targets() {
-        let follower = [answer("http://a:1", 1, "c")];
+        let follower = [target_status("http://a:1", 1, "c")];
         let cluster = TargetCluster::new(&follower, System::Telegraft).expect("one cluster");
         assert_eq!(cluster.reachable(Targets::Leader), Targets::Any);
         assert_eq!(cluster.reachable(Targets::RoundRobin), Targets::RoundRobin);
