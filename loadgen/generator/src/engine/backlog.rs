@@ -1,10 +1,13 @@
-//! The operations of a load over time, for each kind. They give the rate, and show whether an open loop kept up.
+//! Counts the operations of a load over time, for each kind. The counts give the throughput, and
+//! show whether an open loop kept up.
 //!
-//! The load is divided into short steps, which count the operations that became due and those that succeeded. The *lag* at a moment
-//! says how long ago as many operations were due as have succeeded by now. At a rate that the cluster sustains, the lag stays near
-//! the mean service time, and it shrinks again after a stall. It keeps growing if operations queue up, are refused or expire.
+//! The load's time is divided into short steps, which count the operations that became due and
+//! those that succeeded. If N operations have succeeded by some moment, the *lag* is the time since
+//! the Nth operation was due. At a rate that the cluster sustains, the lag stays near the mean
+//! service time, and it shrinks again after a stall. It keeps growing if operations queue up, are
+//! refused or time out.
 //!
-//! No rule rests on a single operation. `drawn/` tries the rules on servers that it draws at random.
+//! No rule depends on a single operation. `drawn/` tests the rules on randomly generated servers.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -16,21 +19,22 @@ use tokio::time::Instant;
 use super::recorder::{ByKind, Counts, Times, Window};
 use crate::driver::ATTEMPT_LIMIT;
 
-/// The number of steps in the measured time. As many follow it.
+/// The number of steps in the measured time. The same number of steps covers the time after it.
 const STEPS: usize = 200;
 /// The most steps of the warm-up. The first step also has all earlier operations.
-const MOST_WARMUP_STEPS: usize = 10 * STEPS;
-/// The usual service time is the lowest mean of about so many groups of consecutive operations.
+const MAX_WARMUP_STEPS: usize = 10 * STEPS;
+/// The operations are divided into about this many consecutive groups. The lowest mean of a group
+/// is the usual service time.
 const GROUPS: u64 = 40;
-/// The bounds of the number of operations that such a group needs.
-const LEAST_GROUP: u64 = 4;
-const MOST_GROUP: u64 = 64;
-/// A lag matters if it is this share of the measured time.
+/// The bounds on the number of operations that complete such a group.
+const MIN_GROUP_SIZE: u64 = 4;
+const MAX_GROUP_SIZE: u64 = 64;
+/// A lag matters if it exceeds this fraction of the measured time.
 const MARGIN: f64 = 0.02;
 /// To find an overload, the measured time is divided into fifths.
 const PARTS: usize = 5;
-/// [`Backlog::rates`] has one rate for so many steps.
-const SLICE: usize = 5;
+/// The number of steps from which [`Backlog::rates`] computes one rate.
+const STEPS_PER_SLICE: usize = 5;
 
 /// The operations of a load over time.
 #[derive(Clone, Debug)]
@@ -46,20 +50,22 @@ pub struct Backlog {
 
 /// The operations of one kind in one step.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Step {
-    /// The operations that became due, without those that failed for another reason than the load.
+struct StepCounts {
+    /// The operations that became due, except those whose failure is no sign of overload.
     due: u64,
-    /// How many of these succeeded at any time, and the sums of their service times in seconds and of the squares.
+    /// How many of these succeeded, at any time.
     ok: u64,
+    /// The sum of the service times of these successes, in seconds.
     service: f64,
+    /// The sum of the squares of these service times.
     squares: f64,
     /// The operations that succeeded in this step, whenever they were due.
     done: u64,
 }
 
-impl Step {
-    fn plus(self, other: &Step) -> Step {
-        Step {
+impl StepCounts {
+    fn plus(self, other: &StepCounts) -> StepCounts {
+        StepCounts {
             due: self.due + other.due,
             ok: self.ok + other.ok,
             service: self.service + other.service,
@@ -72,18 +78,21 @@ impl Step {
         (self.ok > 0).then(|| Duration::from_secs_f64(self.service / self.ok as f64))
     }
 
-    /// Returns the mean service time plus two standard errors. So a group that was quick by chance does not count as quick.
-    fn mean_service_at_most(&self) -> Option<Duration> {
-        let (mean, count) = (self.mean_service()?, self.ok as f64);
+    /// Returns the mean service time plus two standard errors, so that a group that was fast by
+    /// chance does not set the minimum.
+    fn mean_service_upper_bound(&self) -> Option<Duration> {
+        let mean = self.mean_service()?;
+        let count = self.ok as f64;
         let variance = (self.squares / count - mean.as_secs_f64().powi(2)).max(0.0);
         Some(mean + Duration::from_secs_f64(2.0 * (variance / count).sqrt()))
     }
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Steps(#[serde(with = "super::wire::runs")] Vec<Step>);
+struct Steps(#[serde(with = "super::wire::runs")] Vec<StepCounts>);
 
-/// A generator's [`Backlog`] without its clock, so that it can travel to another generator.
+/// A generator's [`Backlog`] without its local `Instant`, so that it can be sent to another
+/// generator.
 #[doc(hidden)]
 #[derive(Debug, Serialize, Deserialize)]
 pub struct BacklogPart {
@@ -92,8 +101,10 @@ pub struct BacklogPart {
 }
 
 impl Steps {
-    fn sum(&self, steps: Range<usize>) -> Step {
-        self.0[steps].iter().fold(Step::default(), Step::plus)
+    fn sum(&self, steps: Range<usize>) -> StepCounts {
+        self.0[steps]
+            .iter()
+            .fold(StepCounts::default(), StepCounts::plus)
     }
 
     /// Returns the lag at the beginning of a step, in steps.
@@ -108,28 +119,41 @@ impl Steps {
         0.0
     }
 
-    /// Returns the three longest times without a success before the step `to`, in steps. The `usual` lag at the start is not a gap.
-    fn gaps(&self, usual: f64, to: usize) -> [usize; 3] {
+    /// Returns the three longest times without a success before the step `to`, in steps. The
+    /// `usual` lag at the start is not a gap.
+    fn longest_gaps(&self, usual: f64, to: usize) -> [usize; 3] {
         let steps = &self.0[to.min(usual as usize)..to];
-        let mut gaps = Vec::from_iter(steps.split(|it| it.done > 0).map(<[Step]>::len));
+        let mut gaps: Vec<usize> = steps
+            .split(|step| step.done > 0)
+            .map(<[StepCounts]>::len)
+            .collect();
         gaps.sort_unstable();
         std::array::from_fn(|_| gaps.pop().unwrap_or(0))
+    }
+
+    /// Returns the lowest lag from the step `from` to the step `to`, inclusive.
+    fn min_lag(&self, from: usize, to: usize) -> f64 {
+        (from..=to)
+            .map(|at| self.lag(at))
+            .fold(f64::INFINITY, f64::min)
     }
 }
 
 impl Backlog {
-    /// Returns empty steps for a load that begins at `start`. Only a closed loop has a number of `clients`.
+    /// Returns empty steps for a load that begins at `start`. Only a closed loop has a number of
+    /// `clients`.
     #[doc(hidden)]
     pub fn of(start: Instant, window: Window, clients: Option<usize>) -> Self {
         let step = (window.length() / STEPS as u32).max(Duration::from_micros(1));
         let warmup = window.from - start;
-        let before = MOST_WARMUP_STEPS.min(warmup.div_duration_f64(step).ceil() as usize);
+        let warmup_steps = MAX_WARMUP_STEPS.min(warmup.div_duration_f64(step).ceil() as usize);
         Backlog {
             clients,
             warmup,
-            origin: window.from - step * before as u32,
+            origin: window.from - step * warmup_steps as u32,
             step,
-            kinds: Kind::ALL.map(|_| Steps(vec![Step::default(); before + 2 * STEPS + 1])),
+            kinds: Kind::ALL
+                .map(|_| Steps(vec![StepCounts::default(); warmup_steps + 2 * STEPS + 1])),
         }
     }
 
@@ -150,16 +174,16 @@ impl Backlog {
     }
 
     fn steps_of(&self, window: Window) -> [usize; 2] {
-        [window.from, window.to.max(window.from)].map(|it| self.step_of(it))
+        [window.from, window.to.max(window.from)].map(|moment| self.step_of(moment))
     }
 
     /// Returns the sum over all kinds.
-    fn sum(&self, steps: Range<usize>) -> Step {
-        let sums = self.kinds.iter().map(|it| it.sum(steps.clone()));
-        sums.fold(Step::default(), |all, own| all.plus(&own))
+    fn sum(&self, steps: Range<usize>) -> StepCounts {
+        let sums = self.kinds.iter().map(|kind| kind.sum(steps.clone()));
+        sums.fold(StepCounts::default(), |total, sum| total.plus(&sum))
     }
 
-    /// Counts an operation that the cluster refused as too much, or did not answer in time.
+    /// Counts an operation that the cluster refused because of overload, or that timed out.
     pub(super) fn shed(&mut self, kind: Kind, due: Instant) {
         let due = self.step_of(due);
         self.kinds[kind.index()].0[due].due += 1;
@@ -167,7 +191,8 @@ impl Backlog {
 
     /// Counts a success.
     pub(super) fn succeeded(&mut self, kind: Kind, times: Times) {
-        let (due, done) = (self.step_of(times.due), self.step_of(times.done));
+        let due = self.step_of(times.due);
+        let done = self.step_of(times.done);
         let steps = &mut self.kinds[kind.index()].0;
         steps[due].due += 1;
         steps[due].ok += 1;
@@ -190,7 +215,8 @@ impl Backlog {
         BacklogPart { clients, kinds }
     }
 
-    /// Adds the operations and the clients of another generator, which has the same warm-up and measured time.
+    /// Adds the operations and the clients of another generator, which has the same warm-up and
+    /// measured time.
     #[doc(hidden)]
     pub fn add_part(&mut self, part: &BacklogPart) {
         self.clients = self.clients.zip(part.clients).map(|(own, more)| own + more);
@@ -205,21 +231,25 @@ impl Backlog {
         }
     }
 
-    /// Returns the mean service time of a kind while the cluster was quickest; none if nothing succeeded.
+    /// Returns the mean service time of a kind while the cluster was quickest; none if nothing
+    /// succeeded.
     pub fn fastest(&self, kind: Kind) -> Option<Duration> {
         let steps = &self.kinds[kind.index()];
         let all = steps.sum(0..steps.0.len());
-        let (mut group, mut lowest) = (Step::default(), all.mean_service());
+        let group_size = (all.ok / GROUPS).clamp(MIN_GROUP_SIZE, MAX_GROUP_SIZE);
+        let mut group = StepCounts::default();
+        let mut lowest = all.mean_service();
         for step in &steps.0 {
             group = group.plus(step);
-            if group.ok >= (all.ok / GROUPS).clamp(LEAST_GROUP, MOST_GROUP) {
-                lowest = lowest.min(std::mem::take(&mut group).mean_service_at_most());
+            if group.ok >= group_size {
+                lowest = lowest.min(group.mean_service_upper_bound());
+                group = StepCounts::default();
             }
         }
         lowest
     }
 
-    /// Returns the lag that a kind has although it keeps up, in steps.
+    /// Returns the lag that a kind has even when the cluster keeps up, in steps.
     fn usual_lag(&self, kind: Kind) -> f64 {
         let usual = self.fastest(kind).unwrap_or_default();
         usual.div_duration_f64(self.step)
@@ -228,74 +258,92 @@ impl Backlog {
     /// Returns the mean service time of the median step, which one stall does not raise.
     pub(super) fn typical_service(&self, window: Window) -> Option<Duration> {
         let [from, to] = self.steps_of(window);
-        let mut means =
-            Vec::from_iter((from..to).filter_map(|at| self.sum(at..at + 1).mean_service()));
+        let mut means: Vec<Duration> = (from..to)
+            .filter_map(|at| self.sum(at..at + 1).mean_service())
+            .collect();
+        if means.is_empty() {
+            // In a very short window, no operation may have begun, so include the warm-up.
+            return self.sum(0..to).mean_service();
+        }
         means.sort_unstable();
-        // In a very short window, no operation may have begun.
-        (means.get(means.len() / 2).copied()).or_else(|| self.sum(0..to).mean_service())
+        Some(means[means.len() / 2])
     }
 
     /// Returns the successes per second in equal slices of the window.
     pub(super) fn rates(&self, window: Window) -> Vec<f64> {
         let [from, to] = self.steps_of(window);
-        let seconds = self.step.as_secs_f64() * SLICE as f64;
-        let ends = (from + SLICE..=to).step_by(SLICE);
-        Vec::from_iter(ends.map(|end| self.sum(end - SLICE..end).done as f64 / seconds))
+        let seconds = self.step.as_secs_f64() * STEPS_PER_SLICE as f64;
+        let ends = (from + STEPS_PER_SLICE..=to).step_by(STEPS_PER_SLICE);
+        ends.map(|end| self.sum(end - STEPS_PER_SLICE..end).done as f64 / seconds)
+            .collect()
     }
 
-    /// Corrects the recorders' [`Counts::completed`] at the edges of the window, now that the whole load is known.
+    /// Corrects the recorders' [`Counts::completed`] at the edges of the window, now that the whole
+    /// load is known.
     #[doc(hidden)]
     pub fn settle(&self, total: &mut ByKind, window: Window) {
-        let counted: f64 = total.iter().map(|it| it.completed).sum();
-        let most = self.most_completed(window).filter(|most| *most < counted);
+        let counted: f64 = total.iter().map(|counts| counts.completed).sum();
+        let cap = self.closed_loop_cap(window).filter(|cap| *cap < counted);
         for (kind, counts) in Kind::ALL.into_iter().zip(total) {
             if self.is_open() {
                 counts.completed = self.completed_open(kind, counts, window);
-            } else if let Some(most) = most {
-                counts.completed *= most / counted;
+            } else if let Some(cap) = cap {
+                counts.completed *= cap / counted;
             }
         }
     }
 
-    /// Returns the most operations that a closed loop has completed, if its queue formed only within the window. The first
-    /// operations then waited less than usual, so their parts add up to more than the cluster can do.
-    fn most_completed(&self, window: Window) -> Option<f64> {
+    /// Returns an upper bound for a closed loop's completed operations, if its queue formed only
+    /// within the window. The first operations then waited less than usual, so the fractions that
+    /// the recorders count add up to more than the cluster can do.
+    fn closed_loop_cap(&self, window: Window) -> Option<f64> {
         let [from, to] = self.steps_of(window);
-        let late = self.sum(from.midpoint(to)..to);
-        let response = late.mean_service().filter(|it| *it > self.warmup)?;
+        let second_half = self.sum(from.midpoint(to)..to);
+        let response = second_half.mean_service()?;
+        if response <= self.warmup {
+            return None;
+        }
         let by_littles_law = self.clients? as f64 * window.length().div_duration_f64(response);
         Some(by_littles_law.max(self.sum(from..to + 1).done as f64))
     }
 
-    /// Returns the completed operations of an open loop. The recorders have counted the answers within the window.
+    /// Returns the completed operations of an open loop. The recorders have counted the responses
+    /// within the window.
     fn completed_open(&self, kind: Kind, counts: &Counts, window: Window) -> f64 {
         if !self.ends_behind(kind, window) {
-            // A load that keeps up completes what it offers. Which answers fall into the window is then a matter of chance.
+            // A load that keeps up completes what it offers. Which responses fall into the window
+            // is then a matter of chance.
             return counts.ok as f64;
         }
-        // If the warm-up ended while the first answers were on their way, count as much later.
-        let ([from, to], steps) = (self.steps_of(window), &self.kinds[kind.index()]);
-        let on_the_way = self.usual_lag(kind) - self.warmup.div_duration_f64(self.step);
-        let is_silent = |later: &usize| steps.sum(0..from + later).done < LEAST_GROUP;
-        let later = (1..=STEPS.min(on_the_way as usize))
-            .take_while(is_silent)
+        // If the warm-up ended while the first responses were still in flight, shift the window by
+        // the steps that passed until they arrived.
+        let [from, to] = self.steps_of(window);
+        let steps = &self.kinds[kind.index()];
+        let lag_after_warmup = self.usual_lag(kind) - self.warmup.div_duration_f64(self.step);
+        let max_shift = STEPS.min(lag_after_warmup as usize);
+        let shift = (1..=max_shift)
+            .take_while(|shift| steps.sum(0..from + shift).done < MIN_GROUP_SIZE)
             .count();
-        let after = |at| steps.sum(at..at + later);
-        let completed = counts.completed + after(to).done as f64 - after(from).done as f64;
+        let gained = steps.sum(to..to + shift).done;
+        let lost = steps.sum(from..from + shift).done;
+        let completed = counts.completed + gained as f64 - lost as f64;
         completed.clamp(0.0, counts.due() as f64)
     }
 
-    /// Whether a kind was behind at the end of the window, by more than a gap that recurs, such as a server's tick.
+    /// Whether a kind was behind at the end of the window, by more than a recurring gap explains.
+    /// Such gaps come from a server that responds only at periodic ticks.
     pub fn ends_behind(&self, kind: Kind, window: Window) -> bool {
         let [from, to] = self.steps_of(window);
-        let (steps, usual) = (&self.kinds[kind.index()], self.usual_lag(kind));
-        // Gaps are known only to a step.
-        let excess = steps.lag(to) - usual - (steps.gaps(usual, to)[1] + 1) as f64;
+        let steps = &self.kinds[kind.index()];
+        let usual = self.usual_lag(kind);
+        let [_, recurring_gap, _] = steps.longest_gaps(usual, to);
+        // Add one step, which is the resolution of a gap.
+        let excess = steps.lag(to) - usual - (recurring_gap + 1) as f64;
         excess > MARGIN * (to - from) as f64 || self.is_overloaded(kind, window, false)
     }
 
-    /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are random, a queue may grow for a
-    /// while by chance.
+    /// Whether an open loop kept completing less of some kind than it offered. If its arrivals are
+    /// random, a queue may grow for a while by chance.
     #[doc(hidden)]
     pub fn has_overload(&self, window: Window, is_random: bool) -> bool {
         let is_overloaded = |kind| self.is_overloaded(kind, window, is_random);
@@ -305,33 +353,45 @@ impl Backlog {
     /// Whether the lag of a kind is higher than its longest stall explains, and still grows.
     pub fn is_overloaded(&self, kind: Kind, window: Window, is_random: bool) -> bool {
         let [mut from, mut to] = self.steps_of(window);
-        let (steps, usual) = (&self.kinds[kind.index()], self.usual_lag(kind));
-        // In the end, a queue may be so long that all operations expire. Only the time before tells this from a cluster that hangs.
+        let steps = &self.kinds[kind.index()];
+        let usual = self.usual_lag(kind);
+        // A queue may grow so long that all operations time out. Only the time before the last
+        // success distinguishes this from a cluster that hangs.
         let last_success = steps.0[..to]
             .iter()
-            .rposition(|it| it.done > 0)
+            .rposition(|step| step.done > 0)
             .unwrap_or(0);
         if last_success + (to - from) / PARTS < to {
             let rest = steps.sum(last_success..to);
-            let was_near_limit = self.step.mul_f64(steps.lag(last_success + 1)) > ATTEMPT_LIMIT / 2;
-            if last_success > 0 && was_near_limit && rest.ok == 0 && rest.due >= LEAST_GROUP {
+            let was_near_timeout =
+                self.step.mul_f64(steps.lag(last_success + 1)) > ATTEMPT_LIMIT / 2;
+            if last_success > 0 && was_near_timeout && rest.ok == 0 && rest.due >= MIN_GROUP_SIZE {
                 return true;
             }
-            (from, to) = (0, last_success);
+            from = 0;
+            to = last_success;
         }
-        let (Step { due, done, .. }, part) = (steps.sum(from..to), (to - from) / PARTS);
-        let margin = MARGIN.max(f64::from(is_random) / (due as f64).sqrt());
+        let StepCounts { due, done, .. } = steps.sum(from..to);
+        let margin = if is_random {
+            // The relative standard deviation of a Poisson count.
+            MARGIN.max(1.0 / (due as f64).sqrt())
+        } else {
+            MARGIN
+        };
         if done as f64 >= due as f64 * (1.0 - margin) || due == 0 {
             return false;
         }
-        let [middle, last] = [to - 2 * part, to].map(|end| {
-            let lags = (end - part..=end).map(|at| steps.lag(at));
-            lags.fold(f64::INFINITY, f64::min)
-        });
-        // A short gap that recurs is a server's tick. The lowest lag is that after a tick, so it does not include the gap.
-        let [longest, _, third] = steps.gaps(usual, to);
-        let stall = longest - if third < part { third } else { 0 };
-        last > middle && last - usual - stall as f64 > 1_f64.max(margin * (to - from) as f64)
+        let part = (to - from) / PARTS;
+        let middle_lag = steps.min_lag(to - 3 * part, to - 2 * part);
+        let final_lag = steps.min_lag(to - part, to);
+        // A short gap that recurs is a server's tick. The lowest lag is that after a tick, so it
+        // does not include the gap.
+        let [longest, _, third] = steps.longest_gaps(usual, to);
+        let tick = if third < part { third } else { 0 };
+        let stall = longest - tick;
+        let unexplained_lag = final_lag - usual - stall as f64;
+        let tolerance = 1_f64.max(margin * (to - from) as f64);
+        final_lag > middle_lag && unexplained_lag > tolerance
     }
 }
 

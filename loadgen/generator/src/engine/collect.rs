@@ -1,5 +1,5 @@
-//! Adds up the seconds of all threads, and writes their histograms during the run. So memory does
-//! not grow with the number of operations.
+//! Merges the per-second measurements of all threads, and writes their histograms during the run,
+//! so that memory does not grow with the number of operations.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,53 +32,68 @@ pub struct Tick {
     pub second: usize,
     /// The counts over all kinds.
     pub counts: Counts,
-    /// Operations that were due and waited for a connection at its end.
+    /// Operations that were due and waited for a connection at the end of this second.
     pub queued: u64,
 }
 
 /// Adds up each second of several senders, which are threads or generators.
 #[derive(Debug)]
-struct Pending {
+struct SecondMerger {
     senders: usize,
-    /// Seconds that only some senders have finished, with the number of these senders. There are as many as the slowest one is
-    /// behind.
-    seconds: BTreeMap<usize, (usize, Second)>,
+    /// The seconds that only some senders have finished, by number. The slowest sender's lag bounds
+    /// their count.
+    seconds: BTreeMap<usize, PartialSecond>,
 }
 
-impl Pending {
+#[derive(Debug)]
+struct PartialSecond {
+    /// The number of senders that `sum` includes.
+    senders: usize,
+    sum: Second,
+}
+
+impl SecondMerger {
     fn new(senders: usize) -> Self {
         let seconds = BTreeMap::new();
-        Pending { senders, seconds }
+        SecondMerger { senders, seconds }
     }
 
-    /// Returns the next second that all senders have finished. Once they are gone, it returns the incomplete seconds too, because
-    /// senders that ended early have not sent every second.
+    /// Returns the next second that all senders have finished. Once they are gone, it returns the
+    /// incomplete seconds too, because senders that ended early have not sent every second.
     async fn next(&mut self, from: &mut mpsc::Receiver<Second>) -> Option<Second> {
         while let Some(mut second) = from.recv().await {
             let mut senders = 1;
-            if let Some((before, sum)) = self.seconds.remove(&second.second) {
-                senders += before;
-                add(&mut second.counts, &sum.counts);
-                second.queued += sum.queued;
+            if let Some(partial) = self.seconds.remove(&second.second) {
+                senders += partial.senders;
+                add(&mut second.counts, &partial.sum.counts);
+                second.queued += partial.sum.queued;
             }
             if senders == self.senders {
                 return Some(second);
             }
-            self.seconds.insert(second.second, (senders, second));
+            self.seconds.insert(
+                second.second,
+                PartialSecond {
+                    senders,
+                    sum: second,
+                },
+            );
         }
-        self.seconds.pop_first().map(|(_, (_, second))| second)
+        self.seconds.pop_first().map(|(_, partial)| partial.sum)
     }
 }
 
-/// Adds up each second of a generator's `threads`, and passes it on. Returns the sum of all seconds.
+/// Adds up each second of a generator's `threads`, and passes it on. Returns the sum of all
+/// seconds.
 #[doc(hidden)]
 pub async fn merge_threads(
     threads: usize,
     mut from: mpsc::Receiver<Second>,
     to: mpsc::Sender<Second>,
 ) -> Box<ByKind> {
-    let (mut pending, mut total) = (Pending::new(threads), Box::<ByKind>::default());
-    while let Some(second) = pending.next(&mut from).await {
+    let mut merger = SecondMerger::new(threads);
+    let mut total = Box::<ByKind>::default();
+    while let Some(second) = merger.next(&mut from).await {
         add(&mut total, &second.counts);
         // The receiver may have been dropped; ignore the error.
         let _ = to.send(second).await;
@@ -92,14 +107,14 @@ pub struct Collector {
     run_id: String,
     kinds: Vec<Kind>,
     window: Window,
-    pending: Pending,
+    merger: SecondMerger,
     hlog: HlogWriter,
     collected: Collected,
 }
 
 impl Collector {
-    /// Returns a collector for the run `run_id` that gets each second from so many `threads` or generators. It writes each second's
-    /// histograms into `hlog`.
+    /// Returns a collector for the run `run_id`. `threads` is the number of threads or generators
+    /// that send each second. The collector writes each second's histograms into `hlog`.
     pub fn new(
         run_id: &str,
         kinds: Vec<Kind>,
@@ -111,23 +126,23 @@ impl Collector {
             run_id: run_id.to_owned(),
             kinds,
             window,
-            pending: Pending::new(threads),
+            merger: SecondMerger::new(threads),
             hlog,
             collected: Collected::default(),
         }
     }
 
-    /// Collects until all threads are done, and passes every second to `look`.
+    /// Collects until all threads are done, and passes every second to `on_tick`.
     ///
     /// # Errors
     /// The histograms cannot be written.
     pub async fn run(
         mut self,
         mut seconds: mpsc::Receiver<Second>,
-        mut look: impl FnMut(Tick),
+        mut on_tick: impl FnMut(Tick),
     ) -> Result<Collected, ResultsError> {
-        while let Some(second) = self.pending.next(&mut seconds).await {
-            look(self.emit(second.second, &second.counts, second.queued)?);
+        while let Some(second) = self.merger.next(&mut seconds).await {
+            on_tick(self.emit(second.second, &second.counts, second.queued)?);
         }
         self.hlog.finish()?;
         Ok(self.collected)
@@ -157,8 +172,9 @@ impl Collector {
     }
 
     fn row(&self, second: usize, kind: Kind, counts: &Counts, queued: u64) -> IntervalRow {
-        let (response, service) = (&counts.response, counts.service());
-        let some = !response.is_empty();
+        let response = &counts.response;
+        let service = counts.service();
+        let has_successes = !response.is_empty();
         let troubles = counts.troubles.iter();
         let failures: Vec<String> = troubles
             .map(|(trouble, count)| format!("{trouble}:{count}"))
@@ -171,14 +187,14 @@ impl Collector {
             ok: counts.ok,
             failed: counts.failed,
             unknown: counts.unknown,
-            response_p50_us: some.then(|| response.value_at_quantile(0.5)),
-            response_p99_us: some.then(|| response.value_at_quantile(0.99)),
-            response_max_us: some.then(|| response.max()),
+            response_p50_us: has_successes.then(|| response.value_at_quantile(0.5)),
+            response_p99_us: has_successes.then(|| response.value_at_quantile(0.99)),
+            response_max_us: has_successes.then(|| response.max()),
             failures: failures.join(" "),
             unfinished: counts.unfinished,
             retries: counts.retries,
-            service_p50_us: some.then(|| service.value_at_quantile(0.5)),
-            service_p99_us: some.then(|| service.value_at_quantile(0.99)),
+            service_p50_us: has_successes.then(|| service.value_at_quantile(0.5)),
+            service_p99_us: has_successes.then(|| service.value_at_quantile(0.99)),
             queued: Some(queued),
             ok_per_100ms: Some(counts.ok_per_100ms),
         }

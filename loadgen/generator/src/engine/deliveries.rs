@@ -1,4 +1,5 @@
-//! The operation `seen`: the time from a send's due time until an online member of its room has the message.
+//! Measures delivery latency, the operation `seen`: the time from a send's due time until an online
+//! member of its room has the message.
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -7,12 +8,13 @@ use telegraft_formats::workload::Workload;
 use tokio::time::Instant;
 
 use super::locked;
-use super::recorder::{Counts, Window, put};
+use super::recorder::{Counts, Window, record_time};
 use crate::body::MessageId;
 use crate::plan::People;
 
-/// The most messages that wait for a member, which take about 200 MB. Further messages are counted as never seen.
-const MAX_OPEN: usize = 4_000_000;
+/// The most undelivered messages that are tracked; they take about 200 MB. Further messages are
+/// counted as never seen.
+const MAX_PENDING: usize = 4_000_000;
 
 /// The messages that some online member does not have yet, and the times of all deliveries so far.
 #[derive(Debug)]
@@ -21,23 +23,25 @@ pub struct Deliveries {
     window: Window,
     /// The number of users whose polls are measured. These are the users with the lowest numbers.
     pollers: usize,
-    /// For each room, the number of members who get its messages by polling or by a subscription that they read.
+    /// For each room, the number of members who get its messages by polling or by a subscription
+    /// that they read.
     online: Vec<u32>,
-    state: Mutex<Delivering>,
+    state: Mutex<State>,
 }
 
 #[derive(Debug, Default)]
-struct Delivering {
-    open: HashMap<MessageId, OpenMessage>,
+struct State {
+    pending: HashMap<MessageId, PendingMessage>,
     counts: Counts,
 }
 
 #[derive(Debug)]
-struct OpenMessage {
+struct PendingMessage {
     due: Instant,
     /// The number of members that have not received the message yet.
     missing: u32,
-    /// Whether the message is known to be in its room: it was acknowledged, or a member has received it.
+    /// Whether the message is known to be in its room: it was acknowledged, or a member has
+    /// received it.
     exists: bool,
 }
 
@@ -47,8 +51,12 @@ impl Deliveries {
         let polling = workload.polling.filter(|polling| polling.seen);
         let pollers = polling.map_or(0, |polling| polling.online(&workload.population));
         window.to = window.from + window.length().saturating_sub(workload.unpolled());
-        let listeners = workload.listening.map_or(0, |it| it.readers());
+        let listeners = workload
+            .listening
+            .map_or(0, |listening| listening.readers());
         let mut online = vec![0; people.rooms()];
+        // Both pollers and listeners are the users from 0 on. A user who is both gets each message
+        // twice.
         for user in (0..).take(pollers).chain((0..).take(listeners)) {
             for room in people.rooms_of(user) {
                 online[*room as usize] += 1;
@@ -74,42 +82,42 @@ impl Deliveries {
             return;
         }
         let mut state = locked(&self.state);
-        if state.open.len() >= MAX_OPEN {
+        if state.pending.len() >= MAX_PENDING {
             state.counts.unfinished += u64::from(missing);
             return;
         }
-        let exists = false;
-        state.open.insert(
+        state.pending.insert(
             id,
-            OpenMessage {
+            PendingMessage {
                 due,
                 missing,
-                exists,
+                exists: false,
             },
         );
     }
 
     pub(crate) fn acknowledged(&self, id: MessageId) {
-        if let Some(message) = locked(&self.state).open.get_mut(&id) {
+        if let Some(message) = locked(&self.state).pending.get_mut(&id) {
             message.exists = true;
         }
     }
 
     /// Notes that one member has these messages at the moment `at`.
     pub(crate) fn arrived(&self, ids: &[MessageId], at: Instant) {
-        let Delivering { open, counts } = &mut *locked(&self.state);
+        let State { pending, counts } = &mut *locked(&self.state);
         for id in ids {
-            let Some(message) = open.get_mut(id) else {
+            let Some(message) = pending.get_mut(id) else {
                 continue;
             };
             counts.ok += 1;
-            put(
+            record_time(
                 &mut counts.response,
                 at.saturating_duration_since(message.due),
             );
-            (message.missing, message.exists) = (message.missing - 1, true);
+            message.missing -= 1;
+            message.exists = true;
             if message.missing == 0 {
-                open.remove(id);
+                pending.remove(id);
             }
         }
     }
@@ -117,17 +125,20 @@ impl Deliveries {
     /// Whether a member still lacks a message that exists.
     pub(crate) fn is_waiting(&self) -> bool {
         locked(&self.state)
-            .open
+            .pending
             .values()
             .any(|message| message.exists)
     }
 
-    /// Returns the counts. A missing delivery is counted as unfinished, unless its message may never have been stored.
+    /// Returns the counts. A missing delivery is counted as unfinished, unless its message may
+    /// never have been stored.
     pub fn counts(&self) -> Counts {
         let state = locked(&self.state);
         let mut counts = state.counts.clone();
-        let open = state.open.values().filter(|message| message.exists);
-        counts.unfinished += open.map(|it| u64::from(it.missing)).sum::<u64>();
+        let pending = state.pending.values().filter(|message| message.exists);
+        counts.unfinished += pending
+            .map(|message| u64::from(message.missing))
+            .sum::<u64>();
         counts
     }
 }

@@ -1,9 +1,10 @@
-//! Findings of the checks: all are counted, and the first ones are kept as text.
+//! Collects the violations that clients and the audit find. All are counted, and the first ones are
+//! kept as text.
 
 use serde::{Deserialize, Serialize};
 
 /// The number of findings that are kept as text.
-const EXAMPLES: usize = 5;
+const MAX_EXAMPLES: usize = 5;
 
 /// Findings of a check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,7 +17,7 @@ impl Findings {
     /// Adds a finding. `text` is called only if the text is kept.
     pub fn add(&mut self, text: impl FnOnce() -> String) {
         self.count += 1;
-        if self.examples.len() < EXAMPLES {
+        if self.examples.len() < MAX_EXAMPLES {
             self.examples.push(text());
         }
     }
@@ -24,8 +25,8 @@ impl Findings {
     /// Adds the findings of `other`.
     pub fn merge(&mut self, other: Findings) {
         self.count += other.count;
-        let room = EXAMPLES.saturating_sub(self.examples.len());
-        self.examples.extend(other.examples.into_iter().take(room));
+        let free = MAX_EXAMPLES.saturating_sub(self.examples.len());
+        self.examples.extend(other.examples.into_iter().take(free));
     }
 
     /// Whether there are no findings.

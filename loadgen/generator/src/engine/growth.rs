@@ -1,11 +1,13 @@
 //! Adds clients to an open loop whose number of connections is not fixed.
 //!
-//! A thread adds a client when operations wait and all its clients are busy. The client first opens its session and its connection.
-//! Only then does it ask for an operation, so no operation waits for it.
+//! A thread adds a client when operations wait and all its clients are busy. The client first opens
+//! its session and its connection. Only then does it ask for an operation, so no operation waits
+//! for it.
 //!
-//! More clients do not help a cluster that stands still or is overloaded. They would even lower its rate, because a new session is a
-//! write, and because operations time out in a long queue. So `Pace` stops the growth, and [`Growth`] opens many sessions at a time
-//! only while that is as quick as at the idle cluster.
+//! More clients do not help a cluster that is stalled or overloaded. They would even lower its
+//! throughput, because a new session is a write, and because operations time out in a long queue.
+//! So `RecentProgress` stops the growth, and [`Growth`] opens many sessions at a time only while
+//! they open about as fast as on the idle cluster.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -17,30 +19,34 @@ use super::client::Client;
 use super::locked;
 use crate::driver::{ATTEMPT_LIMIT, MAX_OPENED_TOGETHER, Pool, SetUpError, paced};
 
-/// An answer is slow if it takes so many times as long as usual.
+/// A response is slow if it takes this many times as long as usual.
 pub const SLOW: u32 = 4;
-/// No shorter time is slow. A near cluster reaches its highest rate only with large batches, and a busy machine pauses as long.
+/// A shorter time never counts as slow. A cluster on a LAN reaches its peak throughput only with
+/// large batches, and a busy machine has pauses of this length.
 pub const LEAST_SLOW: Duration = Duration::from_millis(30);
 /// The most sessions that are opened at a time during the load. Each may need a connection.
 pub const MOST_OPENING: usize = 64;
-/// While sessions open slowly, one is opened at a time for so many clients. They then take under 2 % of the cluster's writes.
+/// While sessions open slowly, one may be opening for each group of this many clients. Opening
+/// sessions then takes under 2 % of the cluster's writes.
 const CLIENTS_PER_OPENING: usize = 64;
-/// The pool does not grow if operations would then take longer than this. A replica gives a request 5 s.
-const LONGEST_SERVICE: Duration = Duration::from_secs(4);
-/// The first answers of a load do not show the usual service time, because the quick ones come first.
-const UNUSUAL_START: Duration = Duration::from_millis(500);
-/// [`Pace`] remembers the successes of one to two such periods.
+/// No client is added if operations would then take longer than this. A replica gives a request 5
+/// s.
+const MAX_SERVICE_TIME: Duration = Duration::from_secs(4);
+/// The first responses of a load do not show the usual service time, because the quick ones come
+/// first.
+const START_UP_PHASE: Duration = Duration::from_millis(500);
+/// [`RecentProgress`] remembers the successes of one to two such periods.
 const PERIOD: Duration = Duration::from_secs(1);
 
 /// The clients that a load may add. All its threads share this.
 #[derive(Debug)]
 pub struct Growth {
-    /// What the cluster's distance adds to a time limit; 0 at first.
+    /// The time that the cluster's WAN latency adds to a timeout; 0 by default.
     pub margin: Duration,
     /// New clients are copies of this one, which does no operations.
     template: Client,
-    /// The time for which opening a session takes at the idle cluster.
-    idle: Duration,
+    /// How long opening a session takes on the idle cluster.
+    idle_write: Duration,
     state: Mutex<State>,
 }
 
@@ -50,43 +56,47 @@ struct State {
     numbers: std::vec::IntoIter<usize>,
     /// The number of clients so far.
     clients: usize,
-    /// The number of sessions that are being opened, and how many may be.
+    /// The number of sessions that are being opened.
     opening: usize,
-    allowed: usize,
+    max_opening: usize,
 }
 
 impl Growth {
-    /// Times the opening of a session at the idle cluster. There are `clients` already, and further ones get the `numbers`.
+    /// Measures how long opening a session takes on the idle cluster. `clients` are the existing
+    /// clients, and further ones get the `numbers`.
     ///
     /// # Errors
     /// When a session cannot be opened.
     pub async fn new(clients: &[Client], numbers: Vec<usize>) -> Result<Self, SetUpError> {
-        let (pool, mut timed) = (Pool::default(), Vec::new());
+        let pool = Pool::default();
+        let mut timed = Vec::new();
         for _ in 0..3 {
             let began = Instant::now();
-            timed.push((clients[0].another(0, &pool).await?, began.elapsed()));
+            let client = clients[0].another(0, &pool).await?;
+            timed.push((client, began.elapsed()));
         }
-        // Take the median of three tries: one may hit a stall, and one may come just before a server's tick.
+        // Take the median of three: one request may hit a stall, and one may arrive just before a
+        // server's periodic tick.
         timed.sort_by_key(|(_, time)| *time);
-        let (template, idle) = timed.swap_remove(1);
+        let (template, idle_write) = timed.swap_remove(1);
         let state = State {
             numbers: numbers.into_iter(),
             clients: clients.len(),
             opening: 0,
-            allowed: 1,
+            max_opening: 1,
         };
         // The template must not keep the connections of the set-up open.
         Ok(Growth {
             margin: Duration::ZERO,
             template: template.moved_to(&Pool::default()),
-            idle,
+            idle_write,
             state: Mutex::new(state),
         })
     }
 
     /// Returns how long a write takes at the idle cluster; 0 if the system has no sessions.
     pub fn idle_write(&self) -> Duration {
-        self.idle
+        self.idle_write
     }
 
     /// Adds the clients with the numbers below `end`, before the load.
@@ -98,10 +108,8 @@ impl Growth {
         end: usize,
         clients: &mut Vec<Client>,
     ) -> Result<(), SetUpError> {
-        let (state, pool) = (
-            self.state.get_mut().expect("no thread has it yet"),
-            Pool::default(),
-        );
+        let state = self.state.get_mut().expect("no thread has it yet");
+        let pool = Pool::default();
         let count = state
             .numbers
             .as_slice()
@@ -120,31 +128,33 @@ impl Growth {
         state.clients + state.numbers.len()
     }
 
-    /// Begins to open a session through `pool`, unless too many are being opened or no number is left. The result is none if it
-    /// fails.
+    /// Begins to open a session through `pool`, unless too many are being opened or no number is
+    /// left. The result is none if it fails.
     pub(super) fn open(
         self: &Arc<Self>,
         pool: &Pool,
     ) -> Option<impl Future<Output = Option<Client>> + use<>> {
         let mut state = locked(&self.state);
-        if state.opening >= state.allowed {
+        if state.opening >= state.max_opening {
             return None;
         }
         let opening = self.template.another(state.numbers.next()?, pool);
-        (state.clients, state.opening) = (state.clients + 1, state.opening + 1);
-        let (growth, began) = (Arc::clone(self), Instant::now());
+        state.clients += 1;
+        state.opening += 1;
+        let growth = Arc::clone(self);
+        let began = Instant::now();
         Some(async move {
             let client = opening.await.ok();
             let is_quick =
-                client.is_some() && began.elapsed() <= LEAST_SLOW.max(growth.idle * SLOW);
+                client.is_some() && began.elapsed() <= LEAST_SLOW.max(growth.idle_write * SLOW);
             let mut state = locked(&growth.state);
             state.opening -= 1;
-            let allowed = if is_quick {
-                state.allowed + 1
+            let max_opening = if is_quick {
+                state.max_opening + 1
             } else {
                 state.clients / CLIENTS_PER_OPENING
             };
-            state.allowed = allowed.clamp(1, MOST_OPENING);
+            state.max_opening = max_opening.clamp(1, MOST_OPENING);
             client
         })
     }
@@ -152,12 +162,13 @@ impl Growth {
 
 /// The recent successes of a thread.
 #[derive(Debug)]
-pub(super) struct Pace {
-    /// The last success, but no moment before the end of the [`UNUSUAL_START`].
-    last: Instant,
-    /// The period before the current one, and the current one.
-    periods: [Period; 2],
-    /// For each kind, whether an operation has begun, and whether one has succeeded. Until then, its usual time is unknown.
+pub(super) struct RecentProgress {
+    /// When the last operation succeeded, but not earlier than the end of the [`START_UP_PHASE`].
+    last_success: Instant,
+    previous: Period,
+    current: Period,
+    /// For each kind, whether an operation has begun, and whether one has succeeded. Until then,
+    /// its usual time is unknown.
     begun: [bool; Kind::ALL.len()],
     succeeded: [bool; Kind::ALL.len()],
 }
@@ -180,11 +191,12 @@ impl Period {
     }
 }
 
-impl Pace {
+impl RecentProgress {
     pub(super) fn new(start: Instant) -> Self {
-        Pace {
-            last: start + UNUSUAL_START,
-            periods: [Period::new(start); 2],
+        RecentProgress {
+            last_success: start + START_UP_PHASE,
+            previous: Period::new(start),
+            current: Period::new(start),
             begun: Default::default(),
             succeeded: Default::default(),
         }
@@ -196,27 +208,33 @@ impl Pace {
 
     pub(super) fn succeeded(&mut self, kind: Kind, taken: Instant, done: Instant) {
         self.succeeded[kind.index()] = true;
-        if done >= self.periods[1].began + PERIOD {
-            self.periods = [self.periods[1], Period::new(done)];
+        if done >= self.current.began + PERIOD {
+            self.previous = self.current;
+            self.current = Period::new(done);
         }
-        self.last = self.last.max(done);
-        self.periods[1].successes += 1;
-        self.periods[1].service += done - taken;
+        self.last_success = self.last_success.max(done);
+        self.current.successes += 1;
+        self.current.service += done - taken;
     }
 
-    /// Returns the most clients that the thread has use for: none if nothing has succeeded for several usual service times.
+    /// Returns the most clients that the thread can use: 0 if nothing has succeeded for several
+    /// usual service times.
     pub(super) fn useful_clients(&self, now: Instant) -> usize {
-        let [earlier, current] = self.periods;
-        let successes = earlier.successes + current.successes;
-        let usual = (earlier.service + current.service).checked_div(successes);
-        let usual = usual.filter(|_| self.begun == self.succeeded);
-        if now - self.last > usual.map_or(ATTEMPT_LIMIT, |usual| LEAST_SLOW.max(usual * SLOW)) {
+        let successes = self.previous.successes + self.current.successes;
+        let mean_service = (self.previous.service + self.current.service).checked_div(successes);
+        let all_kinds_succeeded = self.begun == self.succeeded;
+        let stall_threshold = match mean_service {
+            Some(mean) if all_kinds_succeeded => LEAST_SLOW.max(mean * SLOW),
+            _ => ATTEMPT_LIMIT,
+        };
+        if now - self.last_success > stall_threshold {
             0
         } else if successes == 0 {
             usize::MAX
         } else {
             // By Little's law, the rate times the service time is the number of busy clients.
-            (f64::from(successes) * LONGEST_SERVICE.div_duration_f64(now - earlier.began)) as usize
+            let elapsed = now - self.previous.began;
+            (f64::from(successes) * MAX_SERVICE_TIME.div_duration_f64(elapsed)) as usize
         }
     }
 }
@@ -229,22 +247,25 @@ mod tests {
     fn a_thread_has_use_for_more_clients_while_operations_succeed() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
-        let mut pace = Pace::new(start);
+        let mut progress = RecentProgress::new(start);
         assert_eq!(
-            pace.useful_clients(at(900)),
+            progress.useful_clients(at(900)),
             usize::MAX,
             "the replicas may be far"
         );
-        assert_eq!(pace.useful_clients(at(7_000)), 0);
+        assert_eq!(progress.useful_clients(at(7_000)), 0);
         // 100 operations a second succeed, after 50 ms each.
         for done in (100..=5_100).step_by(10) {
-            pace.begun(Kind::Send);
-            pace.succeeded(Kind::Send, at(done - 50), at(done));
+            progress.begun(Kind::Send);
+            progress.succeeded(Kind::Send, at(done - 50), at(done));
         }
-        assert!((395..=405).contains(&pace.useful_clients(at(5_100))));
-        assert!(pace.useful_clients(at(5_300)) > 300);
-        assert_eq!(pace.useful_clients(at(5_301)), 0);
-        pace.begun(Kind::Read);
-        assert!(pace.useful_clients(at(5_301)) > 0, "reads may be slower");
+        assert!((395..=405).contains(&progress.useful_clients(at(5_100))));
+        assert!(progress.useful_clients(at(5_300)) > 300);
+        assert_eq!(progress.useful_clients(at(5_301)), 0);
+        progress.begun(Kind::Read);
+        assert!(
+            progress.useful_clients(at(5_301)) > 0,
+            "reads may be slower"
+        );
     }
 }

@@ -6,33 +6,37 @@ use super::world::World;
 use crate::body::MessageId;
 use crate::driver::Delivered;
 
-/// A user's inbox, as far as it has been read.
+/// Checks the pages of a user's inbox, one after the other.
 #[derive(Debug)]
-pub(super) struct InboxSoFar<'a> {
+pub(super) struct InboxChecker<'a> {
     pub(super) world: &'a World,
     pub(super) user: u32,
-    /// The last `seq` that the inbox has had of each room, by room id.
-    pub(super) lasts: BTreeMap<u64, u64>,
+    /// The last `seq` that the inbox has returned for each room, by room id.
+    pub(super) last_seqs: BTreeMap<u64, u64>,
 }
 
-impl InboxSoFar<'_> {
+impl InboxChecker<'_> {
     /// Checks the next page. Returns its messages in the rooms that the user was in from the start.
     ///
     /// # Errors
-    /// What is wrong with the first message that cannot come next.
-    pub(super) fn next(&mut self, page: &[Delivered]) -> Result<Vec<MessageId>, String> {
-        let (world, user_id) = (self.world, self.world.users[self.user as usize]);
+    /// A description of the first message that is out of place.
+    pub(super) fn check_page(&mut self, page: &[Delivered]) -> Result<Vec<MessageId>, String> {
+        let world = self.world;
+        let user_id = world.users[self.user as usize];
         let rooms = world.people.rooms_of(self.user);
         let mut ids = Vec::new();
         for &Delivered { room_id, seq, id } in page {
-            let is_own = rooms.iter().any(|it| world.rooms[*it as usize] == room_id);
-            // Look this up only now: another of the user's clients may have joined the room while the page was read.
+            let is_initial_room = rooms
+                .iter()
+                .any(|room| world.rooms[*room as usize] == room_id);
+            // Look this up only now: another of the user's clients may have joined the room while
+            // the page was read.
             let has_joined = || world.state(self.user).joined.contains(&room_id);
-            let next = match self.lasts.insert(room_id, seq) {
-                Some(before) => before.saturating_add(1),
-                None if is_own => 1,
-                // In a room that the user has joined during the run, maybe by a client of another machine,
-                // the inbox may begin with any message.
+            let next = match self.last_seqs.insert(room_id, seq) {
+                Some(previous) => previous.saturating_add(1),
+                None if is_initial_room => 1,
+                // In a room that the user has joined during the run, maybe by a client of another
+                // machine, the inbox may begin with any message.
                 None if world.users_are_shared || has_joined() => seq,
                 None => {
                     return Err(format!(
@@ -45,7 +49,9 @@ impl InboxSoFar<'_> {
                     "the inbox of user {user_id} has seq {seq} of room {room_id}, but seq {next} should come next"
                 ));
             }
-            ids.extend(id.filter(|_| is_own));
+            if is_initial_room && let Some(id) = id {
+                ids.push(id);
+            }
         }
         Ok(ids)
     }

@@ -10,24 +10,24 @@ use xxhash_rust::xxh3::xxh3_64;
 pub struct Bitmap(#[serde(with = "super::wire::runs")] Vec<u64>);
 
 impl Bitmap {
-    fn place(number: u32) -> (usize, u64) {
+    fn word_and_mask(number: u32) -> (usize, u64) {
         ((number / 64) as usize, 1 << (number % 64))
     }
 
     /// Adds `number`, and returns whether it is new.
     pub fn insert(&mut self, number: u32) -> bool {
-        let (word, bit) = Self::place(number);
+        let (word, bit) = Self::word_and_mask(number);
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);
         }
-        let new = self.0[word] & bit == 0;
+        let is_new = self.0[word] & bit == 0;
         self.0[word] |= bit;
-        new
+        is_new
     }
 
     /// Takes `number` out of the set.
     pub(super) fn remove(&mut self, number: u32) {
-        let (word, bit) = Self::place(number);
+        let (word, bit) = Self::word_and_mask(number);
         if let Some(bits) = self.0.get_mut(word) {
             *bits &= !bit;
         }
@@ -38,15 +38,17 @@ impl Bitmap {
         while !numbers.is_empty() {
             let first = numbers.start;
             let count = (numbers.end - first).min(64 - first % 64);
+            // This grows the vector to include the word.
             self.insert(first);
-            self.0[Self::place(first).0] |= (u64::MAX >> (64 - count)) << (first % 64);
+            let (word, _) = Self::word_and_mask(first);
+            self.0[word] |= (u64::MAX >> (64 - count)) << (first % 64);
             numbers.start += count;
         }
     }
 
     /// Whether `number` is in the set.
     pub fn contains(&self, number: u32) -> bool {
-        let (word, bit) = Self::place(number);
+        let (word, bit) = Self::word_and_mask(number);
         self.0.get(word).is_some_and(|bits| bits & bit != 0)
     }
 
@@ -86,9 +88,11 @@ impl Bitmap {
     pub fn without<'a>(&'a self, other: &'a Bitmap) -> impl Iterator<Item = u32> + 'a {
         let words = self.0.iter().enumerate();
         words.flat_map(|(word, bits)| {
-            let left = bits & !other.0.get(word).copied().unwrap_or(0);
+            let remaining = bits & !other.0.get(word).copied().unwrap_or(0);
             let base = u32::try_from(word * 64).expect("numbers are u32");
-            (0..64).filter_map(move |bit| (left >> bit & 1 == 1).then_some(base + bit))
+            (0..64)
+                .filter(move |bit| remaining >> bit & 1 == 1)
+                .map(move |bit| base + bit)
         })
     }
 }
@@ -133,7 +137,8 @@ pub struct Ledger {
     pub unknown: Bitmap,
     /// The log index of the newest acknowledged message; 0 if there is none.
     pub last_index: u64,
-    /// The sum of the [`receipt_hash`] of the acknowledged messages. It does not depend on their order.
+    /// The sum of the [`receipt_hash`] of the acknowledged messages. It does not depend on their
+    /// order.
     pub hash: u64,
 }
 
@@ -160,7 +165,8 @@ mod tests {
 
     #[test]
     fn a_bitmap_is_a_set() {
-        let (mut all, mut some) = (Bitmap::default(), Bitmap::default());
+        let mut all = Bitmap::default();
+        let mut some = Bitmap::default();
         for number in [0, 63, 64, 200, 1_000] {
             assert!(all.insert(number));
             assert!(!all.insert(number));

@@ -1,5 +1,6 @@
-//! The users of `[listening]`. Each subscribes to its inbox on a socket of its own, and goes on at the next replica if that
-//! fails. They have threads of their own, so that many deliveries do not delay the sends.
+//! Runs the users of a workload's `[listening]` section. Each subscribes to its inbox on its own
+//! WebSocket, and reconnects to the next replica after a failure. Listeners have their own threads,
+//! so that many deliveries do not delay the sends.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -14,19 +15,20 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::findings::Findings;
-use super::inbox::InboxSoFar;
+use super::inbox::InboxChecker;
 use super::locked;
 use super::world::World;
 use crate::driver::telegraft::routes::{ReplicaIndex, Routes, RoutesError};
 use crate::driver::telegraft::subscription::{SILENCE_LIMIT, Subscription};
 use crate::driver::{Driver, Endpoint, Failed, InboxRead, Trouble};
 
-/// The most listeners that connect at once before the load. More could overflow a replica's queue of new connections.
-const CONNECTING: usize = 64;
+/// The most listeners that connect at once before the load. More could overflow a replica's queue
+/// of new connections.
+const MAX_CONNECTING: usize = 64;
 /// The pause before a listener tries the next replica.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(100);
 /// How often to look whether all messages have arrived.
-const POLL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Why the listeners cannot begin.
 #[derive(Debug, thiserror::Error)]
@@ -35,7 +37,7 @@ pub enum ListenError {
     /// The replicas' addresses cannot be used.
     #[error(transparent)]
     Routes(#[from] RoutesError),
-    /// The system gives no threads.
+    /// The listeners' threads cannot be started.
     #[error("cannot start the listeners' threads: {0}")]
     Threads(#[from] io::Error),
     /// No replica has the role that the workload asks for.
@@ -59,13 +61,14 @@ struct Shared {
     world: Arc<World>,
     routes: Routes,
     /// The simulated delay from a replica to a listener.
-    way_back: Duration,
+    one_way_delay: Duration,
     connecting: Semaphore,
     findings: Mutex<Findings>,
 }
 
 impl Listeners {
-    /// Starts the listeners with a simulated `round_trip` to the replicas, and waits until each has its first page.
+    /// Starts the listeners with a simulated `round_trip` to the replicas, and waits until each has
+    /// its first page.
     #[doc(hidden)]
     pub async fn start_far(
         listening: Listening,
@@ -74,22 +77,25 @@ impl Listeners {
         endpoints: &[Endpoint],
         round_trip: Duration,
     ) -> Result<Self, ListenError> {
-        let urls: Vec<String> = endpoints.iter().map(|each| each.url.clone()).collect();
+        let urls: Vec<String> = endpoints
+            .iter()
+            .map(|endpoint| endpoint.url.clone())
+            .collect();
         let leader = driver.leader(&urls).await;
-        let fits = |replica: &ReplicaIndex| match listening.on {
+        let has_wanted_role = |replica: &ReplicaIndex| match listening.on {
             ListenOn::Leader => leader == Some(*replica),
             ListenOn::Followers => leader != Some(*replica),
             _ => true,
         };
-        let replicas: Vec<ReplicaIndex> = (0..urls.len()).filter(fits).collect();
+        let replicas: Vec<ReplicaIndex> = (0..urls.len()).filter(has_wanted_role).collect();
         if replicas.is_empty() {
             return Err(ListenError::NoReplica(listening.on));
         }
         let shared = Arc::new(Shared {
             world: Arc::clone(world),
             routes: Routes::to(endpoints, Targets::Any)?,
-            way_back: round_trip / 2,
-            connecting: Semaphore::new(CONNECTING),
+            one_way_delay: round_trip / 2,
+            connecting: Semaphore::new(MAX_CONNECTING),
             findings: Mutex::default(),
         });
         let runtime = Builder::new_multi_thread()
@@ -97,31 +103,40 @@ impl Listeners {
             .thread_name("listen")
             .enable_all()
             .build()?;
-        let (ready, mut readies) = mpsc::channel(CONNECTING);
-        for (user, at) in (0..)
+        let (ready, mut first_pages) = mpsc::channel(MAX_CONNECTING);
+        for (user, replica) in (0..)
             .zip(replicas.into_iter().cycle())
             .take(listening.users)
         {
             let reads = (user as usize) < listening.readers();
-            runtime.spawn(listen(Arc::clone(&shared), user, at, reads, ready.clone()));
+            runtime.spawn(listen(
+                Arc::clone(&shared),
+                user,
+                replica,
+                reads,
+                ready.clone(),
+            ));
         }
         let listeners = Listeners {
             runtime: Some(runtime),
             shared,
         };
         drop(ready);
-        while let Some(subscribed) = readies.recv().await {
+        while let Some(subscribed) = first_pages.recv().await {
             subscribed.map_err(ListenError::Subscribe)?;
         }
         Ok(listeners)
     }
 
-    /// Waits until all messages have arrived, for `limit` at most. Returns the findings about wrong pages.
+    /// Waits until all messages have arrived, for `limit` at most. Returns the findings about wrong
+    /// pages.
     pub async fn finish(&self, limit: Duration) -> Findings {
         let deadline = Instant::now() + limit;
         let deliveries = self.shared.world.deliveries.get();
-        while deliveries.is_some_and(|it| it.is_waiting()) && Instant::now() < deadline {
-            sleep(POLL).await;
+        while deliveries.is_some_and(|deliveries| deliveries.is_waiting())
+            && Instant::now() < deadline
+        {
+            sleep(POLL_INTERVAL).await;
         }
         locked(&self.shared.findings).clone()
     }
@@ -136,29 +151,29 @@ impl Drop for Listeners {
     }
 }
 
-/// Runs one listener. It reports its first page to `ready`. After that it reads further pages if `reads` is set, and otherwise
-/// keeps its socket open without reading.
+/// Runs one listener. It reports its first page to `ready`. After that it reads further pages if
+/// `reads` is set, and otherwise keeps its socket open without reading.
 async fn listen(
     shared: Arc<Shared>,
     user: u32,
-    at: ReplicaIndex,
+    replica: ReplicaIndex,
     reads: bool,
     ready: mpsc::Sender<Result<(), Failed>>,
 ) {
     let mut listener = Listener {
         shared: &shared,
-        inbox: InboxSoFar {
+        inbox: InboxChecker {
             world: &shared.world,
             user,
-            lasts: BTreeMap::new(),
+            last_seqs: BTreeMap::new(),
         },
-        at,
+        replica,
         cursor: None,
         subscription: None,
     };
-    let connecting = shared.connecting.acquire().await;
+    let permit = shared.connecting.acquire().await;
     let first = listener.next_page().await;
-    drop(connecting);
+    drop(permit);
     // The run may have ended; ignore the error.
     let _ = ready.send(first).await;
     drop(ready);
@@ -169,15 +184,16 @@ async fn listen(
         match listener.next_page().await {
             Ok(()) => {}
             Err(failed) if failed.trouble.is_transient() => {
-                listener.at = (listener.at + 1) % shared.routes.count();
+                listener.replica = (listener.replica + 1) % shared.routes.count();
                 sleep(RECONNECT_PAUSE).await;
             }
-            // The cluster has dropped messages that this listener needs. Its later deliveries are counted as unfinished.
+            // The cluster has dropped messages that this listener needs. Its later deliveries are
+            // counted as unfinished.
             Err(failed) if failed.trouble == Trouble::Status(410) => return,
             Err(failed) => {
                 let mut findings = locked(&shared.findings);
-                return findings
-                    .add(|| format!("listener {user} got a bad response: {}", failed.detail));
+                findings.add(|| format!("listener {user} got a bad response: {}", failed.detail));
+                return;
             }
         }
     }
@@ -185,14 +201,15 @@ async fn listen(
 
 struct Listener<'a> {
     shared: &'a Shared,
-    inbox: InboxSoFar<'a>,
-    at: ReplicaIndex,
+    inbox: InboxChecker<'a>,
+    replica: ReplicaIndex,
     cursor: Option<String>,
     subscription: Option<Subscription>,
 }
 
 impl Listener<'_> {
-    /// Takes the next page, and subscribes first if it must. After an error there is no subscription.
+    /// Takes the next page, and subscribes first if it must. After an error there is no
+    /// subscription.
     async fn next_page(&mut self) -> Result<(), Failed> {
         let Shared { world, routes, .. } = self.shared;
         let next = async {
@@ -202,14 +219,14 @@ impl Listener<'_> {
                     let user_id = world.users[self.inbox.user as usize];
                     let request =
                         json!({"user_id": user_id, "after": self.cursor.as_deref().unwrap_or("0")});
-                    Box::pin(Subscription::open(routes, self.at, request)).await?
+                    Box::pin(Subscription::open(routes, self.replica, request)).await?
                 }
             };
             subscription.page().await.map(|page| (subscription, page))
         };
         let next = timeout(SILENCE_LIMIT, next).await;
         let next = next.map_err(|_| Trouble::Timeout)?;
-        let (subscription, bytes) = next.map_err(|ended| ended.failed)?;
+        let (subscription, bytes) = next.map_err(|error| error.failed)?;
         let wrong = |detail| Failed {
             detail,
             ..Trouble::Wrong.into()
@@ -217,12 +234,14 @@ impl Listener<'_> {
         let page = serde_json::from_slice::<InboxPage<'_>>(&bytes);
         let page = page.map_err(|error| wrong(format!("invalid page: {error}")))?;
         let InboxRead { messages, cursor } = page.into();
-        let ids = self.inbox.next(&messages).map_err(wrong)?;
+        let ids = self.inbox.check_page(&messages).map_err(wrong)?;
         if let Some(deliveries) = world.deliveries.get() {
-            // A sleep would hold up the next page, which a real network does not.
-            deliveries.arrived(&ids, Instant::now() + self.shared.way_back);
+            // Add the delay to the timestamp. A sleep would hold up the next page, which a real
+            // network does not.
+            deliveries.arrived(&ids, Instant::now() + self.shared.one_way_delay);
         }
-        (self.cursor, self.subscription) = (Some(cursor), Some(subscription));
+        self.cursor = Some(cursor);
+        self.subscription = Some(subscription);
         Ok(())
     }
 }

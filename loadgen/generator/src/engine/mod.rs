@@ -1,10 +1,11 @@
 //! Runs the clients of a load on several threads. Each thread has its own runtime, connections and
 //! recorder, so no operation waits for another thread's lock or wakes another thread.
 //!
-//! In a closed loop, each client has one operation open at a time. When it completes, the client
-//! pauses for its think time and begins the next. In an open loop, each operation has a due time. At
-//! that time it goes to an idle client; without one it waits (`queue.rs`). The queue stores no
-//! operations, because it can compute the due times again. If operations wait, `growth.rs` adds clients.
+//! In a closed loop, each client has one operation in flight at a time. When it completes, the
+//! client pauses for its think time and begins the next. In an open loop, each operation has a due
+//! time. At that time it goes to an idle client; without one it waits (`queue.rs`). The queue
+//! stores no operations, because it can compute the due times again. If operations wait,
+//! `growth.rs` adds clients.
 
 pub mod backlog;
 pub mod client;
@@ -46,7 +47,7 @@ use self::backlog::Backlog;
 use self::growth::Growth;
 use self::quota::Quota;
 use self::samples::{SampleFile, Sampler};
-use self::thread::ThreadLoad;
+use self::thread::{ConnectPhase, ThreadLoad};
 use self::writes::Writes;
 use crate::driver::{OPERATION_DEADLINE, Pool};
 use crate::engine::client::Client;
@@ -55,24 +56,25 @@ use crate::locked;
 use crate::plan::{ClientPlan, Timeline};
 pub use crate::stop::Stop;
 
-/// How long open operations may take after the window: each has an outcome by its deadline.
+/// How long operations in flight may take after the window. By then, each has passed its deadline.
 pub const DRAIN: Duration = OPERATION_DEADLINE.saturating_add(Duration::from_secs(1));
-/// The capacity of the channel that carries each thread's per-second measurements to the collector. If it is full, a thread
-/// keeps its measurements until there is space.
+/// The capacity of the channel that carries each thread's per-second measurements to the collector.
+/// If it is full, a thread keeps its measurements until there is space.
 pub const SECONDS_CAPACITY: usize = 64;
-/// The most connections that are opened at a time before the load. More could overflow a replica's queue of new connections.
-const CONNECTING: usize = 64;
+/// The most connections that are opened at a time before the load. More could overflow a replica's
+/// queue of new connections.
+const MAX_CONNECTING: usize = 64;
 
 /// Why the generator failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {
-    /// The system gives no thread.
+    /// A thread could not be started.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
     /// A thread's runtime could not be started.
     #[error("cannot start a runtime: {0}")]
     Runtime(io::Error),
-    /// The system gives no timer.
+    /// A timer could not be created.
     #[error("cannot create a timer: {0}")]
     Timer(io::Error),
     /// A thread has panicked.
@@ -92,7 +94,8 @@ pub enum LoadPlan {
     Open {
         /// The operations.
         timeline: Timeline,
-        /// The number of replicas if each client keeps to one, by its number; otherwise 1.
+        /// The number of replicas if each client is pinned to one by its client number;
+        /// otherwise 1.
         targets: usize,
         /// The clients that the load may add; none if their number is fixed.
         growth: Option<Arc<Growth>>,
@@ -135,7 +138,8 @@ pub struct Loaded {
     pub recording: Vec<RecordingPart>,
 }
 
-/// The threads of a load, whose clients have their connections and wait for it. Dropping this ends them.
+/// The threads of a load, whose clients are connected and wait for the load to start. Dropping this
+/// ends the threads.
 #[derive(Debug)]
 pub struct Threads {
     numbers: Vec<usize>,
@@ -152,9 +156,22 @@ struct Thread {
     outcome: oneshot::Receiver<Result<Loaded, LoadError>>,
 }
 
+/// Lets the tasks of the set-up's connections close them, because the load's threads may need their
+/// file descriptors. Those tasks may run on another thread, so this queues up behind them until a
+/// round ends no further task.
+async fn wait_for_closing_connections() {
+    let metrics = tokio::runtime::Handle::current().metrics();
+    let mut alive_tasks = usize::MAX;
+    while metrics.num_alive_tasks() < alive_tasks {
+        alive_tasks = metrics.num_alive_tasks();
+        let _ = tokio::spawn(tokio::task::yield_now()).await;
+    }
+}
+
 impl Threads {
-    /// Deals the clients out to `count` threads, and waits until the first `connected` of them have opened their connections, at
-    /// most until `until`. The others are spare, and only for a load with a [`Growth`].
+    /// Distributes the clients over `count` threads, and waits until the first `connected` clients
+    /// have opened their connections, or until the deadline `until`. The other clients are spares,
+    /// which only a load with a [`Growth`] uses.
     ///
     /// # Errors
     /// When a thread cannot be started.
@@ -167,40 +184,38 @@ impl Threads {
     ) -> Result<Self, LoadError> {
         let connected = connected.min(clients.len());
         let count = count.clamp(1, connected.max(1));
-        let numbers = clients.iter().map(|it| it.number() as usize).collect();
-        let mut parts = Vec::from_iter((0..count).map(|_| (Pool::default(), Vec::new())));
+        let numbers = clients
+            .iter()
+            .map(|client| client.number() as usize)
+            .collect();
+        let mut parts: Vec<_> = (0..count).map(|_| (Pool::default(), Vec::new())).collect();
         for (nth, client) in clients.into_iter().enumerate() {
-            let (pool, own) = &mut parts[nth % count];
-            own.push(client.moved_to(pool));
+            let (pool, thread_clients) = &mut parts[nth % count];
+            thread_clients.push(client.moved_to(pool));
         }
-        // The threads may need the open files of the set-up's connections. Their tasks close them, perhaps on another thread.
-        // So queue up behind these tasks, until a turn ends no more of them.
-        let (runtime, mut tasks) = (tokio::runtime::Handle::current().metrics(), usize::MAX);
-        while runtime.num_alive_tasks() < tasks {
-            tasks = runtime.num_alive_tasks();
-            let _ = tokio::spawn(tokio::task::yield_now()).await;
-        }
+        wait_for_closing_connections().await;
         let (connecting, mut all_connected) = mpsc::channel::<()>(1);
         let mut threads = Vec::new();
         for (nth, (pool, clients)) in parts.into_iter().enumerate() {
-            let ((load, given), (answer, outcome)) = (oneshot::channel(), oneshot::channel());
-            let (together, connecting) = (CONNECTING.div_ceil(count), connecting.clone());
+            let (load, load_receiver) = oneshot::channel();
+            let (outcome_sender, outcome) = oneshot::channel();
+            let connect = ConnectPhase {
+                clients: (nth..connected).step_by(count).len(),
+                concurrency: MAX_CONNECTING.div_ceil(count),
+                deadline: until,
+                in_progress: connecting.clone(),
+            };
             let main = move || {
+                let result = thread::main(clients, pool, connect, load_receiver);
                 // The receiver may have been dropped; ignore the error.
-                let _ = answer.send(thread::main(
-                    clients,
-                    (nth..connected).step_by(count).len(),
-                    pool,
-                    (together, until),
-                    connecting,
-                    given,
-                ));
+                let _ = outcome_sender.send(result);
             };
             let builder = std::thread::Builder::new().name(format!("load-{nth}"));
             builder.spawn(main).map_err(LoadError::Thread)?;
             threads.push(Thread { load, outcome });
         }
         drop(connecting);
+        // This returns once every thread has dropped its sender.
         all_connected.recv().await;
         Ok(Threads {
             numbers,
@@ -211,13 +226,15 @@ impl Threads {
         })
     }
 
-    /// Lets a closed loop without a warm-up do only `count` operations. The last outcome triggers the load's [`Stop`].
+    /// Lets a closed loop without a warm-up do only `count` operations. The last outcome triggers
+    /// the load's [`Stop`].
     #[doc(hidden)]
     pub fn limit_to(&mut self, count: u64) {
         self.quota = Some(Arc::new(Quota::new(count)));
     }
 
-    /// Writes each measured operation to `path`. Due times count from `from`, and the first endpoint is the replica `first_replica`.
+    /// Writes each measured operation to `path`. Due times count from `from`, and the first
+    /// endpoint is the replica `first_replica`.
     #[doc(hidden)]
     pub fn sample_into(
         &mut self,
@@ -248,17 +265,18 @@ impl Load {
     /// # Errors
     /// When a thread fails.
     pub async fn run(self) -> Result<Loaded, LoadError> {
-        let (count, clients) = (self.threads.count(), self.threads.connected);
-        let of = u32::try_from(count).expect("threads are few");
+        let count = self.threads.count();
+        let clients = self.threads.connected;
+        let threads = u32::try_from(count).expect("threads are few");
         let is_closed = matches!(self.work, LoadPlan::Closed(_));
         let backlog = Backlog::of(self.start, self.window, is_closed.then_some(clients));
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
-                let mut dealt = Vec::from_iter((0..count).map(|_| Vec::new()));
+                let mut by_thread = vec![Vec::new(); count];
                 for (nth, plan) in plans.into_iter().enumerate() {
-                    dealt[nth % count].push(plan);
+                    by_thread[nth % count].push(plan);
                 }
-                dealt.into_iter().map(LoadPlan::Closed).collect()
+                by_thread.into_iter().map(LoadPlan::Closed).collect()
             }
             LoadPlan::Open {
                 timeline,
@@ -266,15 +284,16 @@ impl Load {
                 growth,
             } => {
                 let timeline = timeline.among(clients);
-                let own = |nth| LoadPlan::Open {
-                    timeline: timeline.of_thread(Share { nth, of }),
+                let thread_plan = |nth| LoadPlan::Open {
+                    timeline: timeline.of_thread(Share { nth, of: threads }),
                     targets,
                     growth: growth.clone(),
                 };
-                (0..of).map(own).collect()
+                (0..threads).map(thread_plan).collect()
             }
         };
-        let (mut recording, mut outcomes) = (self.recording.into_iter(), Vec::new());
+        let mut recording = self.recording.into_iter();
+        let mut outcomes = Vec::new();
         for (thread, work) in self.threads.threads.into_iter().zip(plans) {
             // If the thread has failed, its outcome says why.
             let _ = thread.load.send(ThreadLoad {

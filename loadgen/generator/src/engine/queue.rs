@@ -1,35 +1,44 @@
-//! The due operations of one thread in an open loop, and its idle clients.
+//! Matches the due operations of one thread in an open loop with the thread's idle clients.
 
 use telegraft_formats::workload::Step;
 
 use crate::plan::Timeline;
 
-/// The queue between due times and clients. It stores no operations: two readers go through the same
-/// timeline, one to count what is due and one to take it. The operations between them are waiting.
+/// The queue between due times and clients. It stores no operations: two cursors move through the
+/// same timeline, one to count the due operations and one to take them. The operations between the
+/// cursors are waiting.
 #[derive(Debug)]
 pub(super) struct Queue {
-    /// The reader that has passed every due operation.
+    /// The cursor after the last due operation.
     due: Timeline,
-    /// The reader that has passed every operation that a client has taken.
+    /// The cursor after the last operation that a client has taken.
     taken: Timeline,
     /// The number of operations between the two.
     waiting: u64,
-    /// The numbers of the idle clients, grouped by the replica that they send to. The groups are served in round-robin order.
-    /// Within a group, the client that became idle last is woken first, so that no more clients work than are needed.
-    idle: Vec<(usize, Vec<usize>)>,
-    /// The position in `idle` of the group that gets the next operation.
-    turn: usize,
+    /// The groups are served in round-robin order.
+    idle: Vec<IdleGroup>,
+    /// The position in `idle` of the group that was tried last.
+    last_group: usize,
     /// How often a group was skipped because all its clients were busy.
     skipped: u64,
     /// No client takes an operation that is due at this time or later.
     end_ns: u64,
 }
 
+/// The idle clients that send to one replica.
+#[derive(Debug)]
+struct IdleGroup {
+    target: usize,
+    /// The client that became idle last is woken first, so that no more clients work than are
+    /// needed.
+    clients: Vec<usize>,
+}
+
 /// What an idle client does next.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// The client begins this operation at once. The number says how many other operations are waiting.
-    Due(Step, u64),
+    /// The client begins `step` at once, while `waiting` other operations are due.
+    Due { step: Step, waiting: u64 },
     /// The client waits until the queue wakes it.
     Later,
     /// The client ends, because no operation is left.
@@ -43,27 +52,34 @@ impl Queue {
             taken: timeline,
             waiting: 0,
             idle: Vec::new(),
-            turn: 0,
+            last_group: 0,
             skipped: 0,
             end_ns: u64::MAX,
         }
     }
 
-    /// Returns what the client with the number `place` does next. The client sends to `target`. Before the start of the load
-    /// `now_ns` is none, and no operation is due, not even one that is due at 0.
-    pub(super) fn next(&mut self, (place, target): (usize, usize), now_ns: Option<u64>) -> Next {
+    /// Returns what the thread's client with the index `client` does next. The client sends to
+    /// `target`. Before the start of the load, `now_ns` is `None`, and no operation is due, not
+    /// even one that is due at 0.
+    pub(super) fn next(&mut self, client: usize, target: usize, now_ns: Option<u64>) -> Next {
         match (self.taken.due_ns(), now_ns) {
             (Some(due), _) if due >= self.end_ns => Next::Over,
             (Some(due), Some(now_ns)) if due <= now_ns => {
-                self.count(now_ns);
+                self.advance_to(now_ns);
                 self.waiting -= 1;
                 let step = self.taken.next().expect("it has a due time");
-                Next::Due(step, self.waiting)
+                Next::Due {
+                    step,
+                    waiting: self.waiting,
+                }
             }
             (Some(_), _) => {
-                match self.idle.iter_mut().find(|(own, _)| *own == target) {
-                    Some((_, idle)) => idle.push(place),
-                    None => self.idle.push((target, vec![place])),
+                match self.idle.iter_mut().find(|group| group.target == target) {
+                    Some(group) => group.clients.push(client),
+                    None => self.idle.push(IdleGroup {
+                        target,
+                        clients: vec![client],
+                    }),
                 }
                 Next::Later
             }
@@ -72,7 +88,7 @@ impl Queue {
     }
 
     /// Counts the operations that have become due by `now_ns`.
-    fn count(&mut self, now_ns: u64) {
+    fn advance_to(&mut self, now_ns: u64) {
         while self
             .due
             .due_ns()
@@ -83,28 +99,30 @@ impl Queue {
         }
     }
 
-    /// Calls `wake` for as many idle clients as operations wait at `now_ns`. Returns whether clients are lacking.
+    /// Wakes one idle client for each operation that waits at `now_ns`. Returns whether the thread
+    /// is short of clients.
     pub(super) fn release(&mut self, now_ns: u64, mut wake: impl FnMut(usize)) -> bool {
-        let mut left = self.waiting(now_ns);
-        while left > 0 && self.has_idle() {
-            self.turn = (self.turn + 1) % self.idle.len();
-            match self.idle[self.turn].1.pop() {
-                Some(place) => {
-                    wake(place);
-                    left -= 1;
+        let mut unassigned = self.waiting(now_ns);
+        while unassigned > 0 && self.has_idle() {
+            self.last_group = (self.last_group + 1) % self.idle.len();
+            match self.idle[self.last_group].clients.pop() {
+                Some(client) => {
+                    wake(client);
+                    unassigned -= 1;
                 }
                 None => self.skipped += 1,
             }
         }
-        left + self.skipped > 0
+        unassigned + self.skipped > 0
     }
 
     fn has_idle(&self) -> bool {
-        self.idle.iter().any(|(_, idle)| !idle.is_empty())
+        self.idle.iter().any(|group| !group.clients.is_empty())
     }
 
-    /// Returns how many clients are lacking: for operations that wait, or for targets that have lost their turn since the last call.
-    pub(super) fn lacking(&mut self, now_ns: u64) -> u64 {
+    /// Returns how many more clients are needed: for waiting operations, or for the groups that
+    /// were skipped since the last call.
+    pub(super) fn shortage(&mut self, now_ns: u64) -> u64 {
         let waiting = if self.has_idle() {
             0
         } else {
@@ -120,7 +138,7 @@ impl Queue {
 
     /// The number of due operations that wait for a client.
     pub(super) fn waiting(&mut self, now_ns: u64) -> u64 {
-        self.count(now_ns);
+        self.advance_to(now_ns);
         self.waiting
     }
 
@@ -130,12 +148,12 @@ impl Queue {
         self.end_ns = end_ns;
         self.idle
             .drain(..)
-            .flat_map(|(_, idle)| idle)
+            .flat_map(|group| group.clients)
             .for_each(wake);
     }
 
     /// Returns the due operations that no client has taken.
-    pub(super) fn left(&mut self) -> impl Iterator<Item = Step> {
+    pub(super) fn untaken(&mut self) -> impl Iterator<Item = Step> {
         self.taken
             .by_ref()
             .take_while(|step| step.due_ns < self.end_ns)
@@ -153,7 +171,8 @@ pub(super) mod tests {
     use crate::plan::StepSource;
     use crate::plan::draw::Draws;
 
-    /// Returns operations that are due at these times: alternately sends and reads, each by another user.
+    /// Returns operations that are due at these times: alternately sends and reads, each by another
+    /// user.
     pub(in crate::engine) fn timeline(dues: &[u64]) -> Timeline {
         let steps = (0..).zip(dues).map(|(nth, due)| Step {
             due_ns: *due,
@@ -180,13 +199,15 @@ pub(super) mod tests {
 
     fn released(queue: &mut Queue, now_ns: u64) -> Vec<usize> {
         let mut woken = Vec::new();
-        queue.release(now_ns, |place| woken.push(place));
+        queue.release(now_ns, |client| woken.push(client));
         woken
     }
 
-    fn taken(queue: &mut Queue, place: usize, now_ns: u64) -> Option<(u32, u64)> {
-        match queue.next((place, 0), Some(now_ns)) {
-            Next::Due(step, waiting) => Some((step.user, waiting)),
+    /// Lets a client ask for an operation. Returns its user, and the number of operations that
+    /// still wait.
+    fn taken(queue: &mut Queue, client: usize, now_ns: u64) -> Option<(u32, u64)> {
+        match queue.next(client, 0, Some(now_ns)) {
+            Next::Due { step, waiting } => Some((step.user, waiting)),
             Next::Later | Next::Over => None,
         }
     }
@@ -194,8 +215,8 @@ pub(super) mod tests {
     #[test]
     fn due_operations_wait_and_are_counted_while_clients_are_busy() {
         let mut queue = queue(&[10, 20, 20, 30, 90]);
-        assert_eq!(queue.next((0, 0), Some(5)), Next::Later);
-        assert_eq!(queue.next((1, 0), Some(5)), Next::Later);
+        assert_eq!(queue.next(0, 0, Some(5)), Next::Later);
+        assert_eq!(queue.next(1, 0, Some(5)), Next::Later);
         assert_eq!((queue.waiting(9), queue.next_due_ns()), (0, Some(10)));
         assert_eq!(
             released(&mut queue, 10),
@@ -213,50 +234,50 @@ pub(super) mod tests {
         assert_eq!(taken(&mut queue, 0, 50), Some((2, 1)));
         assert_eq!(taken(&mut queue, 1, 51), Some((3, 0)));
         assert_eq!(queue.waiting(60), 0);
-        assert_eq!(queue.next((0, 0), Some(60)), Next::Later);
+        assert_eq!(queue.next(0, 0, Some(60)), Next::Later);
         assert_eq!(released(&mut queue, 90), [0]);
         assert_eq!(queue.next_due_ns(), None);
         assert_eq!(taken(&mut queue, 0, 95), Some((4, 0)));
-        assert_eq!(queue.next((0, 0), Some(99)), Next::Over);
+        assert_eq!(queue.next(0, 0, Some(99)), Next::Over);
     }
 
     #[test]
-    fn targets_take_turns_and_one_without_idle_clients_lacks_some() {
+    fn targets_are_served_round_robin_and_a_busy_one_counts_as_a_shortage() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
-        for client in [(0, 0), (1, 1), (2, 1), (3, 2), (4, 2)] {
-            assert_eq!(queue.next(client, None), Next::Later);
+        for (client, target) in [(0, 0), (1, 1), (2, 1), (3, 2), (4, 2)] {
+            assert_eq!(queue.next(client, target, None), Next::Later);
         }
-        let mut at = |now_ns| {
+        let mut dispatch_at = |now_ns| {
             let woken = released(&mut queue, now_ns);
-            woken
-                .iter()
-                .for_each(|place| assert!(taken(&mut queue, *place, now_ns).is_some()));
-            (woken, queue.lacking(now_ns))
+            for client in &woken {
+                assert!(taken(&mut queue, *client, now_ns).is_some());
+            }
+            (woken, queue.shortage(now_ns))
         };
         assert_eq!(
-            [10, 20, 30, 40].map(&mut at),
-            [2, 4, 0, 1].map(|place| (vec![place], 0))
+            [10, 20, 30, 40].map(&mut dispatch_at),
+            [2, 4, 0, 1].map(|client| (vec![client], 0))
         );
-        assert_eq!(at(50), (vec![3], 0));
-        assert_eq!(at(70), (vec![], 2));
+        assert_eq!(dispatch_at(50), (vec![3], 0));
+        assert_eq!(dispatch_at(70), (vec![], 2));
 
         let mut queue = self::queue(&[10, 20]);
-        for client in [(0, 0), (1, 0), (2, 1)] {
-            assert_eq!(queue.next(client, None), Next::Later);
+        for (client, target) in [(0, 0), (1, 0), (2, 1)] {
+            assert_eq!(queue.next(client, target, None), Next::Later);
         }
-        queue.idle[1].1.clear();
+        queue.idle[1].clients.clear();
         assert_eq!(
             released(&mut queue, 10),
             [1],
             "it does not wait for the busy target"
         );
-        assert_eq!([queue.lacking(10), queue.lacking(10)], [1, 0]);
+        assert_eq!([queue.shortage(10), queue.shortage(10)], [1, 0]);
     }
 
     #[test]
     fn before_the_start_nothing_is_due() {
         let mut queue = queue(&[0, 10]);
-        assert_eq!(queue.next((0, 0), None), Next::Later);
+        assert_eq!(queue.next(0, 0, None), Next::Later);
         assert_eq!(released(&mut queue, 0), [0]);
         assert_eq!(taken(&mut queue, 0, 0), Some((0, 0)));
     }
@@ -282,31 +303,31 @@ pub(super) mod tests {
             let mut now = 0;
             while over < CLIENTS {
                 now += draws.below(15);
-                queue.release(now, |place| free.push(place));
-                if let Some(place) = free.pop() {
-                    match queue.next((place, 0), Some(now)) {
-                        Next::Due(step, waiting) => {
+                queue.release(now, |client| free.push(client));
+                if let Some(client) = free.pop() {
+                    match queue.next(client, 0, Some(now)) {
+                        Next::Due { step, waiting } => {
                             assert!(dues[step.user as usize] <= now, "seed {seed}");
                             done.push(step.user);
                             let due = dues.iter().filter(|due| **due <= now).count() as u64;
                             assert_eq!(waiting, due - done.len() as u64, "seed {seed}");
-                            busy.push(place);
+                            busy.push(client);
                         }
                         Next::Later => {}
                         Next::Over => over += 1,
                     }
                 }
                 if !busy.is_empty() && draws.below(3) == 0 {
-                    let place = draws.place(busy.len());
-                    free.push(busy.swap_remove(place));
+                    let index = draws.place(busy.len());
+                    free.push(busy.swap_remove(index));
                 }
                 if queue.next_due_ns().is_none() {
-                    queue.end_at(u64::MAX, |place| free.push(place));
+                    queue.end_at(u64::MAX, |client| free.push(client));
                 }
             }
             assert_eq!(
                 done,
-                Vec::from_iter(0..200),
+                (0..200).collect::<Vec<u32>>(),
                 "seed {seed}: in order, each once"
             );
         }
@@ -315,18 +336,18 @@ pub(super) mod tests {
     #[test]
     fn the_end_returns_the_operations_that_no_client_took() {
         let mut queue = queue(&[10, 20, 30, 40, 50, 60, 70]);
-        assert_eq!(queue.next((7, 0), Some(0)), Next::Later);
+        assert_eq!(queue.next(7, 0, Some(0)), Next::Later);
         assert_eq!(taken(&mut queue, 0, 10), Some((0, 0)));
         assert_eq!(queue.waiting(45), 3);
         let mut woken = Vec::new();
-        queue.end_at(60, |place| woken.push(place));
+        queue.end_at(60, |client| woken.push(client));
         assert_eq!(woken, [7], "no operation is left for it to wait for");
         // Clients still take what was due before the end, and nothing else.
         assert_eq!(taken(&mut queue, 7, 45), Some((1, 2)));
         assert_eq!(queue.waiting(1_000), 3, "30, 40 and 50");
         assert_eq!(queue.next_due_ns(), None);
-        assert!(queue.left().map(|step| step.due_ns).eq([30, 40, 50]));
-        assert_eq!(queue.next((7, 0), Some(1_000)), Next::Over);
-        assert_eq!(queue.left().count(), 0);
+        assert!(queue.untaken().map(|step| step.due_ns).eq([30, 40, 50]));
+        assert_eq!(queue.next(7, 0, Some(1_000)), Next::Over);
+        assert_eq!(queue.untaken().count(), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! A closed loop that measures a number of operations instead of a time.
+//! Ends a closed loop after a fixed number of operations, instead of after a fixed time.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -10,7 +10,8 @@ use super::client::Ending;
 use super::recorder::Times;
 use crate::driver::ATTEMPT_LIMIT;
 
-/// The operations that the clients of all threads may do. A free client takes the next one, so none idles while some are left.
+/// The operations that the clients of all threads may do. A free client takes the next one, so none
+/// idles while some are left.
 #[derive(Debug)]
 pub(super) struct Quota {
     count: u64,
@@ -37,9 +38,10 @@ impl Quota {
         self.taken.fetch_add(1, Relaxed) < self.count
     }
 
-    /// Counts an outcome, and returns whether the load is over. It is also over if the cluster is dead: the operation has
-    /// failed after a long time in which no other one succeeded. Each further one would wait for its deadline, too.
-    pub(super) fn ends_with(&self, times: Times, outcome: Ending) -> bool {
+    /// Counts an outcome, and returns whether the load is over. The load ends early if the cluster
+    /// seems dead: the operation has failed after a long time without any success. Each further
+    /// operation would also wait until its deadline.
+    pub(super) fn record_outcome(&self, times: Times, outcome: Ending) -> bool {
         let is_last = self.ended.fetch_add(1, Relaxed) + 1 == self.count;
         if outcome == Ending::Ok {
             let ms = (times.done - self.created).as_millis() as u64;
@@ -47,7 +49,8 @@ impl Quota {
             return is_last;
         }
         let last_success = self.created + Duration::from_millis(self.last_success_ms.load(Relaxed));
-        is_last || times.done - times.due.max(last_success) > ATTEMPT_LIMIT
+        let without_success = times.done - times.due.max(last_success);
+        is_last || without_success > ATTEMPT_LIMIT
     }
 }
 
@@ -61,7 +64,7 @@ mod tests {
         let ends = |due, done, outcome| {
             let [due, done] = [due, done].map(|s| quota.created + Duration::from_secs(s));
             let taken = due;
-            quota.ends_with(Times { due, taken, done }, outcome)
+            quota.record_outcome(Times { due, taken, done }, outcome)
         };
         assert!(!ends(0, 9, Ending::Ok), "a slow success");
         assert!(!ends(0, 10, Ending::Unknown), "another one has succeeded");

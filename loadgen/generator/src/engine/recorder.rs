@@ -1,16 +1,18 @@
 //! Records the operations of a run: counts and latencies of each second, failures by kind, and how
-//! punctual the generator was. Every runtime thread has its own recorder, and passes on each second when
-//! it is over.
+//! punctual the generator was. Every runtime thread has its own recorder, and passes on each second
+//! when it is over.
 //!
 //! An operation counts if it was due within the window, no matter when it completes. So every
 //! operation that was due ends as ok, failed, unknown or unfinished, and a stall at the end of the
 //! window is not cut off. The operation counts in the second in which it completed.
 //!
-//! The rate counts other operations: those that were completed in the window, whenever they were due. A closed loop counts an
-//! operation at an edge of the window by its part inside it. `backlog.rs` corrects the count after the load.
+//! Throughput is based on a different set: the operations that completed in the window, whenever
+//! they were due. A closed loop counts an operation at an edge of the window with the fraction of
+//! its time that lies inside. `backlog.rs` corrects the count after the load.
 //!
-//! In a closed loop nothing is due during a stall, so the operation that waits from the warm-up into the window is the only
-//! witness of it. To add it for each client would raise the count. So it takes the place of the client's next success of its kind, if it
+//! In a closed loop, nothing becomes due during a stall. If a stall begins in the warm-up, only the
+//! operations that wait into the window show it. Adding one such operation for each client would
+//! inflate the count. So the operation replaces its client's next success of the same kind, if it
 //! was much slower (`Recorder::record_closed`).
 
 use std::collections::{BTreeMap, VecDeque};
@@ -34,7 +36,8 @@ use crate::stop::Stop;
 /// Significant digits of a latency, as in the result files.
 const DIGITS: u8 = 3;
 
-/// An operation from the warm-up has stalled if it took more than this many times as long as its client's next one.
+/// An operation from the warm-up has stalled if it took more than this many times as long as its
+/// client's next one.
 const STALL_FACTOR: u32 = 2;
 
 /// The measured part of a run.
@@ -58,7 +61,7 @@ impl Window {
     }
 
     /// Returns the share of the time from `due` to `done` that lies in the window.
-    fn part_of(&self, due: Instant, done: Instant) -> f64 {
+    fn fraction_inside(&self, due: Instant, done: Instant) -> f64 {
         if self.from <= due && done < self.to {
             1.0
         } else {
@@ -74,8 +77,8 @@ impl Window {
         (whole + usize::from(length.subsec_nanos() > 0)).max(1)
     }
 
-    /// Returns the number of the second that contains the time `since` the window's start. Operations that complete while the
-    /// run drains belong to the last second.
+    /// Returns the number of the second that contains the time `since` the window's start.
+    /// Operations that complete while the run drains belong to the last second.
     fn second_at(&self, since: Duration) -> usize {
         let last = self.seconds() - 1;
         usize::try_from(since.as_secs()).map_or(last, |second| second.min(last))
@@ -110,7 +113,8 @@ pub struct Counts {
     pub unfinished: u64,
     /// The number of operations from which the throughput is computed.
     pub completed: f64,
-    /// Successes in each tenth of one second, whenever they were due. Successes while the run drained are not counted.
+    /// Successes in each tenth of one second, whenever they were due. Successes while the run
+    /// drained are not counted.
     pub ok_per_100ms: Tenths,
     /// Failed attempts by kind, including those of operations that succeeded in the end.
     #[serde(with = "wire::pairs")]
@@ -149,7 +153,7 @@ impl Default for Counts {
 }
 
 impl Counts {
-    /// The successes in the tenths of one second.
+    /// The sum of [`ok_per_100ms`](Self::ok_per_100ms).
     pub fn answered(&self) -> u64 {
         self.ok_per_100ms.0.into_iter().map(u64::from).sum()
     }
@@ -254,8 +258,8 @@ pub struct Times {
     pub done: Instant,
 }
 
-/// A successful operation of a closed loop that began in the warm-up and ended after it. Its client holds it back until it is
-/// known whether the results include it.
+/// A successful operation of a closed loop that began in the warm-up and ended after it. Its client
+/// holds it back until it is known whether the results include it.
 #[derive(Debug)]
 pub(super) struct Carried {
     kind: Kind,
@@ -271,7 +275,7 @@ pub struct Second {
     pub second: usize,
     /// The operations that completed in this second.
     pub counts: Box<ByKind>,
-    /// Operations that were due and waited for a connection at its end.
+    /// Operations that were due and waited for a connection at the end of this second.
     pub queued: u64,
 }
 
@@ -287,9 +291,9 @@ pub struct Timing {
     /// How late the runtime's timers fired.
     #[serde(with = "wire::histogram")]
     pub delay: Histogram<u64>,
-    /// The share of the time in which the busiest thread was running on a processor.
+    /// The CPU utilisation of the busiest thread, from 0 to 1.
     pub busy: f64,
-    /// The most operations of an open loop that were open at a time. It is the sum over the threads.
+    /// The peak number of operations in flight in an open loop, summed over the threads.
     pub most_open: usize,
 }
 
@@ -329,10 +333,10 @@ pub struct Recorder {
     /// Operations that were due and waited for a connection at the last report.
     queued: u64,
     /// The operations of an open loop that have started and have no outcome yet.
-    started: usize,
+    in_flight: usize,
     /// Seconds that are over and not passed on yet.
-    over: VecDeque<Second>,
-    /// Gets each operation that counts, if the run writes samples.
+    finished: VecDeque<Second>,
+    /// Receives each measured operation, if the run writes samples.
     pub(super) sampler: Option<Sampler>,
     /// The endpoint of the operation that is being recorded, for its sample.
     pub(super) endpoint: Option<usize>,
@@ -352,8 +356,8 @@ impl Recorder {
             second: 0,
             counts: Box::default(),
             queued: 0,
-            started: 0,
-            over: VecDeque::new(),
+            in_flight: 0,
+            finished: VecDeque::new(),
             sampler: None,
             endpoint: None,
             writes: Writes::default(),
@@ -361,7 +365,7 @@ impl Recorder {
         }
     }
 
-    /// The window, which a stop has ended early.
+    /// Returns the window, shortened if the load was stopped early.
     pub fn window(&self) -> Window {
         self.window.until(&self.stop)
     }
@@ -371,10 +375,10 @@ impl Recorder {
     }
 
     /// Ends all seconds before `second`.
-    fn reach(&mut self, second: usize) {
+    fn advance_to(&mut self, second: usize) {
         while self.second < second {
             let counts = std::mem::take(&mut self.counts);
-            self.over.push_back(Second {
+            self.finished.push_back(Second {
                 second: self.second,
                 counts,
                 queued: self.queued,
@@ -387,23 +391,23 @@ impl Recorder {
     /// [`Recorder::finish`] ends the last second of the window.
     pub fn pass(&mut self, now: Instant, queued: u64) {
         self.queued = queued;
-        self.reach(self.window().second_at(now - self.window.from));
+        self.advance_to(self.window().second_at(now - self.window.from));
     }
 
     /// Ends the last second, once the run has drained.
     pub fn finish(&mut self) {
         let end = self.window().seconds();
-        self.reach(end.max(self.second + 1));
+        self.advance_to(end.max(self.second + 1));
     }
 
     /// Removes and returns the next second that is over.
     pub fn pop_finished(&mut self) -> Option<Second> {
-        self.over.pop_front()
+        self.finished.pop_front()
     }
 
     /// Records the outcome of an operation.
     pub fn record(&mut self, kind: Kind, times: Times, outcome: Ending, tries: &Tries) {
-        self.started = self.started.saturating_sub(1);
+        self.in_flight = self.in_flight.saturating_sub(1);
         // Other errors, such as 404, 500 or a broken connection, are not a sign of overload.
         if let Some(Trouble::Timeout | Trouble::Status(429 | 503 | 504)) = tries.troubles.last()
             && outcome != Ending::Ok
@@ -418,8 +422,9 @@ impl Recorder {
         }
     }
 
-    /// Records the outcome of an operation of a closed loop. `carried` belongs to its client, who passes what is left in it to
-    /// [`Recorder::count_carried`] at its end.
+    /// Records the outcome of an operation of a closed loop. Each client has its own `carried`. If
+    /// that still holds an operation when the client ends, the client passes it to
+    /// [`Recorder::count_carried`].
     pub(super) fn record_closed(
         &mut self,
         carried: &mut Option<Carried>,
@@ -433,7 +438,7 @@ impl Recorder {
         if !window.overlaps(times.due, times.done) {
             return;
         }
-        let took = |times: Times| times.done - times.due;
+        let response_time = |times: Times| times.done - times.due;
         if outcome != Ending::Ok {
             self.count(kind, times, outcome, tries);
         } else if times.due < self.window.from {
@@ -445,9 +450,12 @@ impl Recorder {
                 endpoint: self.endpoint,
             });
         } else {
-            match carried.take_if(|early| early.kind == kind) {
-                Some(early) if took(early.times) > took(times) * STALL_FACTOR => {
-                    self.count_carried(&early)
+            match carried.take_if(|warmup_operation| warmup_operation.kind == kind) {
+                Some(warmup_operation)
+                    if response_time(warmup_operation.times)
+                        > response_time(times) * STALL_FACTOR =>
+                {
+                    self.count_carried(&warmup_operation)
                 }
                 _ => self.count(kind, times, outcome, tries),
             }
@@ -464,7 +472,7 @@ impl Recorder {
     fn complete(&mut self, window: Window, kind: Kind, times: Times, outcome: Ending) {
         let since = times.done - window.from;
         if since.as_secs() > self.second as u64 {
-            self.reach(window.second_at(since));
+            self.advance_to(window.second_at(since));
         }
         if kind == Kind::Send && times.done >= window.from {
             self.writes
@@ -479,14 +487,16 @@ impl Recorder {
         let completed = if self.is_open() {
             f64::from(window.contains(times.done))
         } else {
-            window.part_of(times.due, times.done)
+            window.fraction_inside(times.due, times.done)
         };
         let counts = &mut self.counts[kind.index()];
         counts.completed += completed;
         if window.contains(times.done) {
-            // If the operation's second was already passed on, the operation is counted at the start of the current one.
+            // If the operation's second was already passed on, the operation is counted at the
+            // start of the current one.
             let in_second = since.saturating_sub(Duration::from_secs(self.second as u64));
-            counts.ok_per_100ms.0[in_second.subsec_millis() as usize / 100] += 1;
+            let tenth = in_second.subsec_millis() as usize / 100;
+            counts.ok_per_100ms.0[tenth] += 1;
         }
     }
 
@@ -511,9 +521,9 @@ impl Recorder {
         match outcome {
             Ending::Ok => {
                 counts.ok += 1;
-                put(&mut counts.response, done - due);
+                record_time(&mut counts.response, done - due);
                 if is_open {
-                    put(counts.service.get_or_insert_with(histogram), done - taken);
+                    record_time(counts.service.get_or_insert_with(histogram), done - taken);
                 }
             }
             Ending::Failed => counts.failed += 1,
@@ -525,23 +535,23 @@ impl Recorder {
     /// operation was due at `due`, and `queued` others wait.
     pub fn taken(&mut self, due: Instant, free: Instant, taken: Instant, queued: u64) {
         self.queued = queued;
-        self.started += 1;
+        self.in_flight += 1;
         if taken >= self.window.from {
-            self.timing.most_open = self.timing.most_open.max(self.started);
+            self.timing.most_open = self.timing.most_open.max(self.in_flight);
         }
         if self.window().contains(due) {
-            put(
+            record_time(
                 &mut self.timing.lag,
                 taken.saturating_duration_since(due.max(free)),
             );
-            put(&mut self.timing.queue, free.saturating_duration_since(due));
+            record_time(&mut self.timing.queue, free.saturating_duration_since(due));
         }
     }
 
     /// Records that a timer for `due` fired `late`.
     pub fn delayed(&mut self, due: Instant, late: Duration) {
         if self.window().contains(due) {
-            put(&mut self.timing.delay, late);
+            record_time(&mut self.timing.delay, late);
         }
     }
 
@@ -552,24 +562,33 @@ impl Recorder {
             backlog.shed(kind, due);
         }
         if kind == Kind::Send {
-            // An operation that no client took has waited behind others, which mark the time since. There may be millions of them.
+            // An operation that no client took has waited behind others, which already mark that
+            // time as waiting. Marking it again would be slow, because there may be millions of
+            // such operations.
             let until = if tries.attempts == 0 { due } else { now };
             self.writes
                 .insert(due - window.from, until - window.from, false);
         }
-        if window.contains(due) || !self.is_open() && window.overlaps(due, now) {
-            self.reach(window.second_at(now - window.from));
+        if window.contains(due) || (!self.is_open() && window.overlaps(due, now)) {
+            self.advance_to(window.second_at(now - window.from));
             let counts = &mut self.counts[kind.index()];
             counts.add_attempts(tries);
             counts.unfinished += 1;
-            let (taken, done) = (due, now);
-            self.sample(kind, Times { due, taken, done }, None);
+            self.sample(
+                kind,
+                Times {
+                    due,
+                    taken: due,
+                    done: now,
+                },
+                None,
+            );
         }
     }
 }
 
 /// Records a time, but at most [`results::MAX_LATENCY_US`].
-pub(super) fn put(histogram: &mut Histogram<u64>, time: Duration) {
+pub(super) fn record_time(histogram: &mut Histogram<u64>, time: Duration) {
     let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
     histogram
         .record(micros.min(results::MAX_LATENCY_US))

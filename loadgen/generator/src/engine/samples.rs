@@ -1,7 +1,7 @@
 //! Writes a row for each measured operation: `--samples`.
 //!
-//! The threads of the load pass batches to a thread that formats and writes them. ⚠ They never wait for it. If its queue is full, a
-//! batch is lost, and the file keeps a name that says so.
+//! The threads of the load pass batches to a writer thread. ⚠ They never wait for the writer. If
+//! its queue is full, a batch is lost, and the file keeps its `.partial` suffix.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -16,9 +16,10 @@ use tokio::time::{Instant, timeout};
 use super::client::Ending;
 use super::recorder::Times;
 
-/// The samples in a batch, and the most batches that wait for the disk. Together they take less than 40 MB.
-const BATCH: usize = 2_048;
-const BATCHES: usize = 256;
+/// The samples in a batch, and the most batches that wait for the disk. Together they take less
+/// than 40 MB.
+const BATCH_LEN: usize = 2_048;
+const MAX_BATCHES: usize = 256;
 /// How long the disk may take for the waiting batches after the load.
 const FINISH_LIMIT: Duration = Duration::from_secs(60);
 
@@ -43,13 +44,13 @@ pub(super) struct Sampler {
 impl Sampler {
     pub(super) fn push(&mut self, sample: Sample) {
         self.batch.push(sample);
-        if self.batch.len() == BATCH {
-            self.pass_on();
+        if self.batch.len() == BATCH_LEN {
+            self.flush();
         }
     }
 
-    fn pass_on(&mut self) {
-        let batch = std::mem::replace(&mut self.batch, Vec::with_capacity(BATCH));
+    fn flush(&mut self) {
+        let batch = std::mem::replace(&mut self.batch, Vec::with_capacity(BATCH_LEN));
         // `SampleFile::finish` notices a lost batch by the number of rows.
         let _ = self.batches.try_send(batch);
     }
@@ -57,7 +58,7 @@ impl Sampler {
 
 impl Drop for Sampler {
     fn drop(&mut self) {
-        self.pass_on();
+        self.flush();
     }
 }
 
@@ -68,7 +69,7 @@ pub enum SamplesError {
     /// The file cannot be written.
     #[error("the samples are lost: cannot write {}: {}", .0.display(), .1)]
     Io(PathBuf, io::Error),
-    /// The file lacks so many rows.
+    /// The file lacks the given number of rows.
     #[error("the disk was too slow for the samples: {} lacks {} rows", .0.display(), .1)]
     Incomplete(PathBuf, u64),
 }
@@ -81,36 +82,43 @@ pub struct SampleFile {
 }
 
 impl SampleFile {
-    /// Starts the thread that writes `path`. Due times count from `from`, and the first endpoint is the replica `first_replica`.
+    /// Starts the thread that writes `path`. Due times count from `from`, and the first endpoint is
+    /// the replica `first_replica`.
     pub(super) fn begin(
         path: &Path,
         from: Instant,
         first_replica: usize,
     ) -> io::Result<(SampleFile, Sampler)> {
-        let ((batches, waiting), (written, rows)) = (sync_channel(BATCHES), oneshot::channel());
+        let (batches, waiting) = sync_channel(MAX_BATCHES);
+        let (result_sender, rows) = oneshot::channel();
         let partial = path.with_extension("csv.partial");
-        let own = partial.clone();
+        let writer_path = partial.clone();
         let builder = std::thread::Builder::new().name("samples".to_owned());
         builder.spawn(move || {
-            // The disk may be full, and the replicas and the other results need the space.
-            let remove = |_: &io::Error| drop(fs::remove_file(&own));
-            written.send(write(&own, &waiting, from, first_replica).inspect_err(remove))
+            let result = write(&writer_path, &waiting, from, first_replica);
+            if result.is_err() {
+                // The disk may be full, and the replicas and the other results need the space.
+                let _ = fs::remove_file(&writer_path);
+            }
+            result_sender.send(result)
         })?;
         let batch = Vec::new();
         Ok((SampleFile { partial, rows }, Sampler { batch, batches }))
     }
 
-    /// Waits for the last rows of a load that has ended with `measured` operations, and gives the file its name.
+    /// Waits for the last rows of a load that has ended with `measured` operations, and removes the
+    /// `.partial` suffix.
     ///
     /// # Errors
     /// The file is not complete.
     pub async fn finish(self, measured: u64) -> Result<(), SamplesError> {
         let SampleFile { partial, rows } = self;
-        let failed = |error| SamplesError::Io(partial.clone(), error);
+        let io_error = |error| SamplesError::Io(partial.clone(), error);
         let rows = timeout(FINISH_LIMIT, rows).await;
-        let rows = rows.map_err(|late| failed(late.into()))?;
-        match measured - rows.expect("the writer answers").map_err(failed)? {
-            0 => fs::rename(&partial, partial.with_extension("")).map_err(failed),
+        let rows = rows.map_err(|elapsed| io_error(elapsed.into()))?;
+        let written = rows.expect("the writer answers").map_err(io_error)?;
+        match measured - written {
+            0 => fs::rename(&partial, partial.with_extension("")).map_err(io_error),
             missing => Err(SamplesError::Incomplete(partial, missing)),
         }
     }
@@ -123,31 +131,38 @@ fn write(
     from: Instant,
     first_replica: usize,
 ) -> io::Result<u64> {
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    if let Some(directory) = path.parent() {
+        fs::create_dir_all(directory)?;
+    }
     let mut file = File::create(path)?;
     file.write_all(b"due_us,op,replica,outcome,response_us,service_us\n")?;
-    let (mut rows, mut text) = (0, String::new());
+    let mut rows = 0;
+    let mut text = String::new();
     for batch in batches {
         text.clear();
         for sample in &batch {
-            sample.put(&mut text, from, first_replica);
+            sample.append_row(&mut text, from, first_replica);
         }
         file.write_all(text.as_bytes())?;
         rows += batch.len() as u64;
     }
-    file.sync_all().map(|()| rows)
+    file.sync_all()?;
+    Ok(rows)
 }
 
 impl Sample {
     /// Appends its row. No field needs quotes.
-    fn put(&self, text: &mut String, from: Instant, first_replica: usize) {
+    fn append_row(&self, text: &mut String, from: Instant, first_replica: usize) {
         let Times { due, taken, done } = self.times;
         let us = |time: Duration| time.as_micros() as i64;
         let mut digits = itoa::Buffer::new();
-        // One of the differences is zero. An operation that waited from the warm-up into the window gets a negative time.
+        // Subtracting instants saturates, so one of the differences is zero. An operation that
+        // waited from the warm-up into the window gets a negative time.
         text.push_str(digits.format(us(due - from) - us(from - due)));
         text.extend([",", self.kind.name(), ","]);
-        text.extend(self.endpoint.map(|it| digits.format(first_replica + it)));
+        if let Some(endpoint) = self.endpoint {
+            text.push_str(digits.format(first_replica + endpoint));
+        }
         text.push_str(match self.outcome {
             Some(Ending::Ok) => ",ok",
             Some(Ending::Failed) => ",failed",
@@ -156,7 +171,9 @@ impl Sample {
         });
         for since in [due, taken] {
             text.push(',');
-            text.extend(self.outcome.map(|_| digits.format(us(done - since))));
+            if self.outcome.is_some() {
+                text.push_str(digits.format(us(done - since)));
+            }
         }
         text.push('\n');
     }
@@ -178,7 +195,8 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_file_with_all_rows_gets_its_name() {
-        let (directory, start) = (tempfile::tempdir().unwrap(), Instant::now());
+        let directory = tempfile::tempdir().unwrap();
+        let start = Instant::now();
         let from = start + Duration::from_micros(5);
         for (measured, name) in [(2, "cpus-0.1.csv"), (3, "cpus-0.1.csv.partial")] {
             let path = directory.path().join(format!("{measured}/cpus-0.1.csv"));
@@ -200,9 +218,15 @@ mod tests {
 
     #[test]
     fn a_writer_that_hangs_holds_up_no_client_and_takes_bounded_memory() {
-        let ((batches, waiting), batch) = (sync_channel(BATCHES), Vec::new());
-        let (mut sampler, sample) = (Sampler { batch, batches }, sample(Instant::now()));
-        (0..2 * BATCH * BATCHES).for_each(|_| sampler.push(sample));
+        let (batches, waiting) = sync_channel(MAX_BATCHES);
+        let mut sampler = Sampler {
+            batch: Vec::new(),
+            batches,
+        };
+        let sample = sample(Instant::now());
+        for _ in 0..2 * BATCH_LEN * MAX_BATCHES {
+            sampler.push(sample);
+        }
         drop(sampler);
         let kept: usize = waiting.iter().map(|batch| batch.capacity()).sum();
         assert!(kept * size_of::<Sample>() < 40_000_000, "{kept}");

@@ -1,4 +1,4 @@
-//! Makes the clients of a run, and sends the messages that the rooms begin with.
+//! Creates the clients of a run, and prefills the rooms with messages.
 
 use std::sync::Arc;
 
@@ -12,8 +12,9 @@ use crate::driver::{Driver, Endpoint, Populated, SetUpError, SetUpParams, distri
 use crate::plan::People;
 
 /// The most sessions that create a population for several generators.
-const CREATORS: usize = 64;
-/// How many first messages of a room may have an unknown outcome. Each election can cause one, if the system has no sessions.
+const MAX_CREATORS: usize = 64;
+/// How many prefill messages of a room may have an unknown outcome. Each election can cause one, if
+/// the system has no sessions.
 const MAX_UNKNOWN: usize = 3;
 
 /// The ids of all users and rooms of a run, by their numbers.
@@ -27,8 +28,8 @@ pub struct Ids {
 /// Prepares the cluster for the run, and returns this machine's clients, ready to load it.
 ///
 /// # Errors
-/// When this machine has no client, something cannot be created, or another machine has not created its
-/// part in time.
+/// When this machine has no client, something cannot be created, or another machine has not created
+/// its part in time.
 pub async fn set_up(
     driver: &dyn Driver,
     params: SetUpParams,
@@ -56,7 +57,7 @@ pub async fn set_up_after(
     let populated = driver
         .populate_after(&params, endpoints, used_rooms)
         .await?;
-    clients_of(populated, params, checks).await
+    create_clients(populated, params, checks).await
 }
 
 /// Creates the users and rooms of all generators, each of which then calls [`set_up_with`].
@@ -70,7 +71,8 @@ pub async fn create_population(
     endpoints: &[Endpoint],
     used_rooms: u64,
 ) -> Result<Ids, SetUpError> {
-    (params.share, params.connections) = (Share::WHOLE, params.connections.min(CREATORS));
+    params.share = Share::WHOLE;
+    params.connections = params.connections.min(MAX_CREATORS);
     let Populated { users, rooms, .. } = driver
         .populate_after(&params, endpoints, used_rooms)
         .await?;
@@ -88,18 +90,20 @@ pub async fn set_up_with(
     params: SetUpParams,
     endpoints: &[Endpoint],
 ) -> Result<Vec<Client>, SetUpError> {
-    // A driver only opens sessions if the system has no accounts, or if there is nobody to create.
+    // The driver must open sessions, but create nothing. So a system with accounts gets an empty
+    // population; other systems create nothing anyway.
     let mut for_sessions = params.clone();
     if promises.has(Promise::Accounts) {
         for_sessions.people = Arc::new(People::from_memberships(Vec::new(), 0, 0));
     }
     let mut populated = driver.populate(&for_sessions, endpoints).await?;
-    (populated.users, populated.rooms) = (users, rooms);
+    populated.users = users;
+    populated.rooms = rooms;
     let checks = Checks::of(promises, params.consistency);
-    clients_of(populated, params, checks).await
+    create_clients(populated, params, checks).await
 }
 
-async fn clients_of(
+async fn create_clients(
     populated: Populated,
     params: SetUpParams,
     checks: Checks,
@@ -121,12 +125,12 @@ async fn clients_of(
             Client::new(number, Arc::clone(&world), session)
         });
     let mut clients: Vec<Client> = clients.collect();
-    send_first_messages(&Arc::new(params), &mut clients).await?;
+    prefill_rooms(&Arc::new(params), &mut clients).await?;
     Ok(clients)
 }
 
 /// Sends the messages that this machine's rooms begin with.
-async fn send_first_messages(
+async fn prefill_rooms(
     params: &Arc<SetUpParams>,
     clients: &mut Vec<Client>,
 ) -> Result<(), SetUpError> {
@@ -139,7 +143,9 @@ async fn send_first_messages(
                 return Ok(());
             }
             let room = u32::try_from(room).expect("populations are bounded");
-            let (creator, mut sent, mut unknown) = (params.people.creator(room), 0, 0);
+            let creator = params.people.creator(room);
+            let mut sent = 0;
+            let mut unknown = 0;
             while sent < params.people.prefill() {
                 match client.send(creator, room, params.prefill_bytes).await {
                     Ok(()) => sent += 1,

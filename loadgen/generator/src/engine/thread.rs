@@ -1,5 +1,5 @@
-//! One thread of the generator: its clients, and the tasks that dispatch operations to them, pass its
-//! measurements on and watch how well it keeps time.
+//! One thread of the generator: its clients, and the tasks that dispatch operations to them, pass
+//! its measurements on and watch how well it keeps time.
 
 use std::ops::Range;
 use std::pin::pin;
@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::backlog::Backlog;
-use super::growth::{Growth, MOST_OPENING, Pace};
+use super::growth::{Growth, MOST_OPENING, RecentProgress};
 use super::queue::{Next, Queue};
 use super::quota::Quota;
 use super::samples::Sampler;
@@ -28,12 +28,14 @@ use crate::engine::client::{Client, Ending};
 use crate::engine::recorder::{Carried, Recorder, Second, Times, Window};
 use crate::plan::ClientPlan;
 
-/// How long open operations may take after an interruption, when the user does not want to wait.
+/// How long operations in flight may take after an interruption, when the user does not want to
+/// wait.
 const INTERRUPTED_DRAIN: Duration = Duration::from_secs(1);
 /// How often the runtime's delay is measured.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
-/// The highest number of tasks that a runtime runs before it polls its sockets and timers again. With
-/// tokio's default, 61, checking answers would take half a millisecond and more between polls.
+/// The highest number of tasks that a runtime runs before it polls its sockets and timers again.
+/// With tokio's default, 61, checking responses would take half a millisecond and more between
+/// polls.
 const EVENT_INTERVAL: u32 = 16;
 /// How long a thread watches a queue of operations before it adds clients for them.
 const GROWTH_PAUSE: Duration = Duration::from_millis(1);
@@ -53,6 +55,24 @@ pub(super) struct ThreadLoad {
     pub(super) sampler: Option<Sampler>,
 }
 
+/// How a thread connects its clients before the load.
+pub(super) struct ConnectPhase {
+    /// The number of clients to connect. The thread's further clients are spares.
+    pub(super) clients: usize,
+    /// The most clients that connect at the same time.
+    pub(super) concurrency: usize,
+    pub(super) deadline: Instant,
+    /// The thread drops this sender to signal that it is ready.
+    pub(super) in_progress: mpsc::Sender<()>,
+}
+
+/// A client's operation that has no outcome yet.
+#[derive(Clone, Copy)]
+struct InFlight {
+    step: Step,
+    due: Instant,
+}
+
 /// The state that the tasks of a thread share. Tasks hold each lock for a moment only, and no other
 /// thread uses it.
 struct Shared {
@@ -66,15 +86,16 @@ struct Shared {
     queue: Option<Mutex<Queue>>,
     /// See [`LoadPlan::Open`].
     targets: usize,
-    /// For each client that the thread may get, wakes it when there is an operation for it.
+    /// Wakes a client when there is an operation for it. Clients that may be added later have an
+    /// entry too.
     wake: Vec<Notify>,
-    /// The places of the clients that have a session, but connect only when they are first woken.
+    /// The indexes of the clients that have a session, but connect only when they are first woken.
     spare: Range<usize>,
     /// The number of spare clients that are woken and not yet connected.
     connecting: AtomicUsize,
     /// Wakes the task that adds clients.
-    lack: Notify,
-    pace: Mutex<Pace>,
+    needs_clients: Notify,
+    progress: Mutex<RecentProgress>,
     /// Ends all clients when the drain is over.
     give_up: Stop,
 }
@@ -97,7 +118,7 @@ impl Shared {
         queue.map_or(0, |queue| locked(queue).waiting(self.nanos(now)))
     }
 
-    /// Returns the recorder, ready for the last operation of `client`.
+    /// Locks the recorder. If it writes samples, this sets the endpoint that `client` used last.
     fn recorder_for(&self, client: &Client) -> MutexGuard<'_, Recorder> {
         let mut recorder = locked(&self.recorder);
         if recorder.sampler.is_some() {
@@ -114,14 +135,11 @@ impl Shared {
     }
 }
 
-/// Runs a thread. It connects the first `connected` clients, `together` at a time, but not beyond `until`. Then it drops
-/// `connecting` to signal that it is ready, and waits for its `load`.
+/// Runs a thread: connects its clients, waits for its `load`, and runs the load.
 pub(super) fn main(
     mut clients: Vec<Client>,
-    connected: usize,
     pool: Pool,
-    (together, until): (usize, Instant),
-    connecting: mpsc::Sender<()>,
+    connect: ConnectPhase,
     load: oneshot::Receiver<ThreadLoad>,
 ) -> Result<Loaded, LoadError> {
     let runtime = Builder::new_current_thread()
@@ -130,10 +148,11 @@ pub(super) fn main(
         .build()
         .map_err(LoadError::Runtime)?;
     runtime.block_on(async {
-        let all =
-            stream::iter(&mut clients[..connected]).for_each_concurrent(together, Client::connect);
-        let _ = timeout_at(until, all).await;
-        drop(connecting);
+        let connected = connect.clients;
+        let connect_all = stream::iter(&mut clients[..connected])
+            .for_each_concurrent(connect.concurrency, Client::connect);
+        let _ = timeout_at(connect.deadline, connect_all).await;
+        drop(connect.in_progress);
         match load.await {
             Ok(load) => load.run(clients, connected, pool).await,
             Err(_) => Ok(Loaded::default()),
@@ -157,9 +176,9 @@ impl ThreadLoad {
                 growth,
             } => (Vec::new(), Some(Queue::new(timeline)), targets, growth),
         };
-        let most = growth
+        let max_clients = growth
             .as_ref()
-            .map_or(clients.len(), |it| it.most_clients());
+            .map_or(clients.len(), |growth| growth.most_clients());
         let shared = Arc::new(Shared {
             start: self.start,
             window: self.window,
@@ -173,11 +192,11 @@ impl ThreadLoad {
             recording: Mutex::new(self.recording),
             queue: queue.map(Mutex::new),
             targets,
-            wake: (0..most).map(|_| Notify::new()).collect(),
+            wake: (0..max_clients).map(|_| Notify::new()).collect(),
             spare: connected..clients.len(),
             connecting: AtomicUsize::new(0),
-            lack: Notify::new(),
-            pace: Mutex::new(Pace::new(self.start)),
+            needs_clients: Notify::new(),
+            progress: Mutex::new(RecentProgress::new(self.start)),
             give_up: Stop::default(),
         });
         locked(&shared.recorder).sampler = self.sampler;
@@ -196,30 +215,19 @@ impl ThreadLoad {
                 add,
             ));
         }
-        let (mut running, mut plans) = (JoinSet::new(), plans.into_iter());
-        for (place, client) in clients.into_iter().enumerate() {
+        let mut running = JoinSet::new();
+        let mut plans = plans.into_iter();
+        for (index, client) in clients.into_iter().enumerate() {
             running.spawn(client_main(
                 client,
                 plans.next(),
-                place,
+                index,
                 Arc::clone(&shared),
             ));
         }
 
         let mut clients = Vec::new();
-        let (window, stop) = (self.window, self.stop);
-        let drained = async {
-            tokio::select! {
-                () = sleep_until(window.to) => {
-                    tokio::select! {
-                        () = sleep_until(window.to + self.drain) => {}
-                        () = stop.stopped() => {}
-                    }
-                }
-                () = stop.stopped() => sleep(INTERRUPTED_DRAIN).await,
-            }
-        };
-        let mut drained = pin!(drained);
+        let mut drained = pin!(wait_for_drain(self.window, self.drain, &self.stop));
         loop {
             tokio::select! {
                 client = running.join_next() => match client {
@@ -227,8 +235,8 @@ impl ThreadLoad {
                     None => break,
                 },
                 Some(client) = added.recv() => {
-                    let place = running.len() + clients.len();
-                    running.spawn(client_main(client, None, place, Arc::clone(&shared)));
+                    let index = running.len() + clients.len();
+                    running.spawn(client_main(client, None, index, Arc::clone(&shared)));
                 }
                 () = &mut drained, if !shared.give_up.is_stopped() => shared.give_up.stop(),
             }
@@ -236,6 +244,19 @@ impl ThreadLoad {
         background.shutdown().await;
         let shared = Arc::into_inner(shared).expect("all tasks have ended");
         Ok(shared.finish(clients, &self.seconds).await)
+    }
+}
+
+/// Returns when the clients must give up: `drain` after the window, or soon after a `stop`.
+async fn wait_for_drain(window: Window, drain: Duration, stop: &Stop) {
+    tokio::select! {
+        () = sleep_until(window.to) => {
+            tokio::select! {
+                () = sleep_until(window.to + drain) => {}
+                () = stop.stopped() => {}
+            }
+        }
+        () = stop.stopped() => sleep(INTERRUPTED_DRAIN).await,
     }
 }
 
@@ -252,7 +273,7 @@ impl Shared {
             let mut queue = queue.into_inner().unwrap_or_else(PoisonError::into_inner);
             queue.end_at(end_ns, |_| {});
             recorder.endpoint = None;
-            for step in queue.left() {
+            for step in queue.untaken() {
                 let due = self.start + Duration::from_nanos(step.due_ns);
                 recorder.unfinished(step.kind, due, now, &Tries::default());
             }
@@ -277,18 +298,18 @@ impl Shared {
 async fn client_main(
     mut client: Client,
     plan: Option<ClientPlan>,
-    place: usize,
+    index: usize,
     shared: Arc<Shared>,
 ) -> Client {
-    let mut open: Option<(Step, Instant)> = None;
+    let mut in_flight = None;
     let mut carried = None;
     {
         let operations = async {
             match plan {
                 Some(plan) => {
-                    closed_loop(&mut client, plan, &shared, &mut open, &mut carried).await
+                    closed_loop(&mut client, plan, &shared, &mut in_flight, &mut carried).await
                 }
-                None => open_loop(&mut client, place, &shared, &mut open).await,
+                None => open_loop(&mut client, index, &shared, &mut in_flight).await,
             }
         };
         tokio::select! {
@@ -300,7 +321,7 @@ async fn client_main(
     if let Some(carried) = carried {
         locked(&shared.recorder).count_carried(&carried);
     }
-    if let Some((step, due)) = open {
+    if let Some(InFlight { step, due }) = in_flight {
         client.give_up();
         let now = Instant::now();
         shared
@@ -310,18 +331,20 @@ async fn client_main(
     client
 }
 
-/// Runs a client of a closed loop. `open` always has the operation that has no outcome yet.
+/// Runs a client of a closed loop. The caller owns `in_flight` and `carried`, so that they survive
+/// if this future is dropped.
 async fn closed_loop(
     client: &mut Client,
     mut plan: ClientPlan,
     shared: &Shared,
-    open: &mut Option<(Step, Instant)>,
+    in_flight: &mut Option<InFlight>,
     carried: &mut Option<Carried>,
 ) {
-    let mut free = Instant::now().max(shared.start);
+    let mut free_since = Instant::now().max(shared.start);
     loop {
-        let begin = free + plan.think();
-        if begin > free || free == shared.start {
+        let begin = free_since + plan.think();
+        // Wait for the think time, or for the start of the load.
+        if begin > free_since || free_since == shared.start {
             tokio::select! {
                 () = sleep_until(begin.min(shared.window.to)) => {}
                 () = shared.stop.stopped() => return,
@@ -332,21 +355,24 @@ async fn closed_loop(
             return;
         }
         let quota = shared.quota.as_deref();
-        if quota.is_some_and(|it| !it.take()) {
-            // The thread must not end before the window, whose last operation may be on another thread.
+        if let Some(quota) = quota
+            && !quota.take()
+        {
+            // The thread must not end before the window, whose last operation may be on another
+            // thread.
             let _ = timeout_at(shared.window.to, shared.stop.stopped()).await;
             return;
         }
         let step = plan.next(shared.nanos(taken));
         shared.record_step(&step);
-        *open = Some((step, taken));
+        *in_flight = Some(InFlight { step, due: taken });
         client.due = Some(taken);
         let outcome = client.perform(&step).await;
-        free = Instant::now();
+        free_since = Instant::now();
         let times = Times {
             due: taken,
             taken,
-            done: free,
+            done: free_since,
         };
         shared.recorder_for(client).record_closed(
             carried,
@@ -355,65 +381,67 @@ async fn closed_loop(
             outcome,
             &client.tries,
         );
-        if quota.is_some_and(|it| it.ends_with(times, outcome)) {
+        if let Some(quota) = quota
+            && quota.record_outcome(times, outcome)
+        {
             shared.stop.stop();
         }
-        *open = None;
+        *in_flight = None;
     }
 }
 
-/// Runs a client of an open loop, which takes due operations from the queue. `open` always has the
-/// operation that has no outcome yet.
+/// Runs a client of an open loop, which takes due operations from the queue. The caller owns
+/// `in_flight`, so that it survives if this future is dropped.
 async fn open_loop(
     client: &mut Client,
-    place: usize,
+    index: usize,
     shared: &Shared,
-    open: &mut Option<(Step, Instant)>,
+    in_flight: &mut Option<InFlight>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
     let target = client.number() as usize % shared.targets;
-    if shared.spare.contains(&place) {
-        shared.wake[place].notified().await;
+    if shared.spare.contains(&index) {
+        shared.wake[index].notified().await;
         if shared.waiting(Instant::now()) == 0 && locked(queue).next_due_ns().is_none() {
             return;
         }
         client.connect().await;
         shared.connecting.fetch_sub(1, Ordering::Relaxed);
     }
-    let mut free = Instant::now().max(shared.start);
+    let mut free_since = Instant::now().max(shared.start);
     loop {
         let taken = Instant::now();
-        let since = taken.checked_duration_since(shared.start);
+        let now_ns = (taken >= shared.start).then(|| shared.nanos(taken));
         // The lock is released before the client waits.
-        let next = locked(queue).next((place, target), since.map(|_| shared.nanos(taken)));
+        let next = locked(queue).next(index, target, now_ns);
         let (step, waiting) = match next {
             Next::Over => return,
-            Next::Due(step, waiting) => (step, waiting),
+            Next::Due { step, waiting } => (step, waiting),
             Next::Later => {
-                shared.wake[place].notified().await;
+                shared.wake[index].notified().await;
                 continue;
             }
         };
         let due = shared.moment(step.due_ns);
-        locked(&shared.recorder).taken(due, free, taken, waiting);
-        locked(&shared.pace).begun(step.kind);
+        locked(&shared.recorder).taken(due, free_since, taken, waiting);
+        locked(&shared.progress).begun(step.kind);
         shared.record_step(&step);
-        *open = Some((step, due));
+        *in_flight = Some(InFlight { step, due });
         client.due = Some(due);
         let outcome = client.perform(&step).await;
-        free = Instant::now();
+        free_since = Instant::now();
         let times = Times {
             due,
             taken,
-            done: free,
+            done: free_since,
         };
         shared
             .recorder_for(client)
             .record(step.kind, times, outcome, &client.tries);
         if outcome == Ending::Ok {
-            locked(&shared.pace).succeeded(step.kind, taken, free);
+            locked(&shared.progress).succeeded(step.kind, taken, free_since);
         }
-        *open = None;
+        *in_flight = None;
     }
 }
 
@@ -427,7 +455,8 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
         tokio::select! {
             waited = timer.until(shared.moment(due)) => {
                 if let Err(error) = waited {
-                    // Fall back to tokio's timer, which is coarse but correct. The recorded lag will show the difference.
+                    // Fall back to tokio's timer, which is coarse but correct. The recorded lag
+                    // will show the difference.
                     tracing::warn!(%error, "the high-resolution timer failed");
                     sleep_until(shared.moment(due)).await;
                 }
@@ -435,15 +464,17 @@ async fn dispatch(shared: Arc<Shared>, mut timer: Timer) {
             () = shared.stop.stopped() => break,
         }
         let now = shared.nanos(Instant::now());
-        if locked(queue).release(now, |place| shared.wake[place].notify_one()) {
-            shared.lack.notify_one();
+        let needs_clients = locked(queue).release(now, |index| shared.wake[index].notify_one());
+        if needs_clients {
+            shared.needs_clients.notify_one();
         }
     }
     // After a stop no operation begins, not even in the warm-up.
     let end = shared.stop.at().unwrap_or(shared.window.to);
     let end = shared.nanos(end.min(shared.window.to));
-    locked(queue).end_at(end, |place| shared.wake[place].notify_one());
-    // The woken clients take the last operations first. Then the spare clients help with what still waits, or end.
+    locked(queue).end_at(end, |index| shared.wake[index].notify_one());
+    // The woken clients take the last operations first. Then the spare clients take any that still
+    // wait, or end.
     sleep(GROWTH_PAUSE).await;
     shared
         .connecting
@@ -461,43 +492,48 @@ async fn add_clients(
     added: mpsc::Sender<Client>,
 ) {
     let queue = shared.queue.as_ref().expect("an open load has a queue");
-    // Sessions are opened on separate connections, so that they never occupy a connection that an operation needs.
-    let (mut for_sessions, mut opening) = (Pool::default(), JoinSet::new());
-    let (mut spare, mut clients) = (shared.spare.clone(), shared.spare.end);
+    // Sessions are opened on separate connections, so that they never occupy a connection that an
+    // operation needs.
+    let mut session_pool = Pool::default();
+    let mut opening = JoinSet::new();
+    let mut spare = shared.spare.clone();
+    let mut clients = shared.spare.end;
     while !shared.stop.is_stopped() {
-        let before = shared.waiting(Instant::now());
+        let waiting_before = shared.waiting(Instant::now());
         sleep(GROWTH_PAUSE).await;
         let now = Instant::now();
         while opening.try_join_next().is_some() {}
-        let lacking = locked(queue).lacking(shared.nanos(now));
-        // Spare clients join even if nothing succeeds, because one replica that hangs may hold the few others.
-        while (shared.connecting.load(Ordering::Relaxed) as u64) < lacking
-            && let Some(place) = spare.next()
+        let shortage = locked(queue).shortage(shared.nanos(now));
+        // Spare clients join even if nothing succeeds, because one replica that hangs may block all
+        // of the few active clients.
+        while (shared.connecting.load(Ordering::Relaxed) as u64) < shortage
+            && let Some(index) = spare.next()
         {
             shared.connecting.fetch_add(1, Ordering::Relaxed);
-            shared.wake[place].notify_one();
+            shared.wake[index].notify_one();
         }
         // A queue that shrinks, as after a stall, needs no more clients.
-        let is_shrinking = shared.waiting(now) < before;
-        let useful = locked(&shared.pace).useful_clients(now);
+        let is_shrinking = shared.waiting(now) < waiting_before;
+        let useful = locked(&shared.progress).useful_clients(now);
         while !is_shrinking
             && spare.is_empty()
-            && (opening.len() as u64) < lacking
+            && (opening.len() as u64) < shortage
             && clients < useful
-            && let Some(session) = growth.open(&for_sessions)
+            && let Some(session) = growth.open(&session_pool)
         {
             clients += 1;
-            let (pool, added) = (Arc::clone(&pool), added.clone());
+            let pool = Arc::clone(&pool);
+            let added = added.clone();
             opening.spawn(async move {
                 let mut client = session.await?.moved_to(&pool);
                 client.connect().await;
                 added.send(client).await.ok()
             });
         }
-        if lacking == 0 {
+        if shortage == 0 {
             // Replacing the pool closes its connections, which frees their file descriptors.
-            for_sessions = Pool::default();
-            shared.lack.notified().await;
+            session_pool = Pool::default();
+            shared.needs_clients.notified().await;
         }
     }
 }
@@ -509,13 +545,13 @@ async fn send_seconds(shared: Arc<Shared>, seconds: mpsc::Sender<Second>) {
         let now = Instant::now();
         let queued = shared.waiting(now);
         locked(&shared.recorder).pass(now, queued);
-        // Reserve room first: if this task is cancelled while it waits, the second is still in the
-        // recorder.
-        while let Ok(place) = seconds.reserve().await {
+        // Reserve channel capacity first: if this task is cancelled while it waits, the second is
+        // still in the recorder.
+        while let Ok(permit) = seconds.reserve().await {
             let Some(second) = locked(&shared.recorder).pop_finished() else {
                 break;
             };
-            place.send(second);
+            permit.send(second);
         }
     }
 }
@@ -525,7 +561,8 @@ async fn measure_delay(shared: Arc<Shared>, mut timer: Timer) {
     if timer.until(shared.window.from).await.is_err() {
         return;
     }
-    let (began, cpu_began) = (Instant::now(), thread_cpu());
+    let began = Instant::now();
+    let cpu_began = thread_cpu();
     let mut due = began;
     loop {
         due += PROBE_INTERVAL;
@@ -544,7 +581,7 @@ async fn measure_delay(shared: Arc<Shared>, mut timer: Timer) {
     }
 }
 
-/// Returns the processor time of this thread.
+/// Returns the CPU time of this thread.
 fn thread_cpu() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::try_from(time).unwrap_or_default()

@@ -1,4 +1,5 @@
-//! Compact serialized forms of measurements, in which they travel between generators. Each module suits `#[serde(with)]`.
+//! Compact encodings for the measurements that generators send to each other. Each module is for
+//! `#[serde(with)]`.
 
 /// A histogram in the binary format of HdrHistogram, as Base64.
 pub(super) mod histogram {
@@ -7,17 +8,20 @@ pub(super) mod histogram {
     use hdrhistogram::serialization::{self as binary, Serializer as _, V2Serializer};
     use serde::{Deserialize as _, Deserializer, Serializer, de, ser};
 
-    pub(crate) fn serialize<S: Serializer>(it: &Histogram<u64>, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        histogram: &Histogram<u64>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
         let mut bytes = Vec::new();
-        let written = V2Serializer::new().serialize(it, &mut bytes);
+        let written = V2Serializer::new().serialize(histogram, &mut bytes);
         written.map_err(ser::Error::custom)?;
-        to.serialize_str(&BASE64_STANDARD.encode(bytes))
+        serializer.serialize_str(&BASE64_STANDARD.encode(bytes))
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Histogram<u64>, D::Error> {
-        let bytes = BASE64_STANDARD.decode(String::deserialize(from)?);
+        let bytes = BASE64_STANDARD.decode(String::deserialize(deserializer)?);
         let bytes = bytes.map_err(de::Error::custom)?;
         let read = binary::Deserializer::new().deserialize(&mut bytes.as_slice());
         read.map_err(de::Error::custom)
@@ -33,16 +37,16 @@ pub(super) mod optional_histogram {
     struct Present(#[serde(with = "super::histogram")] Histogram<u64>);
 
     pub(crate) fn serialize<S: Serializer>(
-        it: &Option<Histogram<u64>>,
-        to: S,
+        histogram: &Option<Histogram<u64>>,
+        serializer: S,
     ) -> Result<S::Ok, S::Error> {
-        it.clone().map(Present).serialize(to)
+        histogram.clone().map(Present).serialize(serializer)
     }
 
     pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Option<Histogram<u64>>, D::Error> {
-        Ok(Option::deserialize(from)?.map(|Present(it)| it))
+        Ok(Option::deserialize(deserializer)?.map(|Present(histogram)| histogram))
     }
 }
 
@@ -56,16 +60,23 @@ pub(super) mod pairs {
 
     type Troubles = BTreeMap<Trouble, u64>;
 
-    pub(crate) fn serialize<S: Serializer>(it: &Troubles, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(it)
+    pub(crate) fn serialize<S: Serializer>(
+        troubles: &Troubles,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(troubles)
     }
 
-    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Troubles, D::Error> {
-        Vec::<(Trouble, u64)>::deserialize(from).map(Troubles::from_iter)
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        deserializer: D,
+    ) -> Result<Troubles, D::Error> {
+        let pairs = Vec::<(Trouble, u64)>::deserialize(deserializer)?;
+        Ok(pairs.into_iter().collect())
     }
 }
 
-/// A list as runs of equal items. A ledger is nearly all ones, and most steps of a backlog are empty.
+/// A run-length encoded list. A ledger's bitmap is nearly all ones, and most steps of a backlog are
+/// empty.
 pub(super) mod runs {
     use std::iter::repeat_n;
 
@@ -73,15 +84,15 @@ pub(super) mod runs {
 
     pub(crate) fn serialize<T: Serialize + PartialEq, S: Serializer>(
         items: &[T],
-        to: S,
+        serializer: S,
     ) -> Result<S::Ok, S::Error> {
-        to.collect_seq(items.chunk_by(T::eq).map(|run| (&run[0], run.len())))
+        serializer.collect_seq(items.chunk_by(T::eq).map(|run| (&run[0], run.len())))
     }
 
     pub(crate) fn deserialize<'de, T: Deserialize<'de> + Clone, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Vec<T>, D::Error> {
-        let runs = Vec::<(T, usize)>::deserialize(from)?.into_iter();
+        let runs = Vec::<(T, usize)>::deserialize(deserializer)?.into_iter();
         Ok(runs.flat_map(|(item, len)| repeat_n(item, len)).collect())
     }
 }
@@ -92,7 +103,7 @@ mod tests {
 
     use crate::driver::Trouble;
     use crate::engine::ledger::Ledger;
-    use crate::engine::recorder::{Counts, put};
+    use crate::engine::recorder::{Counts, record_time};
 
     #[test]
     fn counts_arrive_as_they_were_sent() {
@@ -101,7 +112,7 @@ mod tests {
             ..Counts::default()
         };
         for us in [3, 1_500, 1_500, 9_000_000] {
-            put(&mut sent.response, Duration::from_micros(us));
+            record_time(&mut sent.response, Duration::from_micros(us));
         }
         for service in [None, Some(sent.response.clone())] {
             sent.service = service;

@@ -10,10 +10,10 @@ use telegraft_formats::systems::{Promise, Promises};
 use super::deliveries::Deliveries;
 use crate::plan::People;
 
-/// How closely clients check answers.
+/// How closely clients check responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checks {
-    /// Compare each answer with everything that any client had read before the request.
+    /// Compare each response with everything that any client had read before the request.
     Full,
     /// As [`Full`](Checks::Full), but reads may be stale.
     MayBeStale,
@@ -22,12 +22,13 @@ pub enum Checks {
         /// Whether a read must find a message if one was acknowledged before.
         fresh: bool,
     },
-    /// Check the form only: the system stores nothing.
+    /// Check only that responses are well-formed, because the system stores nothing.
     Shape,
 }
 
 impl Checks {
-    /// Returns the checks that fit a system's promises and the consistency that its reads ask for.
+    /// Returns the checks that fit a system's guarantees and the consistency that its reads ask
+    /// for.
     pub fn of(promises: Promises, wanted: Consistency) -> Self {
         let fresh = promises.consistency(wanted) != Consistency::Local;
         if !promises.has(Promise::Stores) {
@@ -60,7 +61,7 @@ pub struct UserState {
 pub struct World {
     /// The run's nonce.
     pub nonce: String,
-    /// How closely answers are checked.
+    /// How closely responses are checked.
     pub checks: Checks,
     /// The users and their rooms.
     pub people: Arc<People>,
@@ -70,7 +71,8 @@ pub struct World {
     pub rooms: Vec<u64>,
     /// Whether clients of other machines act for the same users.
     pub users_are_shared: bool,
-    /// Tracks which members still wait for which message. It is set at the start of a load that measures deliveries.
+    /// Tracks which members still wait for which message. It is set at the start of a load that
+    /// measures deliveries.
     pub deliveries: OnceLock<Deliveries>,
     /// For each room, the highest `seq` that any client has read or that was acknowledged to it.
     seen: Vec<AtomicU64>,
@@ -105,24 +107,24 @@ impl World {
         }
     }
 
-    /// Whether clients compare answers with earlier ones.
-    pub(crate) fn checked(&self) -> bool {
+    /// Whether clients compare responses with earlier ones.
+    pub(crate) fn checks_consistency(&self) -> bool {
         self.checks != Checks::Shape
     }
 
     /// Whether a read must return everything that any client had read before it began.
-    pub(crate) fn fresh(&self) -> bool {
+    pub(crate) fn requires_fresh_reads(&self) -> bool {
         self.checks == Checks::Full
     }
 
-    /// Returns the highest `seq` of a room that any client knows. A read that begins after this
-    /// call must not end before it.
+    /// Returns the highest `seq` of a room that any client knows. A fresh read that begins after
+    /// this call must reach at least this `seq`.
     pub(crate) fn seen(&self, room: u32) -> u64 {
         self.seen[room as usize].load(Ordering::Acquire)
     }
 
     /// Notes that a client has read a message of a room, or that it was acknowledged.
-    pub(crate) fn see(&self, room: u32, seq: u64) {
+    pub(crate) fn mark_seen(&self, room: u32, seq: u64) {
         self.seen[room as usize].fetch_max(seq, Ordering::AcqRel);
     }
 

@@ -1,4 +1,5 @@
-//! Notes when writes waited and when they succeeded, to find an outage. A time in which nobody wants to write is none.
+//! Records when writes waited and when they succeeded, to find outages. A period in which no write
+//! is due is not an outage.
 
 use std::time::Duration;
 
@@ -12,8 +13,8 @@ pub struct Writes {
     succeeded: Bitmap,
     /// The milliseconds at whose end a write was due and had no outcome yet.
     waiting: Bitmap,
-    /// The milliseconds in which a thread's last outcome was a failure. Within a millisecond, the order between threads is unknown,
-    /// so the success of another thread does not clear it.
+    /// The milliseconds in which a thread's last outcome was a failure. Within a millisecond, the
+    /// order between threads is unknown, so the success of another thread does not clear it.
     failed: Bitmap,
 }
 
@@ -21,7 +22,7 @@ impl Writes {
     /// Notes a write. Its times count from the start of the window.
     pub(super) fn insert(&mut self, due: Duration, done: Duration, is_ok: bool) {
         let [due, done] =
-            [due, done].map(|it| u32::try_from(it.as_millis()).expect("runs are bounded"));
+            [due, done].map(|time| u32::try_from(time.as_millis()).expect("runs are bounded"));
         self.waiting.insert_all(due..done);
         if is_ok {
             self.succeeded.insert(done);
@@ -43,34 +44,41 @@ impl Writes {
         self.succeeded.last()
     }
 
-    /// Returns the millisecond of the last success, or 0, if a write was wanted in vain after it.
+    /// If writes still waited or failed after the last success, returns the millisecond of that
+    /// success, or 0 if there was none.
     #[doc(hidden)]
     pub fn stopped_at(&self) -> Option<u64> {
-        let last = self.last().unwrap_or(0);
-        (self.waiting.last().max(self.failed.last())? >= last).then_some(last)
+        let last_success = self.last().unwrap_or(0);
+        let last_unserved = self.waiting.last().max(self.failed.last())?;
+        (last_unserved >= last_success).then_some(last_success)
     }
 
-    /// Returns the longest outage that begins between `lost` and `until`. An outage begins when a write is wanted. It lasts until
-    /// any write succeeds, or until `until` if none does. All times are in milliseconds.
-    pub fn longest_gap(&self, lost: u64, until: u64) -> u64 {
-        self.longest_gap_ending_by(lost, until, until.max(self.last().unwrap_or(0)))
+    /// Returns the longest outage that begins between `from` and `until`. An outage begins when a
+    /// write is due. It lasts until any write succeeds, or until `until` if none does. All times
+    /// are in milliseconds.
+    pub fn longest_gap(&self, from: u64, until: u64) -> u64 {
+        self.longest_gap_ending_by(from, until, until.max(self.last().unwrap_or(0)))
     }
 
-    /// Returns the longest gap before the millisecond `fault`. A gap that is open then counts only up to it.
+    /// Returns the longest gap before the millisecond `fault`. A gap that lasts beyond the fault is
+    /// cut off there.
     #[doc(hidden)]
     pub fn longest_gap_before(&self, fault: u64) -> u64 {
         self.longest_gap_ending_by(0, fault, fault)
     }
 
-    fn longest_gap_ending_by(&self, lost: u64, until: u64, end: u64) -> u64 {
-        let has = |set: &Bitmap, at: u64| u32::try_from(at).is_ok_and(|at| set.contains(at));
-        let (mut began, mut longest) = (None, 0);
-        for at in lost..=end {
-            if has(&self.succeeded, at) {
-                longest = longest.max(began.take().map_or(1, |began| at - began));
+    fn longest_gap_ending_by(&self, from: u64, until: u64, end: u64) -> u64 {
+        let has = |set: &Bitmap, ms: u64| u32::try_from(ms).is_ok_and(|ms| set.contains(ms));
+        let mut began = None;
+        let mut longest = 0;
+        for ms in from..=end {
+            if has(&self.succeeded, ms) {
+                // A write that succeeded within its first millisecond counts as a gap of 1.
+                let gap = began.take().map_or(1, |began| ms - began);
+                longest = longest.max(gap);
             }
-            if at < until && (has(&self.waiting, at) || has(&self.failed, at)) {
-                began.get_or_insert(at);
+            if ms < until && (has(&self.waiting, ms) || has(&self.failed, ms)) {
+                began.get_or_insert(ms);
             }
         }
         longest.max(began.map_or(0, |began| until - began))
@@ -81,23 +89,23 @@ impl Writes {
 mod tests {
     use super::*;
 
-    /// Merges writes that each had a thread of their own.
+    /// Merges writes that each had a thread of their own. Each is `(due_ms, done_ms, is_ok)`.
     fn writes(all: &[(u64, u64, bool)]) -> Writes {
         let mut sum = Writes::default();
         for &(due, done, is_ok) in all {
-            let mut own = Writes::default();
-            own.insert(
+            let mut thread = Writes::default();
+            thread.insert(
                 Duration::from_millis(due),
                 Duration::from_millis(done),
                 is_ok,
             );
-            sum.add(&own);
+            sum.add(&thread);
         }
         sum
     }
 
     #[test]
-    fn an_outage_counts_from_the_fault_and_idle_time_is_none() {
+    fn an_outage_counts_from_the_fault_and_excludes_idle_time() {
         let writes = writes(&[(0, 900, true), (990, 1_740, true), (3_500, 3_502, true)]);
         assert_eq!(writes.longest_gap(1_000, 9_000), 740);
         assert_eq!(writes.longest_gap(1_000, 1_100), 740);

@@ -1,52 +1,66 @@
-//! Loads against simulated servers, whose truth is known.
+//! Tests the backlog with simulated servers, whose capacity is known.
 
 use super::*;
 use crate::plan::draw::Draws;
 
 /// The due times of a constant rate for `seconds`.
 fn constant(rate: f64, seconds: f64) -> Vec<f64> {
-    let all = (0..).map(|nth| f64::from(nth) / rate);
-    all.take_while(|due| *due < seconds).collect()
+    let dues = (0..).map(|nth| f64::from(nth) / rate);
+    dues.take_while(|due| *due < seconds).collect()
 }
 
 fn poisson(rate: f64, seconds: f64, seed: u64) -> Vec<f64> {
-    let (mut draws, mut due) = (Draws::new(seed, 0, 0), 0.0);
-    let all = std::iter::repeat_with(|| {
+    let mut draws = Draws::new(seed, 0, 0);
+    let mut due = 0.0;
+    let dues = std::iter::repeat_with(|| {
         due += draws.exponential() / rate;
         due
     });
-    all.take_while(|due| *due < seconds).collect()
+    dues.take_while(|due| *due < seconds).collect()
 }
 
-/// A server that does one operation after the other, and refuses those that would wait for more than `longest` seconds.
-fn serial(capacity: f64, longest: f64) -> impl FnMut(f64) -> Option<f64> {
-    let mut free = 0.0_f64;
+/// A server that does one operation after the other, and refuses those that would wait for more
+/// than `max_wait` seconds.
+fn serial(capacity: f64, max_wait: f64) -> impl FnMut(f64) -> Option<f64> {
+    let mut free_at = 0.0_f64;
     move |due| {
-        (free - due <= longest).then(|| {
-            free = free.max(due) + 1.0 / capacity;
-            free
-        })
+        if free_at - due > max_wait {
+            return None;
+        }
+        free_at = free_at.max(due) + 1.0 / capacity;
+        Some(free_at)
     }
 }
 
-/// Returns whether the load ends behind, whether it is overloaded, and the successes per second in its measured time. `server`
-/// says when an operation succeeds. All times are in seconds.
-fn judged(
+#[derive(Debug)]
+struct Verdict {
+    ends_behind: bool,
+    is_overloaded: bool,
+    /// The throughput in the measured time.
+    ok_per_s: f64,
+}
+
+/// Runs an open loop. `server` maps a due time to the time of the success, or to `None` for a
+/// refusal. All times are in seconds.
+fn simulate(
     dues: &[f64],
-    (warmup, duration): (f64, f64),
+    warmup: f64,
+    duration: f64,
     is_random: bool,
     mut server: impl FnMut(f64) -> Option<f64>,
-) -> (bool, bool, f64) {
+) -> Verdict {
     let start = Instant::now();
     let at = |seconds: f64| start + Duration::from_secs_f64(seconds);
     let window = Window {
         from: at(warmup),
         to: at(warmup + duration),
     };
-    let (mut backlog, mut total) = (Backlog::of(start, window, None), ByKind::default());
+    let mut backlog = Backlog::of(start, window, None);
+    let mut total = ByKind::default();
     let counts = &mut total[Kind::Send.index()];
-    for (due, done) in dues.iter().map(|due| (at(*due), server(*due).map(at))) {
-        if let Some(done) = done {
+    for &due_s in dues {
+        let due = at(due_s);
+        if let Some(done) = server(due_s).map(at) {
             backlog.succeeded(
                 Kind::Send,
                 Times {
@@ -63,27 +77,32 @@ fn judged(
         }
     }
     backlog.settle(&mut total, window);
-    (
-        backlog.ends_behind(Kind::Send, window),
-        backlog.has_overload(window, is_random),
-        total[Kind::Send.index()].completed / duration,
-    )
+    Verdict {
+        ends_behind: backlog.ends_behind(Kind::Send, window),
+        is_overloaded: backlog.has_overload(window, is_random),
+        ok_per_s: total[Kind::Send.index()].completed / duration,
+    }
 }
 
 #[test]
 fn a_load_above_the_capacity_is_overloaded_and_completes_the_capacity() {
     for rate in [210.0, 400.0, 20_000.0] {
-        for (warmup, distance, longest) in [
+        for (warmup, latency, max_wait) in [
             (0.0, 0.0, 99.0),
             (1.0, 0.0, 99.0),
             (0.0, 0.8, 99.0),
             (1.0, 0.0, 0.02),
         ] {
-            let mut server = serial(200.0, longest);
-            let far = |due| Some(server(due)? + distance);
-            let found = judged(&constant(rate, warmup + 3.0), (warmup, 3.0), false, far);
-            let is_right = found.0 && found.1 && (found.2 - 200.0).abs() < 2.0;
-            assert!(is_right, "{rate} {warmup} {distance} {longest}: {found:?}");
+            let mut server = serial(200.0, max_wait);
+            let far = |due| Some(server(due)? + latency);
+            let verdict = simulate(&constant(rate, warmup + 3.0), warmup, 3.0, false, far);
+            let is_right = verdict.ends_behind
+                && verdict.is_overloaded
+                && (verdict.ok_per_s - 200.0).abs() < 2.0;
+            assert!(
+                is_right,
+                "{rate} {warmup} {latency} {max_wait}: {verdict:?}"
+            );
         }
     }
 }
@@ -92,32 +111,39 @@ fn a_load_above_the_capacity_is_overloaded_and_completes_the_capacity() {
 fn random_arrivals_are_overloaded_only_above_the_capacity() {
     for seed in 0..100 {
         for (rate, is_overloaded) in [(180.0, false), (230.0, true)] {
-            let found = judged(
+            let verdict = simulate(
                 &poisson(rate, 11.0, seed),
-                (1.0, 10.0),
+                1.0,
+                10.0,
                 true,
                 serial(200.0, 99.0),
             );
-            assert_eq!(found.1, is_overloaded, "seed {seed}, {rate} a second");
+            assert_eq!(
+                verdict.is_overloaded, is_overloaded,
+                "seed {seed}, {rate} a second"
+            );
         }
     }
 }
 
 #[test]
-fn distance_ticks_and_ramps_are_no_backlog_however_short_the_warm_up_is() {
+fn wan_latency_ticks_and_ramps_cause_no_backlog_even_without_a_warm_up() {
     for seconds in [0.45, 1.0, 4.0] {
         let ramp = constant(1_000.0, seconds)
             .into_iter()
             .map(|due| (due * seconds).sqrt());
         for dues in [constant(400.0, seconds), ramp.collect()] {
-            let kept_up = |name: &str, server: &mut dyn FnMut(f64) -> Option<f64>| {
-                let found = judged(&dues, (0.0, seconds), false, server);
-                assert!(!found.0 && !found.1, "{name}, {seconds} s: {found:?}");
+            let assert_keeps_up = |name: &str, server: &mut dyn FnMut(f64) -> Option<f64>| {
+                let verdict = simulate(&dues, 0.0, seconds, false, server);
+                assert!(
+                    !verdict.ends_behind && !verdict.is_overloaded,
+                    "{name}, {seconds} s: {verdict:?}"
+                );
             };
-            kept_up("far", &mut |due| Some(due + 0.8));
-            kept_up("tick", &mut |due| Some((due / 0.13).floor() * 0.13 + 0.13));
+            assert_keeps_up("far", &mut |due| Some(due + 0.8));
+            assert_keeps_up("tick", &mut |due| Some((due / 0.13).floor() * 0.13 + 0.13));
             let mut times = [0.001, 0.001, 0.8].into_iter().cycle();
-            kept_up("one far replica", &mut |due| Some(due + times.next()?));
+            assert_keeps_up("one far replica", &mut |due| Some(due + times.next()?));
         }
     }
 }
@@ -134,41 +160,59 @@ fn one_stall_is_no_overload_but_lowers_the_rate_if_it_outlasts_the_measured_time
     ] {
         for (rate, is_lost) in [(20.0, false), (190.0, false), (190.0, true)] {
             let mut server = serial(200.0, 99.0);
-            let stalling = |due: f64| match ((began..began + length).contains(&due), is_lost) {
-                (true, true) => None,
-                (true, false) => server(began + length),
-                (false, _) => server(due),
+            let stalling = |due: f64| {
+                if !(began..began + length).contains(&due) {
+                    server(due)
+                } else if is_lost {
+                    None
+                } else {
+                    server(began + length)
+                }
             };
-            let found = judged(&constant(rate, 4.0), (1.0, 3.0), false, stalling);
-            assert!(!found.1, "{began} {length} {rate} {is_lost}: {found:?}");
+            let verdict = simulate(&constant(rate, 4.0), 1.0, 3.0, false, stalling);
+            assert!(
+                !verdict.is_overloaded,
+                "{began} {length} {rate} {is_lost}: {verdict:?}"
+            );
             if length > 4.0 {
                 assert!(
-                    found.0 && (found.2 - rate * (began - 1.0) / 3.0).abs() < 1.0,
-                    "{found:?}"
+                    verdict.ends_behind
+                        && (verdict.ok_per_s - rate * (began - 1.0) / 3.0).abs() < 1.0,
+                    "{verdict:?}"
                 );
             }
         }
     }
 }
 
+fn assert_overloaded(
+    name: &str,
+    rate: f64,
+    warmup: f64,
+    duration: f64,
+    server: impl FnMut(f64) -> Option<f64>,
+) {
+    let dues = constant(rate, warmup + duration);
+    let verdict = simulate(&dues, warmup, duration, false, server);
+    assert!(
+        verdict.ends_behind && verdict.is_overloaded,
+        "{name}: {verdict:?}"
+    );
+}
+
 #[test]
 fn few_operations_a_tick_an_early_stall_and_a_collapse_do_not_hide_an_overload() {
-    let overloaded =
-        |name: &str, rate, times: (f64, f64), server: &mut dyn FnMut(f64) -> Option<f64>| {
-            let found = judged(&constant(rate, times.0 + times.1), times, false, server);
-            assert!(found.0 && found.1, "{name}: {found:?}");
-        };
-    overloaded("few", 8.0, (0.0, 2.0), &mut serial(4.0, 99.0));
+    assert_overloaded("few", 8.0, 0.0, 2.0, serial(4.0, 99.0));
     let mut server = serial(100.0, 99.0);
-    overloaded("tick", 112.0, (0.0, 4.0), &mut |due| {
+    assert_overloaded("tick", 112.0, 0.0, 4.0, |due| {
         Some((server(due)? / 0.4).ceil() * 0.4)
     });
     let mut server = serial(100.0, 99.0);
-    overloaded("stall", 130.0, (0.0, 4.0), &mut |due| {
+    assert_overloaded("stall", 130.0, 0.0, 4.0, |due| {
         server(if due < 0.02 { due } else { due.max(1.0) })
     });
     let mut server = serial(50.0, 99.0);
-    overloaded("collapse", 200.0, (5.0, 10.0), &mut |due| {
+    assert_overloaded("collapse", 200.0, 5.0, 10.0, |due| {
         server(due).filter(|done| done - due < 6.0)
     });
 }

@@ -1,32 +1,32 @@
-//! Compares answers with what clients have read before.
+//! Checks that each response is consistent with what clients have read before.
 
 use super::Client;
 use crate::driver::{Failed, Page, Sent, Trouble};
 use crate::engine::world::Checks;
 
 impl Client {
-    /// Checks the acknowledgement of a message. `seen` is the highest `seq` of the room that was known
-    /// before.
+    /// Checks the acknowledgement of a message. `seen` is the highest `seq` of the room that was
+    /// known before.
     pub(super) fn check_sent(&mut self, room: u32, seen: u64, sent: &Sent) -> Result<(), Failed> {
         let room_id = self.world.rooms[room as usize];
         if sent.room_id != room_id {
-            return Err(self.wrong(format!(
+            return Err(self.report_wrong(format!(
                 "a message to room {room_id} was put into room {}",
                 sent.room_id
             )));
         }
-        if sent.seq <= seen && self.world.checked() {
-            return Err(self.wrong(format!(
-                    "a new message of room {room_id} got seq {}, but a client had already seen seq {seen}",
-                    sent.seq
-                )));
+        if sent.seq <= seen && self.world.checks_consistency() {
+            return Err(self.report_wrong(format!(
+                "a new message of room {room_id} got seq {}, but a client had already seen seq {seen}",
+                sent.seq
+            )));
         }
-        self.world.see(room, sent.seq);
+        self.world.mark_seen(room, sent.seq);
         Ok(())
     }
 
-    /// Checks the `seqs` on a page of a room. `seen` is the highest `seq` of the room that any client knew before the
-    /// request. Returns the highest one that the reader knows now.
+    /// Checks the `seqs` on a page of a room. `seen` is the highest `seq` of the room that any
+    /// client knew before the request. Returns the highest one that the reader knows now.
     pub(super) fn check_page(
         &mut self,
         page: Page,
@@ -37,11 +37,11 @@ impl Client {
             Checks::Ascending { fresh } => {
                 self.check_ascending(page, if fresh { seen } else { 0 }, seqs)
             }
-            _ => self.check_numbered(page, seen, seqs),
+            _ => self.check_gapless(page, seen, seqs),
         }
     }
 
-    /// Checks a page whose `seqs` may have gaps. The room must have a message with the `seq` `known`, unless that is 0.
+    /// Checks a page whose `seqs` may have gaps. `known` is a `seq` that the room must have, or 0.
     fn check_ascending(&mut self, page: Page, known: u64, seqs: &[u64]) -> Result<u64, Failed> {
         let Page { room_id, limit, .. } = page;
         let after = page.after.unwrap_or(0);
@@ -49,20 +49,20 @@ impl Client {
             .chain(seqs)
             .is_sorted_by(|a, b| a < b);
         if seqs.len() > limit || !ascends {
-            return Err(self.wrong(format!(
+            return Err(self.report_wrong(format!(
                 "a page of room {room_id} is out of order, or has more than {limit} messages"
             )));
         }
         if seqs.is_empty() && known > after {
-            return Err(self.wrong(format!(
-                    "room {room_id} has nothing after seq {after}, but a client had already seen seq {known}"
-                )));
+            return Err(self.report_wrong(format!(
+                "room {room_id} has nothing after seq {after}, but a client had already seen seq {known}"
+            )));
         }
         Ok(seqs.last().copied().unwrap_or(after))
     }
 
     /// Checks a page whose `seqs` must have no gaps.
-    fn check_numbered(&mut self, page: Page, seen: u64, seqs: &[u64]) -> Result<u64, Failed> {
+    fn check_gapless(&mut self, page: Page, seen: u64, seqs: &[u64]) -> Result<u64, Failed> {
         let Page {
             room_id,
             after,
@@ -71,40 +71,42 @@ impl Client {
         let count = seqs.len();
         let first = seqs.first().copied();
         if count > limit || !seqs.is_sorted_by(|one, next| one.checked_add(1) == Some(*next)) {
-            return Err(self.wrong(format!(
+            return Err(self.report_wrong(format!(
                 "a page of room {room_id} has a gap or more than {limit} messages"
             )));
         }
-        let begins = match after {
+        let begins_correctly = match after {
             Some(after) => first.is_none_or(|first| first == after.saturating_add(1)),
             None => first.is_none_or(|first| first == 1 || count == limit),
         };
-        if !begins && self.world.checked() {
-            return Err(self.wrong(format!(
+        if !begins_correctly && self.world.checks_consistency() {
+            return Err(self.report_wrong(format!(
                 "a page of room {room_id} after {after:?} begins with seq {first:?}"
             )));
         }
-        let last = first.map_or(after.unwrap_or(0), |first| {
-            first.saturating_add(count as u64 - 1)
-        });
-        let complete = after.is_none() || count < limit;
-        if self.world.fresh() && complete && last < seen {
-            return Err(self.wrong(format!(
-                    "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen}"
-                )));
+        let last = match first {
+            Some(first) => first.saturating_add(count as u64 - 1),
+            None => after.unwrap_or(0),
+        };
+        let reaches_end = after.is_none() || count < limit;
+        if self.world.requires_fresh_reads() && reaches_end && last < seen {
+            return Err(self.report_wrong(format!(
+                "a page of room {room_id} ends with seq {last}, but a client had already seen seq {seen}"
+            )));
         }
         Ok(last)
     }
 
-    /// Notes a finding: an answer that contradicts an earlier one. Returns the failure of the operation.
-    pub(super) fn wrong(&mut self, text: String) -> Failed {
+    /// Notes a finding: a response that contradicts an earlier one. Returns the failure of the
+    /// operation.
+    pub(super) fn report_wrong(&mut self, text: String) -> Failed {
         self.tries.troubles.push(Trouble::Wrong);
         let client = self.number;
         self.findings
             .add(|| format!("client {client} got a wrong response: {text}"));
         Failed {
             trouble: Trouble::Wrong,
-            // If the answer acknowledges a write, the ledger has it already.
+            // If the response acknowledges a write, the ledger has it already.
             maybe: false,
             detail: text,
         }

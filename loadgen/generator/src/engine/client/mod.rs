@@ -1,5 +1,6 @@
-//! A client of the load. It does one operation after the other through its session, records its messages for the audit,
-//! and compares every answer with what clients have read before (`judge.rs`).
+//! A client of the load. It does one operation after the other through its session, records its
+//! messages for the audit, and compares every response with what clients have read before
+//! (`judge.rs`).
 
 mod judge;
 
@@ -12,20 +13,21 @@ use telegraft_formats::workload::{Kind, Step};
 use tokio::time::Instant;
 
 use super::findings::Findings;
-use super::inbox::InboxSoFar;
+use super::inbox::InboxChecker;
 use super::ledger::{Ledger, Receipt};
 use super::world::World;
 use crate::body;
 use crate::body::MessageId;
 use crate::driver::{Failed, NewMessage, Page, Pool, Sent, Session, SetUpError, Tries};
 
-/// The most pages of one read that catches up. A reader that is slower than the writers must end too.
+/// The most pages of one read that catches up. Without a bound, a reader that is slower than the
+/// writers would never finish.
 const MAX_PAGES: usize = 100;
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// The operation succeeded, and its answer is right.
+    /// The operation succeeded, and its response is right.
     Ok,
     /// The operation certainly had no effect.
     Failed,
@@ -33,7 +35,7 @@ pub enum Ending {
     Unknown,
 }
 
-/// A client of the load, with a session of its own. It has at most one operation open.
+/// A client of the load, with a session of its own. It has at most one operation in flight.
 #[derive(Debug)]
 pub struct Client {
     number: u32,
@@ -41,20 +43,20 @@ pub struct Client {
     session: Box<dyn Session>,
     /// The messages that it has sent, with their outcomes.
     pub ledger: Ledger,
-    /// The answers that contradict earlier ones.
+    /// The responses that contradict earlier ones.
     pub findings: Findings,
-    /// The tries of the current operation, or of the last one.
+    /// The attempts of the current operation, or of the last one.
     pub tries: Tries,
     /// The ids of the rooms that it created during the load.
     pub created: Vec<u64>,
     /// When the current operation was due; none outside a load.
     pub(super) due: Option<Instant>,
-    /// Whether a read of an inbox goes on until a page is short.
+    /// Whether a read of an inbox continues until it gets a page that is not full.
     pub catches_up: bool,
     /// The number of rooms that it began to create.
     creations: u32,
     /// The number of the message that is being sent.
-    open: Option<u32>,
+    in_flight: Option<u32>,
 }
 
 impl Client {
@@ -71,7 +73,7 @@ impl Client {
             due: None,
             catches_up: false,
             creations: 0,
-            open: None,
+            in_flight: None,
         }
     }
 
@@ -81,11 +83,10 @@ impl Client {
         number: usize,
         pool: &Pool,
     ) -> BoxFuture<'static, Result<Client, SetUpError>> {
-        let (world, opening) = (Arc::clone(&self.world), self.session.another(number, pool));
-        let (number, catches_up) = (
-            u32::try_from(number).expect("clients are bounded"),
-            self.catches_up,
-        );
+        let world = Arc::clone(&self.world);
+        let opening = self.session.another(number, pool);
+        let number = u32::try_from(number).expect("clients are bounded");
+        let catches_up = self.catches_up;
         Box::pin(async move {
             Ok(Client {
                 catches_up,
@@ -105,12 +106,12 @@ impl Client {
         self
     }
 
-    /// Adds a delay between this client and the replicas: the time of a round trip.
+    /// Emulates this round-trip time between the client and the replicas.
     pub fn set_round_trip(&mut self, time: Duration) {
         self.session.set_delay(time / 2);
     }
 
-    /// Sends its HTTP requests with reqwest, from its next move on.
+    /// Sends HTTP requests with reqwest after the next call of [`moved_to`](Self::moved_to).
     #[doc(hidden)]
     pub fn use_reqwest(&mut self) {
         self.session.use_reqwest();
@@ -126,7 +127,8 @@ impl Client {
         self.number
     }
 
-    /// Returns the address of a leader that it should have used but did not know.
+    /// Returns the address of a leader that a replica has named, but that is not among the client's
+    /// endpoints.
     pub fn outsider(&self) -> Option<&str> {
         self.session.outsider()
     }
@@ -139,14 +141,14 @@ impl Client {
     /// Does an operation.
     pub async fn perform(&mut self, step: &Step) -> Ending {
         self.tries.clear();
-        let done = match step.kind {
+        let result = match step.kind {
             Kind::Send => self.send(step.user, step.room, step.size as usize).await,
             Kind::Read => self.read(step).await,
             Kind::Inbox => self.inbox(step.user, step.size as usize).await,
             Kind::Join => self.join(step.user, step.room).await,
             Kind::CreateRoom => self.create_room(step.user).await.map(drop),
         };
-        match done {
+        match result {
             Ok(()) => Ending::Ok,
             // A read has no effect, so its outcome is never unknown.
             Err(failed) if failed.maybe && step.kind.is_write() => Ending::Unknown,
@@ -156,7 +158,7 @@ impl Client {
 
     /// Gives the current operation up. Its outcome is unknown.
     pub fn give_up(&mut self) {
-        if let Some(number) = self.open.take() {
+        if let Some(number) = self.in_flight.take() {
             self.ledger.unknown.insert(number);
         }
     }
@@ -194,11 +196,11 @@ impl Client {
             room_id,
             content: self.content(author, id, bytes),
         };
-        self.open = Some(id.number);
+        self.in_flight = Some(id.number);
         let sent = self.session.send(message, &mut self.tries).await;
-        self.open = None;
+        self.in_flight = None;
         match &sent {
-            // The message is acknowledged even if the answer is wrong, so the audit looks for it.
+            // The message is acknowledged even if the response is wrong, so the audit looks for it.
             Ok(sent) => {
                 let receipt = Receipt {
                     room_id: sent.room_id,
@@ -220,7 +222,8 @@ impl Client {
     /// Returns the JSON of a new message. Nothing in it needs escaping.
     fn content(&self, author: u64, id: MessageId, bytes: usize) -> Bytes {
         let digits = author.checked_ilog10().unwrap_or(0) as usize + 1;
-        // `Bytes` takes a vector without a further allocation only if it is full.
+        // `Bytes` takes over a vector without a further allocation only if its length equals its
+        // capacity.
         let mut json = Vec::with_capacity(r#"{"author":,"body":""}"#.len() + digits + bytes);
         body::put_field(&mut json, r#"{"author":"#, author);
         json.extend_from_slice(br#","body":""#);
@@ -231,13 +234,18 @@ impl Client {
 
     /// Reads a page of a room.
     async fn read(&mut self, step: &Step) -> Result<(), Failed> {
-        let (user, room, limit) = (step.user, step.room, step.size as usize);
+        let Step { user, room, .. } = *step;
+        let limit = step.size as usize;
         let room_id = self.world.rooms[room as usize];
         let seen = self.world.seen(room);
-        let own = self.world.people.rooms_of(user);
-        let nth = own.binary_search(&room);
-        let nth = nth.expect("a user reads rooms that it is a member of");
-        let after = (!step.latest).then(|| self.world.state(user).read[nth]);
+        let rooms = self.world.people.rooms_of(user);
+        let room_index = rooms.binary_search(&room);
+        let room_index = room_index.expect("a user reads rooms that it is a member of");
+        let after = if step.latest {
+            None
+        } else {
+            Some(self.world.state(user).read[room_index])
+        };
         let page = Page {
             room_id,
             after,
@@ -245,15 +253,15 @@ impl Client {
         };
         let seqs = self.session.read(page, &mut self.tries).await?;
         let last = self.check_page(page, seen, &seqs)?;
-        self.world.see(room, last);
+        self.world.mark_seen(room, last);
         if after.is_some() {
             let mut state = self.world.state(user);
-            state.read[nth] = state.read[nth].max(last);
+            state.read[room_index] = state.read[room_index].max(last);
         }
         Ok(())
     }
 
-    /// Reads the next page of a user's inbox, or all that are new.
+    /// Reads the next page of a user's inbox, or all new pages if the client catches up.
     async fn inbox(&mut self, user: u32, limit: usize) -> Result<(), Failed> {
         for _ in 1..MAX_PAGES {
             let is_full = self.inbox_page(user, limit).await?;
@@ -270,9 +278,9 @@ impl Client {
     async fn inbox_page(&mut self, user: u32, limit: usize) -> Result<bool, Failed> {
         let user_id = self.world.users[user as usize];
         let world = Arc::clone(&self.world);
-        let own = world.people.rooms_of(user);
-        let seen: Vec<u64> = own.iter().map(|room| world.seen(*room)).collect();
-        let (cursor, lasts) = {
+        let rooms = world.people.rooms_of(user);
+        let seen: Vec<u64> = rooms.iter().map(|room| world.seen(*room)).collect();
+        let (cursor, last_seqs) = {
             let state = world.state(user);
             (state.cursor.clone(), state.inbox.clone())
         };
@@ -280,38 +288,41 @@ impl Client {
             .session
             .inbox(user_id, cursor.as_deref(), limit, &mut self.tries);
         let page = reading.await?;
-        let mut inbox = InboxSoFar {
+        let mut inbox = InboxChecker {
             world: &world,
             user,
-            lasts,
+            last_seqs,
         };
-        let complete = page.messages.len() < limit;
+        let reaches_end = page.messages.len() < limit;
         let mut ids = Vec::new();
-        if world.checked() {
-            let checked = inbox.next(&page.messages);
-            ids = checked.map_err(|why| self.wrong(why))?;
-            for (room, seen) in own.iter().zip(seen) {
+        if world.checks_consistency() {
+            ids = inbox
+                .check_page(&page.messages)
+                .map_err(|reason| self.report_wrong(reason))?;
+            for (room, seen) in rooms.iter().zip(seen) {
                 let room_id = world.rooms[*room as usize];
-                let last = inbox.lasts.get(&room_id).copied().unwrap_or(0);
-                if world.fresh() && complete && last < seen {
-                    return Err(self.wrong(format!(
+                let last = inbox.last_seqs.get(&room_id).copied().unwrap_or(0);
+                if world.requires_fresh_reads() && reaches_end && last < seen {
+                    return Err(self.report_wrong(format!(
                         "the inbox of user {user_id} ends with seq {last} of room {room_id}, \
                              but a client had already seen seq {seen}"
                     )));
                 }
-                world.see(*room, last);
+                world.mark_seen(*room, last);
             }
         }
         let mut state = world.state(user);
         // If another of the user's clients has read on in the meantime, keep its state.
         if state.cursor == cursor {
             state.cursor = Some(page.cursor);
-            state.inbox = inbox.lasts;
-            if let Some(deliveries) = world.deliveries.get().filter(|it| it.is_poller(user)) {
+            state.inbox = inbox.last_seqs;
+            if let Some(deliveries) = world.deliveries.get()
+                && deliveries.is_poller(user)
+            {
                 deliveries.arrived(&ids, Instant::now());
             }
         }
-        Ok(!complete)
+        Ok(!reaches_end)
     }
 
     /// Makes a user a member of a room.
@@ -321,13 +332,8 @@ impl Client {
     pub async fn join(&mut self, user: u32, room: u32) -> Result<(), Failed> {
         let user_id = self.world.users[user as usize];
         let room_id = self.world.rooms[room as usize];
-        if self
-            .world
-            .people
-            .rooms_of(user)
-            .binary_search(&room)
-            .is_err()
-        {
+        let initial_rooms = self.world.people.rooms_of(user);
+        if initial_rooms.binary_search(&room).is_err() {
             let mut state = self.world.state(user);
             // From now on the inbox may have messages of the room, even if this request fails.
             if !state.joined.contains(&room_id) {
@@ -339,8 +345,10 @@ impl Client {
 
     /// Creates a room that no other client uses, and returns its id.
     pub async fn create_room(&mut self, user: u32) -> Result<u64, Failed> {
-        let (nonce, client, nth) = (&self.world.nonce, self.number, self.creations);
-        let name = format!("{nonce}-new-{client}-{nth}");
+        let name = format!(
+            "{}-new-{}-{}",
+            self.world.nonce, self.number, self.creations
+        );
         self.creations += 1;
         let creator = self.world.users[user as usize];
         let room_id = self

@@ -1,7 +1,8 @@
-//! Tries the rules for rates, overload, steadiness and outages on servers that are drawn at random. The server's own list of
-//! operations is the truth.
+//! Tests the rules for throughput, overload, steadiness and outages on randomly generated servers.
+//! The simulated server's own log of operations is the ground truth.
 //!
-//! `--nocapture` shows the figures, and `TELEGRAFT_SERVERS` sets the number of servers.
+//! `--nocapture` shows how often each claim holds, and `TELEGRAFT_SERVERS` sets the number of
+//! servers.
 
 mod server;
 
@@ -30,7 +31,7 @@ struct Reported {
 }
 
 /// Passes the operations to a recorder, as a thread of the generator does.
-fn report(server: &Server, list: &[Served]) -> Reported {
+fn report(server: &Server, log: &[Served]) -> Reported {
     let start = Instant::now();
     let at = |seconds: f64| start + Duration::from_secs_f64(seconds);
     let window = Window {
@@ -46,14 +47,13 @@ fn report(server: &Server, list: &[Served]) -> Reported {
         Stop::default(),
         Some(Backlog::of(start, window, clients)),
     );
-    let mut carried = Vec::from_iter((0..clients.unwrap_or(0)).map(|_| None));
-    let (mut total, mut p50_us) = (ByKind::default(), Vec::new());
+    let mut carried: Vec<_> = (0..clients.unwrap_or(0)).map(|_| None).collect();
+    let mut total = ByKind::default();
+    let mut p50_us = Vec::new();
     let mut collect = |recorder: &mut Recorder| {
         while let Some(second) = recorder.pop_finished() {
-            let (sum, counts) = (
-                &mut total[Kind::Send.index()],
-                &second.counts[Kind::Send.index()],
-            );
+            let sum = &mut total[Kind::Send.index()];
+            let counts = &second.counts[Kind::Send.index()];
             p50_us.push(counts.response.value_at_quantile(0.5));
             // Merging the histograms would take most of the test's time.
             sum.ok += counts.ok;
@@ -61,20 +61,23 @@ fn report(server: &Server, list: &[Served]) -> Reported {
             sum.completed += counts.completed;
         }
     };
-    for it in list {
+    for served in log {
         let times = Times {
-            due: at(it.due),
-            taken: at(it.sent),
-            done: at(it.done),
+            due: at(served.due),
+            taken: at(served.sent),
+            done: at(served.done),
         };
         let tries = Tries {
             attempts: 1,
-            troubles: Vec::from_iter(it.trouble),
+            troubles: served.trouble.into_iter().collect(),
         };
-        let outcome = it.trouble.map_or(Ending::Ok, |_| Ending::Failed);
+        let outcome = match served.trouble {
+            None => Ending::Ok,
+            Some(_) => Ending::Failed,
+        };
         if times.done > window.to + DRAIN {
             recorder.unfinished(Kind::Send, times.due, window.to + DRAIN, &tries);
-        } else if let Some(carried) = carried.get_mut(it.client) {
+        } else if let Some(carried) = carried.get_mut(served.client) {
             recorder.record_closed(carried, Kind::Send, times, outcome, &tries);
         } else {
             recorder.record(Kind::Send, times, outcome, &tries);
@@ -94,106 +97,142 @@ fn report(server: &Server, list: &[Served]) -> Reported {
     }
 }
 
-/// Returns the successful work within the window. An operation at an edge counts by its part, without its wait in the queue.
-fn work(list: &[Served], window: &Range<f64>) -> f64 {
-    let part = |it: &Served| {
-        (it.done.min(window.end) - it.begun.max(window.start)).max(0.0) / (it.done - it.begun)
+/// Returns the successful operations within the window. An operation at an edge counts with the
+/// fraction of its time inside the window, without its wait in the queue.
+fn true_work(log: &[Served], window: &Range<f64>) -> f64 {
+    let fraction_inside = |served: &Served| {
+        let inside = served.done.min(window.end) - served.begun.max(window.start);
+        inside.max(0.0) / (served.done - served.begun)
     };
-    list.iter()
-        .filter(|it| it.trouble.is_none())
-        .map(part)
+    log.iter()
+        .filter(|served| served.trouble.is_none())
+        .map(fraction_inside)
         .sum()
 }
 
-/// Returns the longest time between two successes for which some operation was due and had not succeeded.
-fn outage(list: &[Served], window: &Range<f64>) -> f64 {
-    let is_ok = |it: &Served| it.trouble.is_none() && it.done <= window.end + DRAIN.as_secs_f64();
-    let (mut next_success, mut first_due, mut longest) = (window.end, f64::INFINITY, 0.0_f64);
-    for it in list.iter().rev().take_while(|it| it.done >= window.start) {
-        if is_ok(it) {
-            if it.done < window.end {
-                longest = longest.max(next_success - first_due.max(it.done));
+/// Returns the longest time between two successes for which some operation was due and had not
+/// succeeded.
+fn true_outage(log: &[Served], window: &Range<f64>) -> f64 {
+    let drain_end = window.end + DRAIN.as_secs_f64();
+    let mut next_success = window.end;
+    let mut first_due = f64::INFINITY;
+    let mut longest = 0.0_f64;
+    for served in log
+        .iter()
+        .rev()
+        .take_while(|served| served.done >= window.start)
+    {
+        if served.trouble.is_none() && served.done <= drain_end {
+            if served.done < window.end {
+                longest = longest.max(next_success - first_due.max(served.done));
             }
-            next_success = it.done;
+            next_success = served.done;
         }
-        first_due = first_due.min(it.due);
+        first_due = first_due.min(served.due);
     }
     longest.max(next_success - first_due.max(window.start))
 }
 
-/// Returns the claims that apply to a server. Each has the percentage of servers for which it must hold, and whether it holds.
-fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
-    let (list, window) = (server.play(), &server.window);
-    let (reported, truth) = (report(server, &list), work(&list, window));
+/// A statement about a run's results, evaluated for one server.
+struct Claim {
+    text: &'static str,
+    /// The percentage of servers for which the claim must hold.
+    min_percent: usize,
+    holds: bool,
+}
+
+impl Claim {
+    fn new(text: &'static str, min_percent: usize, holds: bool) -> Self {
+        Claim {
+            text,
+            min_percent,
+            holds,
+        }
+    }
+}
+
+/// Returns the claims that apply to a server.
+fn claims(server: &Server) -> Vec<Claim> {
+    let log = server.simulate();
+    let window = &server.window;
+    let reported = report(server, &log);
+    let truth = true_work(&log, window);
     let duration = window.end - window.start;
-    let operations = list.iter().filter(|it| window.contains(&it.due)).count();
+    let operations = log
+        .iter()
+        .filter(|served| window.contains(&served.due))
+        .count();
     let factor = match server.load {
         Load::Closed { .. } => None,
         Load::Open { factor, .. } => Some(factor),
     };
     let is_near = |truth: f64| (reported.completed - truth).abs() <= 0.05 * truth;
-    // A server that keeps up has the offered rate. With few operations, chance decides which of them it finishes within the window.
+    // A server that keeps up has the offered rate. With few operations, chance decides which of
+    // them it finishes within the window.
     let ends_paused = server
         .pause
         .as_ref()
-        .is_some_and(|it| it.contains(&window.end));
-    let keeps_up = factor.is_some_and(|it| it < 1.0) && !ends_paused;
-    let successes = list
+        .is_some_and(|pause| pause.contains(&window.end));
+    let keeps_up = factor.is_some_and(|factor| factor < 1.0) && !ends_paused;
+    let successes = log
         .iter()
-        .filter(|it| window.contains(&it.due) && it.trouble.is_none());
-    let is_right = is_near(truth) || keeps_up && is_near(successes.count() as f64);
+        .filter(|served| window.contains(&served.due) && served.trouble.is_none());
+    let is_right = is_near(truth) || (keeps_up && is_near(successes.count() as f64));
     let warns = reported.unsteady.is_some() || reported.is_overloaded;
     let outage_ms = reported
         .writes
         .longest_gap(0, (duration * 1e3).round() as u64);
     let mut claims = vec![
-        (
+        Claim::new(
             "the rate is within 5 % of the work in the window alone, or the run says why not",
             97,
             is_near(truth) || warns,
         ),
-        (
+        Claim::new(
             "the rate is within 5 %, or the run says why not",
             99,
             is_right || warns,
         ),
-        (
+        Claim::new(
             "the outage is within 2 ms",
             100,
-            (outage_ms as f64 - outage(&list, window) * 1e3).abs() <= 2.0,
+            (outage_ms as f64 - true_outage(&log, window) * 1e3).abs() <= 2.0,
         ),
     ];
-    let has_time = window.start >= 2.0 * server.response && duration >= 5.0 * server.response;
-    if has_time && factor <= Some(0.8) && server.pause.is_none() && server.slow_start.is_none() {
-        claims.push(("a steady server gets no warning", 95, !warns));
+    let is_long_enough = window.start >= 2.0 * server.response && duration >= 5.0 * server.response;
+    let has_headroom = factor.is_none_or(|factor| factor <= 0.8);
+    if is_long_enough && has_headroom && server.pause.is_none() && server.slow_start.is_none() {
+        claims.push(Claim::new("a steady server gets no warning", 95, !warns));
     }
-    let is_clear = operations >= 2_000
+    let is_long_run = operations >= 2_000
         && duration >= 50.0 * server.response
         && server.shape != Shape::HeavyTail
         && server.pause.is_none();
-    match (factor, is_clear) {
-        (Some(1.15..), true) => {
-            claims.push(("overload is named from 1.15 on", 99, reported.is_overloaded))
-        }
-        (Some(1.15..), false) => claims.push((
+    match (factor, is_long_run) {
+        (Some(1.15..), true) => claims.push(Claim::new(
+            "overload is named from 1.15 on",
+            99,
+            reported.is_overloaded,
+        )),
+        (Some(1.15..), false) => claims.push(Claim::new(
             "overload is named from 1.15 on, other runs",
             75,
             reported.is_overloaded,
         )),
-        (Some(..=0.8), true) => claims.push((
+        (Some(..=0.8), true) => claims.push(Claim::new(
             "overload is not named up to 0.8",
             99,
             !reported.is_overloaded,
         )),
-        (Some(..=0.8), false) => claims.push((
+        (Some(..=0.8), false) => claims.push(Claim::new(
             "overload is not named up to 0.8, other runs",
             90,
             !reported.is_overloaded,
         )),
         _ => {}
     }
-    if is_clear {
-        claims.push((
+    if is_long_run {
+        claims.push(Claim::new(
             "the rate of a long run is within 5 %, warning or not",
             99,
             is_right,
@@ -202,36 +241,54 @@ fn claims(server: &Server) -> Vec<(&'static str, usize, bool)> {
     if server.slow_start.is_some() && operations >= 500 && duration >= 1.0 {
         let mut warm = server.clone();
         warm.slow_start = None;
-        if reported.completed < 0.9 * work(&warm.play(), window) {
-            claims.push(("a slow start that costs 10 % gets a warning", 90, warns));
+        if reported.completed < 0.9 * true_work(&warm.simulate(), window) {
+            claims.push(Claim::new(
+                "a slow start that costs 10 % gets a warning",
+                90,
+                warns,
+            ));
         }
     }
     claims
 }
 
+/// The servers to which one claim applied.
+#[derive(Debug, Default)]
+struct Tally {
+    servers: usize,
+    failing_seeds: Vec<u64>,
+}
+
 #[test]
-fn the_figures_are_true_for_drawn_servers() {
-    // Some claims apply to one server in twenty. With fewer servers, a single miss would break their bound of 99 %.
-    let servers = std::env::var("TELEGRAFT_SERVERS").map_or(2_000, |it| it.parse().unwrap());
-    let mut tallies = BTreeMap::<_, (usize, Vec<u64>)>::new();
+fn the_results_are_correct_for_drawn_servers() {
+    // Some claims apply to one server in twenty. With fewer servers, a single miss would break
+    // their bound of 99 %.
+    let servers = std::env::var("TELEGRAFT_SERVERS").map_or(2_000, |text| text.parse().unwrap());
+    let mut tallies = BTreeMap::<_, Tally>::new();
     for seed in 0..servers {
-        for (claim, percent, holds) in claims(&Server::draw(seed)) {
-            let (count, wrong) = tallies.entry((claim, percent)).or_default();
-            *count += 1;
-            wrong.extend((!holds).then_some(seed));
+        for claim in claims(&Server::draw(seed)) {
+            let tally = tallies.entry((claim.text, claim.min_percent)).or_default();
+            tally.servers += 1;
+            if !claim.holds {
+                tally.failing_seeds.push(seed);
+            }
         }
     }
     assert_eq!(tallies.len(), 10, "each claim needs servers");
-    tallies.retain(|(claim, percent), (count, wrong)| {
-        let right = *count - wrong.len();
+    let mut failing = BTreeMap::new();
+    for ((claim, min_percent), tally) in tallies {
+        let count = tally.servers;
+        let right = count - tally.failing_seeds.len();
         println!(
             "{claim}: {right} of {count} ({:.1} %)",
-            100.0 * right as f64 / *count as f64
+            100.0 * right as f64 / count as f64
         );
-        100 * right < percent * *count
-    });
+        if 100 * right < min_percent * count {
+            failing.insert(claim, tally);
+        }
+    }
     assert!(
-        tallies.is_empty(),
-        "failing claims with their seeds: {tallies:?}"
+        failing.is_empty(),
+        "failing claims with their seeds: {failing:?}"
     );
 }

@@ -1,4 +1,5 @@
-//! A server and its load, drawn from a seed and played on virtual time. All times are in seconds since the start of the load.
+//! A server and its load, generated from a seed and simulated in virtual time. All times are in
+//! seconds since the start of the load.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -30,6 +31,21 @@ pub(super) enum Load {
     },
 }
 
+/// One operation that bypasses the queue, and is very fast or very slow.
+#[derive(Clone, Copy, Debug)]
+struct Outlier {
+    /// The operation's number, from 0.
+    operation: usize,
+    response: f64,
+}
+
+/// A phase at the start in which the service times are `factor` times as long.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SlowStart {
+    until: f64,
+    factor: f64,
+}
+
 /// A server whose workers take operations from one queue.
 #[derive(Clone, Debug)]
 pub(super) struct Server {
@@ -38,26 +54,24 @@ pub(super) struct Server {
     /// The mean service time.
     service: f64,
     pub(super) shape: Shape,
-    /// Answers leave only at multiples of this time.
+    /// Responses leave only at multiples of this time.
     tick: Option<f64>,
-    /// The time from the server to its clients.
-    distance: f64,
-    /// The number of one operation, and its response time.
-    outlier: Option<(usize, f64)>,
+    /// The network delay from the server to its clients.
+    latency: f64,
+    outlier: Option<Outlier>,
     pub(super) pause: Option<Range<f64>>,
     /// The share of the operations that get the status 500.
-    errors: f64,
+    error_rate: f64,
     /// The server refuses an operation that would wait longer.
-    longest_wait: f64,
-    /// Until when the server is slower, and by which factor.
-    pub(super) slow_start: Option<(f64, f64)>,
+    max_wait: f64,
+    pub(super) slow_start: Option<SlowStart>,
     pub(super) load: Load,
     /// About how long a response takes if the server is warm and not overloaded.
     pub(super) response: f64,
     pub(super) window: Range<f64>,
 }
 
-/// An entry of the server's own list.
+/// An operation in the server's own log.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Served {
     pub(super) client: usize,
@@ -69,64 +83,77 @@ pub(super) struct Served {
     pub(super) trouble: Option<Trouble>,
 }
 
-/// Draws a number whose logarithm is uniform.
-fn between(draws: &mut Draws, least: f64, most: f64) -> f64 {
-    least * (most / least).powf(draws.unit())
+fn log_uniform(draws: &mut Draws, min: f64, max: f64) -> f64 {
+    min * (max / min).powf(draws.unit())
 }
 
-/// Draws such a number for one server in five.
-fn sometimes(draws: &mut Draws, least: f64, most: f64) -> Option<f64> {
-    (draws.below(5) == 0).then(|| between(draws, least, most))
+/// Draws a log-uniform number for one server in five.
+fn sometimes(draws: &mut Draws, min: f64, max: f64) -> Option<f64> {
+    (draws.below(5) == 0).then(|| log_uniform(draws, min, max))
 }
 
-/// Workers or clients, ordered by when they are free. Positive numbers have the order of their bits.
-struct Free(BinaryHeap<Reverse<(u64, usize)>>);
+/// A min-heap of workers or clients, as pairs of the time when each is free and its number. A time
+/// is stored as its bits, which sort like the non-negative floats themselves.
+struct FreeTimes(BinaryHeap<Reverse<(u64, usize)>>);
 
-impl Free {
+impl FreeTimes {
     fn new(count: usize) -> Self {
-        Free((0..count).map(|nth| Reverse((0, nth))).collect())
+        FreeTimes((0..count).map(|number| Reverse((0, number))).collect())
     }
 
     fn first(&self) -> (f64, usize) {
-        let Reverse((bits, nth)) = *self.0.peek().unwrap();
-        (f64::from_bits(bits), nth)
+        let Reverse((bits, number)) = *self.0.peek().unwrap();
+        (f64::from_bits(bits), number)
     }
 
     fn occupy_first(&mut self, until: f64) {
-        self.0.peek_mut().unwrap().0.0 = until.to_bits();
+        let mut first = self.0.peek_mut().unwrap();
+        let Reverse((bits, _)) = &mut *first;
+        *bits = until.to_bits();
     }
 }
 
 impl Server {
     pub(super) fn draw(seed: u64) -> Server {
         let draws = &mut Draws::new(seed, 0, 0);
-        let (workers, service) = (between(draws, 1.0, 65.0).floor(), between(draws, 1e-4, 3.0));
+        let workers = log_uniform(draws, 1.0, 65.0).floor();
+        let service = log_uniform(draws, 1e-4, 3.0);
         let capacity = workers / service;
-        let [tick, distance] =
-            [(); 2].map(|()| sometimes(draws, 0.5, 20.0).map(|it| (it * service).min(0.8)));
-        let idle = service + tick.unwrap_or(0.0) + distance.unwrap_or(0.0);
+        let tick = sometimes(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
+        let latency = sometimes(draws, 0.5, 20.0).map(|factor| (factor * service).min(0.8));
+        let idle_response = service + tick.unwrap_or(0.0) + latency.unwrap_or(0.0);
         let (load, response, rate) = if draws.below(3) == 0 {
             // More clients would wait until their deadline.
-            let clients = between(draws, 1.0, 257.0).min(4.0 * capacity) as usize;
-            let response = idle.max(clients as f64 / capacity);
+            let clients = log_uniform(draws, 1.0, 257.0).min(4.0 * capacity) as usize;
+            let response = idle_response.max(clients as f64 / capacity);
             (
                 Load::Closed { clients },
                 response,
                 clients as f64 / response,
             )
         } else {
-            // The two bounds of the promise about overload are the hardest cases, so they are drawn often.
-            let factor = [0.8, 1.15].get(draws.place(10)).copied();
-            let factor = factor.unwrap_or_else(|| between(draws, 0.2, 4.0));
+            // Overload must be reported from 1.15 on, and not up to 0.8. These bounds are the
+            // hardest cases, so they are drawn often.
+            let factor = match draws.place(10) {
+                0 => 0.8,
+                1 => 1.15,
+                _ => log_uniform(draws, 0.2, 4.0),
+            };
             let is_random = draws.below(2) == 0;
-            (Load::Open { factor, is_random }, idle, factor * capacity)
+            (
+                Load::Open { factor, is_random },
+                idle_response,
+                factor * capacity,
+            )
         };
-        // Some times are far too short. The upper bounds keep the test quick.
-        let duration =
-            sometimes(draws, 0.3, 20.0).unwrap_or_else(|| between(draws, 20.0, 5_000.0)) * response;
+        // Some durations and warm-ups are far too short, on purpose. The upper bounds keep the test
+        // quick.
+        let duration = sometimes(draws, 0.3, 20.0)
+            .unwrap_or_else(|| log_uniform(draws, 20.0, 5_000.0))
+            * response;
         let duration = (duration.min(5_000.0 / rate).min(200.0) * 1e3).ceil() / 1e3;
         let warmup =
-            sometimes(draws, 0.01, 2.0).unwrap_or_else(|| between(draws, 2.0, 20.0)) * response;
+            sometimes(draws, 0.01, 2.0).unwrap_or_else(|| log_uniform(draws, 2.0, 20.0)) * response;
         let paused_at = (warmup + duration) * draws.unit();
         Server {
             seed,
@@ -139,14 +166,19 @@ impl Server {
                 Shape::HeavyTail,
             ][draws.place(4)],
             tick,
-            distance: distance.unwrap_or(0.0),
-            outlier: sometimes(draws, 1.0, 500.0)
-                .map(|nth| (nth as usize - 1, [1e-6, 3.0][draws.place(2)])),
+            latency: latency.unwrap_or(0.0),
+            outlier: sometimes(draws, 1.0, 500.0).map(|nth| Outlier {
+                operation: nth as usize - 1,
+                response: [1e-6, 3.0][draws.place(2)],
+            }),
             pause: sometimes(draws, 0.01, 0.4).map(|share| paused_at..paused_at + share * duration),
-            errors: sometimes(draws, 0.001, 0.3).unwrap_or(0.0),
-            longest_wait: sometimes(draws, 30.0, 300.0).map_or(f64::INFINITY, |it| it * response),
-            slow_start: sometimes(draws, 0.02, 0.4)
-                .map(|share| (share * (warmup + duration), between(draws, 2.0, 10.0))),
+            error_rate: sometimes(draws, 0.001, 0.3).unwrap_or(0.0),
+            max_wait: sometimes(draws, 30.0, 300.0)
+                .map_or(f64::INFINITY, |factor| factor * response),
+            slow_start: sometimes(draws, 0.02, 0.4).map(|share| SlowStart {
+                until: share * (warmup + duration),
+                factor: log_uniform(draws, 2.0, 10.0),
+            }),
             load,
             response,
             window: warmup..warmup + duration,
@@ -155,14 +187,18 @@ impl Server {
 
     /// Returns when a worker finishes an operation that it has `begun`.
     fn finish(&self, draws: &mut Draws, begun: f64) -> f64 {
+        // Each distribution is scaled to a mean of 1.
         let factor = match self.shape {
             Shape::Constant => 1.0,
             Shape::Exponential => draws.exponential(),
             Shape::TwoModes => (if draws.below(10) == 0 { 10.0 } else { 1.0 }) / 1.9,
             Shape::HeavyTail => draws.open_unit().powf(-1.0 / 1.5) / 3.0,
         };
-        let cold = self.slow_start.filter(|(until, _)| begun < *until);
-        let end = begun + self.service * factor * cold.map_or(1.0, |(_, factor)| factor);
+        let slowdown = match self.slow_start {
+            Some(slow_start) if begun < slow_start.until => slow_start.factor,
+            _ => 1.0,
+        };
+        let end = begun + self.service * factor * slowdown;
         match &self.pause {
             Some(pause) if begun < pause.end && end > pause.start => {
                 end + pause.end - pause.start.max(begun)
@@ -171,45 +207,56 @@ impl Server {
         }
     }
 
-    /// Plays the load, and returns its operations in the order of their ends.
-    pub(super) fn play(&self) -> Vec<Served> {
+    /// Runs the load, and returns its operations in the order of their completion.
+    pub(super) fn simulate(&self) -> Vec<Served> {
         let draws = &mut Draws::new(self.seed, 1, 0);
         let capacity = self.workers as f64 / self.service;
-        let mut clients = Free::new(match self.load {
+        let mut clients = FreeTimes::new(match self.load {
             Load::Closed { clients } => clients,
             // An open loop adds connections until operations take 4 s.
             Load::Open { .. } => ((capacity * self.response.max(4.0)) as usize).clamp(64, 4_096),
         });
-        let (mut workers, mut all, mut due) = (Free::new(self.workers), Vec::<Served>::new(), 0.0);
+        let mut workers = FreeTimes::new(self.workers);
+        let mut log = Vec::<Served>::new();
+        let mut due = 0.0;
         loop {
             let (free, client) = clients.first();
             due = match self.load {
                 Load::Closed { .. } => free,
                 Load::Open { factor, is_random } => {
-                    due + if is_random { draws.exponential() } else { 1.0 } / (factor * capacity)
+                    let relative_gap = if is_random { draws.exponential() } else { 1.0 };
+                    due + relative_gap / (factor * capacity)
                 }
             };
             if due >= self.window.end {
-                all.sort_by(|a, b| a.done.total_cmp(&b.done));
-                return all;
+                log.sort_by(|a, b| a.done.total_cmp(&b.done));
+                return log;
             }
             let sent = due.max(free);
-            let mut begun = sent.max(workers.first().0);
-            let (mut done, mut trouble) = (sent + self.response, Some(Trouble::Status(503)));
-            if let Some((_, time)) = self.outlier.filter(|(nth, _)| *nth == all.len()) {
-                (begun, done, trouble) = (sent, sent + time, None);
-            } else if begun - sent <= self.longest_wait {
+            let (worker_free, _) = workers.first();
+            let mut begun = sent.max(worker_free);
+            // The operation is refused unless one of the following branches serves it.
+            let mut done = sent + self.response;
+            let mut trouble = Some(Trouble::Status(503));
+            if let Some(outlier) = self.outlier
+                && outlier.operation == log.len()
+            {
+                begun = sent;
+                done = sent + outlier.response;
+                trouble = None;
+            } else if begun - sent <= self.max_wait {
                 let end = self.finish(draws, begun);
                 workers.occupy_first(end);
-                done = self.tick.map_or(end, |tick| (end / tick).ceil() * tick) + self.distance;
-                trouble = (draws.unit() < self.errors).then_some(Trouble::Status(500));
+                done = self.tick.map_or(end, |tick| (end / tick).ceil() * tick) + self.latency;
+                trouble = (draws.unit() < self.error_rate).then_some(Trouble::Status(500));
             }
             let deadline = sent + OPERATION_DEADLINE.as_secs_f64();
             if done > deadline {
-                (done, trouble) = (deadline, Some(Trouble::Timeout));
+                done = deadline;
+                trouble = Some(Trouble::Timeout);
             }
             clients.occupy_first(done);
-            all.push(Served {
+            log.push(Served {
                 client,
                 due,
                 sent,

@@ -9,6 +9,14 @@ fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
 }
 
+fn closed_recorder(start: Instant, from_ms: u64, to_ms: u64) -> Recorder {
+    let window = Window {
+        from: start + millis(from_ms),
+        to: start + millis(to_ms),
+    };
+    Recorder::new(window, Stop::default(), None)
+}
+
 fn times(due: Instant, done: Instant) -> Times {
     Times {
         due,
@@ -17,7 +25,7 @@ fn times(due: Instant, done: Instant) -> Times {
     }
 }
 
-fn all(recorder: &mut Recorder) -> Vec<Second> {
+fn finished_seconds(recorder: &mut Recorder) -> Vec<Second> {
     std::iter::from_fn(|| recorder.pop_finished()).collect()
 }
 
@@ -45,19 +53,19 @@ fn an_operation_counts_when_it_was_due_in_the_window() {
         attempts: 3,
         troubles: vec![Trouble::Refused, Trouble::Status(503)],
     };
-    let mut done = |kind, due, at, outcome, tries: &Tries| {
-        recorder.record(kind, times(due, from + millis(at)), outcome, tries);
+    let mut record = |kind, due, done_ms, outcome, tries: &Tries| {
+        recorder.record(kind, times(due, from + millis(done_ms)), outcome, tries);
     };
-    done(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
-    done(Kind::Send, from, 20, Ending::Ok, &once);
-    done(Kind::Send, from, 1_100, Ending::Ok, &thrice);
+    record(Kind::Send, from - millis(5), 10, Ending::Ok, &once);
+    record(Kind::Send, from, 20, Ending::Ok, &once);
+    record(Kind::Send, from, 1_100, Ending::Ok, &thrice);
     let late = from + millis(1_499);
-    done(Kind::Send, late, 1_499, Ending::Unknown, &once);
-    done(Kind::Read, window.to, 1_600, Ending::Ok, &once);
-    done(Kind::Read, late, 9_000, Ending::Ok, &once);
+    record(Kind::Send, late, 1_499, Ending::Unknown, &once);
+    record(Kind::Read, window.to, 1_600, Ending::Ok, &once);
+    record(Kind::Read, late, 9_000, Ending::Ok, &once);
     recorder.unfinished(Kind::Inbox, late, from + millis(9_000), &thrice);
     recorder.finish();
-    let seconds = all(&mut recorder);
+    let seconds = finished_seconds(&mut recorder);
 
     assert_eq!(seconds.len(), 2);
     let send = &seconds[0].counts[0];
@@ -75,13 +83,14 @@ fn an_operation_counts_when_it_was_due_in_the_window() {
     );
 }
 
-/// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10 ms, but for those that
-/// begin at the given times and take the given times. Returns the number of successes, and the times of the slow ones.
+/// Records one client of a closed loop, whose window is from 100 to 450 ms. Its operations take 10
+/// ms, except for the `stalls`, each given as its start and its length in ms. Returns the number of
+/// successes, and the response times of the slow ones.
 fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
     let start = Instant::now();
-    let (from, to) = (start + millis(100), start + millis(450));
-    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
-    let (mut carried, mut at) = (None, 5);
+    let mut recorder = closed_recorder(start, 100, 450);
+    let mut carried = None;
+    let mut at = 5;
     while at < 450 {
         let stall = stalls.iter().find(|(begin, _)| *begin == at);
         let done = at + stall.map_or(10, |(_, length)| *length);
@@ -99,12 +108,12 @@ fn closed_loop(stalls: &[(u64, u64)]) -> (u64, Vec<u64>) {
         recorder.count_carried(&carried);
     }
     recorder.finish();
-    let [send, ..] = total(&all(&mut recorder));
+    let [send, ..] = total(&finished_seconds(&mut recorder));
     assert_eq!(send.response.len(), send.ok);
     let all_ms = send
         .response
         .iter_recorded()
-        .map(|it| it.value_iterated_to() / 1_000);
+        .map(|bucket| bucket.value_iterated_to() / 1_000);
     (send.ok, all_ms.filter(|ms| *ms > 10).collect())
 }
 
@@ -127,13 +136,10 @@ fn a_closed_loop_counts_stalls_at_both_ends_and_keeps_its_rate() {
 }
 
 #[test]
-fn a_closed_loop_counts_operations_at_the_edges_by_their_part_and_seconds_count_whole_ones() {
+fn closed_loop_throughput_counts_fractions_at_the_edges_but_tenths_count_whole_operations() {
     let start = Instant::now();
-    let (from, to) = (start + millis(200), start + millis(1_200));
-    let (mut recorder, mut carried) = (
-        Recorder::new(Window { from, to }, Stop::default(), None),
-        None,
-    );
+    let mut recorder = closed_recorder(start, 200, 1_200);
+    let mut carried = None;
     for due in (0..1_200).step_by(230) {
         let times = times(start + millis(due), start + millis(due + 230));
         recorder.record_closed(
@@ -145,7 +151,7 @@ fn a_closed_loop_counts_operations_at_the_edges_by_their_part_and_seconds_count_
         );
     }
     recorder.finish();
-    let [send, ..] = total(&all(&mut recorder));
+    let [send, ..] = total(&finished_seconds(&mut recorder));
     assert!((send.completed - 1.0 / 0.23).abs() < 1e-9, "{send:?}");
     assert_eq!(send.ok, 5);
     assert_eq!(send.ok_per_100ms.0, [1, 0, 1, 0, 1, 0, 0, 1, 0, 1]);
@@ -154,8 +160,7 @@ fn a_closed_loop_counts_operations_at_the_edges_by_their_part_and_seconds_count_
 #[test]
 fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
     let start = Instant::now();
-    let (from, to) = (start + millis(100), start + millis(450));
-    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
+    let mut recorder = closed_recorder(start, 100, 450);
     let mut carried = None;
     for (kind, due, done) in [
         (Kind::Send, 80, 120),
@@ -166,7 +171,7 @@ fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
         recorder.record_closed(&mut carried, kind, times, Ending::Ok, &Tries::default());
     }
     recorder.finish();
-    let counts = total(&all(&mut recorder));
+    let counts = total(&finished_seconds(&mut recorder));
     assert_eq!(
         [Kind::Send, Kind::Read].map(|kind| counts[kind.index()].ok),
         [1, 1]
@@ -177,9 +182,9 @@ fn a_slow_send_from_the_warm_up_does_not_replace_a_fast_read() {
 #[test]
 fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
     let due = Instant::now();
-    let (from, to) = (due + millis(100), due + millis(450));
-    let mut recorder = Recorder::new(Window { from, to }, Stop::default(), None);
-    let (late, once) = (due + millis(9_000), Tries::default());
+    let mut recorder = closed_recorder(due, 100, 450);
+    let late = due + millis(9_000);
+    let once = Tries::default();
     for done in [due + millis(50), late] {
         recorder.record_closed(
             &mut None,
@@ -191,7 +196,7 @@ fn a_closed_loop_counts_what_fails_after_waiting_from_the_warm_up() {
     }
     recorder.unfinished(Kind::Send, due, late, &once);
     recorder.finish();
-    let [send, ..] = total(&all(&mut recorder));
+    let [send, ..] = total(&finished_seconds(&mut recorder));
     assert_eq!((send.ok, send.unknown, send.unfinished), (0, 1, 1));
 }
 
@@ -200,20 +205,22 @@ fn response_times_count_from_the_due_time_and_service_times_from_the_start() {
     let from = Instant::now();
     let to = from + millis(1_000);
     let mut recorder = open_loop(Window { from, to });
-    let (due, taken, done) = (from + millis(10), from + millis(700), from + millis(702));
+    let due = from + millis(10);
+    let taken = from + millis(700);
+    let done = from + millis(702);
     recorder.taken(due, from + millis(699), taken, 0);
     let times = Times { due, taken, done };
     recorder.record(Kind::Send, times, Ending::Ok, &Tries::default());
     recorder.finish();
-    let seconds = all(&mut recorder);
+    let seconds = finished_seconds(&mut recorder);
     let send = &seconds[0].counts[0];
-    let near = |histogram: &Histogram<u64>, us: u64| {
+    let assert_max = |histogram: &Histogram<u64>, us: u64| {
         assert!(histogram.equivalent(histogram.max(), us), "{us}");
     };
-    near(&send.response, 692_000);
-    near(send.service(), 2_000);
-    near(&recorder.timing.lag, 1_000);
-    near(&recorder.timing.queue, 689_000);
+    assert_max(&send.response, 692_000);
+    assert_max(send.service(), 2_000);
+    assert_max(&recorder.timing.lag, 1_000);
+    assert_max(&recorder.timing.queue, 689_000);
 }
 
 #[test]
@@ -233,7 +240,7 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         &once,
     );
     recorder.pass(from + millis(999), 7);
-    assert!(all(&mut recorder).is_empty());
+    assert!(finished_seconds(&mut recorder).is_empty());
     recorder.record(
         Kind::Read,
         times(from, from + millis(2_500)),
@@ -241,10 +248,13 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         &once,
     );
     recorder.pass(from + millis(3_000), 7);
-    let over = all(&mut recorder);
-    let ok: Vec<(usize, u64)> = over.iter().map(|s| (s.second, s.counts[1].ok)).collect();
+    let finished = finished_seconds(&mut recorder);
+    let ok: Vec<(usize, u64)> = finished
+        .iter()
+        .map(|second| (second.second, second.counts[1].ok))
+        .collect();
     assert_eq!(ok, [(0, 1), (1, 0), (2, 1)]);
-    assert_eq!(over[2].queued, 7);
+    assert_eq!(finished[2].queued, 7);
     // The stop ends the window almost at its start. Later operations count in the last second.
     stop.stop();
     recorder.record(
@@ -254,8 +264,11 @@ fn seconds_are_passed_on_and_a_stop_ends_the_window() {
         &once,
     );
     recorder.finish();
-    let rest = all(&mut recorder);
-    let ok: Vec<(usize, u64)> = rest.iter().map(|s| (s.second, s.counts[1].ok)).collect();
+    let rest = finished_seconds(&mut recorder);
+    let ok: Vec<(usize, u64)> = rest
+        .iter()
+        .map(|second| (second.second, second.counts[1].ok))
+        .collect();
     assert_eq!(
         ok,
         [(3, 1)],
@@ -268,7 +281,7 @@ fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
     let from = Instant::now();
     let to = from + millis(2_000);
     let mut recorder = open_loop(Window { from, to });
-    // An operation is due every 10 ms. The answers from 110 to 950 ms all come at 950 ms.
+    // An operation is due every 10 ms. The responses from 110 to 950 ms all come at 950 ms.
     for due in (0..2_000).step_by(10) {
         let done = if (110..950).contains(&due) { 950 } else { due };
         let times = times(from + millis(due), from + millis(done));
@@ -277,7 +290,7 @@ fn the_tenths_show_an_outage_that_the_rest_of_the_second_makes_up_for() {
     let late = times(from + millis(1_990), from + millis(2_300));
     recorder.record(Kind::Send, late, Ending::Ok, &Tries::default());
     recorder.finish();
-    let seconds = all(&mut recorder);
+    let seconds = finished_seconds(&mut recorder);
     let send = |second: usize| &seconds[second].counts[0];
     assert_eq!((send(0).ok, send(1).ok), (100, 101));
     assert_eq!(send(0).ok_per_100ms.0, [10, 1, 0, 0, 0, 0, 0, 0, 0, 89]);
