@@ -2,12 +2,12 @@
 //! with what a replica holds, byte for byte, without a list of what was sent.
 //!
 //! A body is `5f3a9c21-17-204-128-` (the run's nonce, the client, the client's number for the
-//! message, the size in bytes), filled up with letters to that size. JSON escapes none of it.
+//! message, the size in bytes), padded with letters to that size. JSON escapes none of it.
 
 use bytes::BufMut;
 
-/// The text that fills bodies up.
-const FILLING: &[u8; 64] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.";
+/// The text that pads a body to its size.
+const PADDING: &[u8; 64] = b"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.";
 
 /// Identifies a message of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -27,12 +27,13 @@ pub fn write(out: &mut Vec<u8>, nonce: &str, id: MessageId, bytes: usize) {
     }
     out.push(b'-');
     let end = start + bytes;
-    // The filling begins at another letter for each message, so that mixed-up bodies are noticed.
-    let mut from = (id.number as usize).wrapping_add(id.client as usize) % FILLING.len();
+    // The padding starts at a different letter for each message, so that mixed-up bodies are
+    // noticed.
+    let mut from = (id.number as usize).wrapping_add(id.client as usize) % PADDING.len();
     while out.len() < end {
-        let part = &FILLING[from..];
-        let take = part.len().min(end - out.len());
-        out.extend_from_slice(&part[..take]);
+        let part = &PADDING[from..];
+        let length = part.len().min(end - out.len());
+        out.extend_from_slice(&part[..length]);
         from = 0;
     }
 }

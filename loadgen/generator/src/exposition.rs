@@ -18,26 +18,27 @@ pub struct Sample<'a> {
 impl Sample<'_> {
     /// Returns the value of a label.
     pub fn label(&self, name: &str) -> Option<&str> {
-        let mut labels = self.labels.iter();
-        labels.find_map(|(key, value)| (*key == name).then_some(value.as_ref()))
+        let (_, value) = self.labels.iter().find(|(key, _)| *key == name)?;
+        Some(value)
     }
 }
 
 /// Returns the samples of a text. Comments and bad lines are skipped.
 pub fn samples(text: &str) -> Vec<Sample<'_>> {
-    // An iterator would be compiled in the caller's crate.
-    text.lines().filter_map(sample).collect()
+    // Collect here: a returned iterator would be compiled in the caller's crate, which is not
+    // optimised.
+    text.lines().filter_map(parse_sample).collect()
 }
 
 /// Parses `name{label="value",…} value`. A timestamp and an exemplar may follow.
-fn sample(line: &str) -> Option<Sample<'_>> {
+fn parse_sample(line: &str) -> Option<Sample<'_>> {
     let line = line.trim_ascii();
     let (name, rest) = line.split_at(line.find(['{', ' ', '\t'])?);
     if !is_name(name) {
         return None;
     }
     let (labels, rest) = match rest.trim_ascii_start().strip_prefix('{') {
-        Some(rest) => labels(rest)?,
+        Some(rest) => parse_labels(rest)?,
         None => (Vec::new(), rest),
     };
     if !rest.starts_with([' ', '\t']) {
@@ -52,16 +53,17 @@ fn sample(line: &str) -> Option<Sample<'_>> {
 }
 
 fn is_name(text: &str) -> bool {
-    let plain = |char: char| char.is_ascii_alphanumeric() || matches!(char, '_' | ':');
-    !text.is_empty() && !text.starts_with(|char: char| char.is_ascii_digit()) && {
-        text.chars().all(plain)
-    }
+    !text.is_empty()
+        && !text.starts_with(|char: char| char.is_ascii_digit())
+        && text
+            .chars()
+            .all(|char| char.is_ascii_alphanumeric() || matches!(char, '_' | ':'))
 }
 
 type Labels<'a> = Vec<(&'a str, Cow<'a, str>)>;
 
 /// Returns the labels up to the closing brace, and the rest of the line.
-fn labels(mut rest: &str) -> Option<(Labels<'_>, &str)> {
+fn parse_labels(mut rest: &str) -> Option<(Labels<'_>, &str)> {
     let mut labels = Vec::new();
     loop {
         rest = rest.trim_ascii_start();
@@ -73,7 +75,7 @@ fn labels(mut rest: &str) -> Option<(Labels<'_>, &str)> {
         if !is_name(name) {
             return None;
         }
-        let (value, after) = quoted(after.trim_ascii_start())?;
+        let (value, after) = parse_quoted(after.trim_ascii_start())?;
         labels.push((name, value));
         let after = after.trim_ascii_start();
         rest = match after.strip_prefix(',') {
@@ -86,11 +88,11 @@ fn labels(mut rest: &str) -> Option<(Labels<'_>, &str)> {
 
 /// Returns the quoted text, and the rest of the line. A backslash escapes a quote, a backslash, and
 /// the `n` of a line break.
-fn quoted(text: &str) -> Option<(Cow<'_, str>, &str)> {
+fn parse_quoted(text: &str) -> Option<(Cow<'_, str>, &str)> {
     let text = text.strip_prefix('"')?;
-    let plain = text.find(['"', '\\'])?;
-    if text[plain..].starts_with('"') {
-        return Some((Cow::Borrowed(&text[..plain]), &text[plain + 1..]));
+    let plain_len = text.find(['"', '\\'])?;
+    if text[plain_len..].starts_with('"') {
+        return Some((Cow::Borrowed(&text[..plain_len]), &text[plain_len + 1..]));
     }
     let mut value = String::new();
     let mut chars = text.char_indices();

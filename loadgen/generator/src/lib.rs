@@ -1,20 +1,24 @@
-//! The part of Telegraft's load generator that makes requests and times them. `telegraft-formats` has what it reads and writes.
+//! The part of Telegraft's load generator that makes requests and times them. The file formats are
+//! in `telegraft-formats`.
 //!
 //! The entry points for other programs are in `telegraft-loadgen`.
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an
+//! item exposes. Other hidden items may change.
 //!
-//! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through them.
+//! Each module uses only those above it in this table. `ARCHITECTURE.md` follows a run through
+//! them.
 //!
 //! | module | subject |
 //! |---|---|
-//! | [`body`], [`exposition`], [`stop`] | the texts of messages; the text of `/metrics`; the signal that ends a load early |
+//! | [`body`] | the bodies of messages |
+//! | [`exposition`] | the parser for `/metrics` |
+//! | [`stop`] | the signal that ends a load early |
 //! | [`plan`] | the operations that follow from a workload and a seed, or from a recording |
 //! | [`driver`] | how each system starts, sends and reads |
 //! | [`engine`] | the clients, their threads, and the measurements |
 //! | [`audit`] | whether every replica has every acknowledged message, once |
-//! | `released` | the items that only programs for earlier versions use |
+//! | `released` | items that are kept for compatibility with earlier versions |
 
 #![warn(
     clippy::print_stderr,

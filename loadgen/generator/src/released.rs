@@ -1,4 +1,5 @@
-//! What exists only for programs that were written against earlier versions. The product uses nothing here.
+//! Items that are kept only for programs that were written against earlier versions. Telegraft
+//! itself uses nothing here.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -67,8 +68,9 @@ impl Listeners {
 }
 
 impl Threads {
-    /// Deals the clients out to `count` threads, at most one for each client, and waits until they have opened their connections.
-    /// What is not open by `until` is opened when an operation needs it.
+    /// Distributes the clients over `count` threads, at most one for each client, and waits until
+    /// they have opened their connections. A connection that is not open by `until` is opened when
+    /// an operation needs it.
     ///
     /// # Errors
     /// When a thread cannot be started.

@@ -1,4 +1,4 @@
-//! The plan of one client in a closed loop.
+//! Generates the operations and think times of one client in a closed loop.
 
 use std::time::Duration;
 
@@ -35,27 +35,29 @@ impl ClientPlan {
         }
     }
 
-    /// Returns the plan for a client of one of several machines. Each machine keeps its own reading positions, so a user who read
-    /// on all of them would get every message several times.
+    /// Returns the plan for a client of one of several machines. Each machine keeps its own reading
+    /// positions, so a user who read on all of them would get every message several times.
     #[doc(hidden)]
     pub fn of_machine(self, readers: Share) -> Self {
         ClientPlan { readers, ..self }
     }
 
-    /// Returns the think time before the next step. It stays the same until [`next`](Self::next) is called.
+    /// Returns the think time before the next step. It stays the same until [`next`](Self::next) is
+    /// called.
     pub fn think(&self) -> Duration {
         let mut draws = Draws::new(self.seed, stream::THINKING + self.client, self.nth);
-        let whole = match self.think {
+        let think_time = match self.think {
             Think::None => return Duration::ZERO,
-            // What is left of such a time has the same distribution as the whole.
+            // The distribution is memoryless, so the first pause needs no random offset.
             Think::Exponential(mean) => return mean.mul_f64(draws.exponential()),
             Think::Fixed(time) => time,
             Think::Uniform(min, max) => min + max.saturating_sub(min).mul_f64(draws.unit()),
         };
-        // A client begins somewhere in its first pause. Otherwise all would send in waves, and a run would count whole waves.
+        // A client starts at a random point of its first pause. Otherwise all clients would send in
+        // synchronised waves, and a run would count only whole waves.
         match self.nth {
-            0 => whole.mul_f64(draws.unit()),
-            _ => whole,
+            0 => think_time.mul_f64(draws.unit()),
+            _ => think_time,
         }
     }
 
@@ -70,13 +72,15 @@ impl ClientPlan {
         }
         // The client does the whole sequence for one of its users, then for the next one.
         let turns = self.mix.turns() as u64;
-        let (turn, round) = (nth % turns, nth / turns);
+        let turn = nth % turns;
+        let round = nth / turns;
         let users = self.mix.people().users() as u64;
-        let own = users
+        // The client's users are `client`, `client + clients`, and so on.
+        let own_users = users
             .saturating_sub(self.client)
             .div_ceil(self.clients)
             .max(1);
-        let user = (self.client + round % own * self.clients) % users;
+        let user = (self.client + round % own_users * self.clients) % users;
         let user = u32::try_from(user).expect("populations are bounded");
         self.mix.in_turn(now_ns, turn, user, &mut draws)
     }
@@ -91,16 +95,19 @@ mod tests {
     use crate::plan::Scenario;
 
     #[test]
-    fn a_machine_reads_on_only_for_its_own_users_and_keeps_the_mix() {
+    fn a_machine_continues_reads_only_for_its_own_users_and_keeps_the_mix() {
         let workload = load_workload("read-heavy", &Overrides::default()).unwrap();
         let scenario = Scenario::new(workload, 1, None).unwrap();
-        let (mut whole, share) = (scenario.client_plan(1, 1).unwrap(), Share { nth: 1, of: 2 });
-        let (mut own, mut redrawn) = (whole.clone().of_machine(share), 0);
+        let share = Share { nth: 1, of: 2 };
+        let mut whole = scenario.client_plan(1, 1).unwrap();
+        let mut own = whole.clone().of_machine(share);
+        let mut redrawn = 0;
         for _ in 0..500 {
-            let (drawn, step) = (whole.next(0), own.next(0));
+            let drawn = whole.next(0);
+            let step = own.next(0);
             let user = drawn.user;
             assert_eq!(Step { user, ..step }, drawn);
-            if step.kind == Kind::Inbox || step.kind == Kind::Read && !step.latest {
+            if step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest) {
                 assert!(share.has(step.user.into()), "{step:?}");
                 redrawn += usize::from(step != drawn);
             } else {

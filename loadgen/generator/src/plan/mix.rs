@@ -1,4 +1,4 @@
-//! The details of an operation: its kind, user, room and size.
+//! Draws the details of each operation: its kind, user, room and size.
 
 use std::sync::Arc;
 
@@ -10,8 +10,9 @@ use telegraft_formats::workload::{
 use super::People;
 use crate::plan::draw::{DrawError, Draws, Hot, Recency, Sizes as SizeDraw, Weighted, Zipf};
 
-/// How often a reader is drawn again, for each machine that shares the load. All draws then miss with a chance of 1 in 3,000.
-const REDRAWS: u32 = 8;
+/// The most redraws of a reader are this number times the number of machines. The chance that all
+/// miss this machine's users is at most about 1 in 3,000.
+const REDRAWS_PER_MACHINE: u32 = 8;
 
 /// The distribution of rooms.
 #[derive(Clone, Debug)]
@@ -28,7 +29,7 @@ enum Rooms {
 #[derive(Clone, Debug)]
 pub struct Mix {
     people: Arc<People>,
-    /// The kinds to draw from, or the sequence to do in turn.
+    /// The kinds to draw from, or the fixed sequence of kinds.
     kinds: Arc<[Kind]>,
     /// The weights of `kinds`. A sequence has none.
     weights: Option<Arc<Weighted>>,
@@ -46,18 +47,18 @@ impl Mix {
     /// A distribution of the workload has impossible parameters.
     pub fn new(workload: &Workload, people: &Arc<People>) -> Result<Self, DrawError> {
         let operations = &workload.operations;
-        let in_turn = !operations.sequence.is_empty();
+        let has_sequence = !operations.sequence.is_empty();
         let weighted = |kind| Some((kind, f64::from(weight_of(operations, kind)?)));
         let (kinds, weights): (Vec<_>, Vec<_>) = Kind::ALL.into_iter().filter_map(weighted).unzip();
         let count = people.rooms();
         Ok(Mix {
             people: Arc::clone(people),
-            kinds: if in_turn {
+            kinds: if has_sequence {
                 operations.sequence.clone().into()
             } else {
                 kinds.into()
             },
-            weights: if in_turn || weights.is_empty() {
+            weights: if has_sequence || weights.is_empty() {
                 None
             } else {
                 Some(Arc::new(Weighted::new(&weights)?))
@@ -76,16 +77,16 @@ impl Mix {
                 }
                 Sizes::Table(table) => SizeDraw::table(table)?,
             }),
-            read_limit: number(operations.read.map_or(0, |read| read.limit)),
+            read_limit: to_u32(operations.read.map_or(0, |read| read.limit)),
             read_latest: operations
                 .read
                 .is_some_and(|read| read.page == ReadPage::Latest),
-            inbox_limit: number(operations.inbox.map_or(0, |inbox| inbox.limit)),
+            inbox_limit: to_u32(operations.inbox.map_or(0, |inbox| inbox.limit)),
         })
     }
 
-    /// Draws an operation: its kind by weight, its room by popularity, and for sends and reads a member of
-    /// the room as its user.
+    /// Draws an operation: its kind by weight, its room by popularity, and for sends and reads a
+    /// member of the room as its user.
     ///
     /// # Panics
     /// When the workload has a sequence instead of weights.
@@ -106,22 +107,23 @@ impl Mix {
         self.step(due_ns, kind, user, room, draws)
     }
 
-    /// If the step reads on from its user's position, draws that user again until it belongs to `share`. The step keeps its user if
-    /// none is found, as in a room without such a member.
+    /// If the step continues from its user's reading position, redraws the user until one belongs
+    /// to `share`. The step keeps its user if no draw succeeds, as in a room without such a member.
     pub(super) fn with_reader_in(&self, share: Share, step: Step, draws: &mut Draws) -> Step {
-        let reads_on = step.kind == Kind::Inbox || step.kind == Kind::Read && !step.latest;
-        if !reads_on || share.has(step.user.into()) {
+        let uses_position = step.kind == Kind::Inbox || (step.kind == Kind::Read && !step.latest);
+        if !uses_position || share.has(step.user.into()) {
             return step;
         }
-        let mut users = (0..REDRAWS * share.of).map(|_| match step.kind {
-            Kind::Read => self.member(step.room, draws),
-            _ => self.user(draws),
-        });
-        let user = users.find(|user| share.has((*user).into()));
-        Step {
-            user: user.unwrap_or(step.user),
-            ..step
+        for _ in 0..REDRAWS_PER_MACHINE * share.of {
+            let user = match step.kind {
+                Kind::Read => self.member(step.room, draws),
+                _ => self.user(draws),
+            };
+            if share.has(user.into()) {
+                return Step { user, ..step };
+            }
         }
+        step
     }
 
     /// Returns the `nth` operation of a user who does the sequence, and draws the room.
@@ -130,8 +132,8 @@ impl Mix {
         let kind = self.kinds[usize::try_from(turn).expect("the remainder is below a usize")];
         let room = match kind {
             Kind::Send | Kind::Read => {
-                let own = self.people.rooms_of(user);
-                own[draws.place(own.len())]
+                let rooms = self.people.rooms_of(user);
+                rooms[draws.place(rooms.len())]
             }
             Kind::Join => self.room(draws),
             Kind::Inbox | Kind::CreateRoom => NO_ROOM,
@@ -161,7 +163,7 @@ impl Mix {
             user,
             room,
             size: match kind {
-                Kind::Send => number(self.sizes.size(draws)),
+                Kind::Send => to_u32(self.sizes.size(draws)),
                 Kind::Read => self.read_limit,
                 Kind::Inbox => self.inbox_limit,
                 Kind::Join | Kind::CreateRoom => 0,
@@ -171,7 +173,7 @@ impl Mix {
     }
 
     fn user(&self, draws: &mut Draws) -> u32 {
-        number(draws.place(self.people.users()))
+        to_u32(draws.place(self.people.users()))
     }
 
     fn member(&self, room: u32, draws: &mut Draws) -> u32 {
@@ -180,7 +182,7 @@ impl Mix {
     }
 
     fn room(&mut self, draws: &mut Draws) -> u32 {
-        number(match &mut self.rooms {
+        to_u32(match &mut self.rooms {
             Rooms::Uniform(count) => draws.place(*count),
             Rooms::Zipf(zipf) => zipf.rank(draws),
             Rooms::Hot(hot) => hot.pick(draws),
@@ -189,6 +191,6 @@ impl Mix {
     }
 }
 
-fn number(value: usize) -> u32 {
+fn to_u32(value: usize) -> u32 {
     u32::try_from(value).expect("sizes and populations are bounded")
 }

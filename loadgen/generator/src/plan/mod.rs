@@ -1,11 +1,12 @@
 //! The plan of a run: which user does which operation, in which room and when.
 //!
-//! The plan follows from the workload and the seed alone. The number of threads and the speed of the
-//! cluster do not change it. [`draw`] derives every random number from the seed, a stream
-//! and an index, so the n-th operation is the same no matter which thread asks for it, or when.
+//! The plan follows from the workload and the seed alone. The number of threads and the speed of
+//! the cluster do not change it. [`draw`] derives every random number from the seed, a stream and
+//! an index, so the n-th operation is the same no matter which thread asks for it, or when.
 //!
 //! An open workload has one [`Timeline`]. Each thread and each machine takes its share of it. A
-//! closed workload has a [`ClientPlan`] for each client. A slower run does the first part of it.
+//! closed workload has a [`ClientPlan`] for each client. A slower run executes a shorter prefix of
+//! each plan.
 
 mod client;
 pub mod draw;
@@ -35,7 +36,8 @@ mod stream {
     pub(super) const POLLING: u64 = 3;
     /// The rooms that a user is a member of. Index: the user.
     pub(super) const MEMBERS: u64 = 4;
-    /// The operations of a closed loop: this number plus the client's is the stream. Index: the step.
+    /// The operations of a closed loop. A client's stream is this value plus its number. Index: the
+    /// step.
     pub(super) const CLIENTS: u64 = 1 << 32;
     /// The think times of a closed loop: streams and indexes as for `CLIENTS`.
     pub(super) const THINKING: u64 = 2 << 32;

@@ -1,12 +1,12 @@
-//! The population: users, rooms and memberships.
+//! Generates the population of a run: users, rooms and memberships.
 
 use telegraft_formats::workload::{Popularity, Population};
 
 use super::stream;
 use crate::plan::draw::{DrawError, Draws, Hot, Zipf};
 
-/// The attempts to draw a room that the user is not a member of yet. After them, the first such room is
-/// taken.
+/// The attempts to draw a room that the user is not a member of yet. After them, the first such
+/// room is taken.
 const MAX_ATTEMPTS: usize = 64;
 
 /// Lists of numbers in one allocation.
@@ -59,38 +59,47 @@ impl People {
     /// # Errors
     /// The distribution of room sizes has impossible parameters.
     pub fn new(population: &Population, seed: u64) -> Result<Self, DrawError> {
-        let users = number(population.users);
+        let users = to_u32(population.users);
         let rooms = population.rooms;
-        let each = population.rooms_per_user;
-        let of_user: Vec<Vec<u32>> = match population.room_sizes {
-            // Rooms are dealt out in turn, so their sizes differ by one at most. Nothing is drawn.
+        let rooms_per_user = population.rooms_per_user;
+        let rooms_by_user: Vec<Vec<u32>> = match population.room_sizes {
+            // Rooms are assigned round-robin, so their sizes differ by one at most. Nothing is
+            // drawn.
             Popularity::Uniform | Popularity::Latest(_) => (0..population.users)
                 .map(|user| {
-                    let own = user * each..(user + 1) * each;
-                    own.map(|nth| number(nth % rooms)).collect()
+                    let memberships = user * rooms_per_user..(user + 1) * rooms_per_user;
+                    memberships.map(|nth| to_u32(nth % rooms)).collect()
                 })
                 .collect(),
             Popularity::Zipf(exponent) => {
                 let zipf = Zipf::new(rooms, exponent)?;
                 (0..users)
-                    .map(|user| drawn(population, seed, user, |draws| zipf.rank(draws)))
+                    .map(|user| draw_rooms(population, seed, user, |draws| zipf.rank(draws)))
                     .collect()
             }
             Popularity::Hot { rooms: hot, share } => {
                 let hot = Hot::new(rooms, hot, share)?;
                 (0..users)
-                    .map(|user| drawn(population, seed, user, |draws| hot.pick(draws)))
+                    .map(|user| draw_rooms(population, seed, user, |draws| hot.pick(draws)))
                     .collect()
             }
         };
-        Ok(Self::from_memberships(of_user, rooms, population.prefill))
+        Ok(Self::from_memberships(
+            rooms_by_user,
+            rooms,
+            population.prefill,
+        ))
     }
 
-    /// Returns a population in which the users have these rooms, of `rooms` in total. The first user joins
-    /// every room that has no member.
-    pub fn from_memberships(mut of_user: Vec<Vec<u32>>, rooms: usize, prefill: usize) -> Self {
+    /// Returns a population in which the users have these rooms, of `rooms` in total. The first
+    /// user joins every room that has no member.
+    pub fn from_memberships(
+        mut rooms_by_user: Vec<Vec<u32>>,
+        rooms: usize,
+        prefill: usize,
+    ) -> Self {
         let mut members: Vec<Vec<u32>> = vec![Vec::new(); rooms];
-        for (user, rooms) in (0..).zip(&mut of_user) {
+        for (user, rooms) in (0..).zip(&mut rooms_by_user) {
             rooms.sort_unstable();
             rooms.dedup();
             for room in rooms {
@@ -100,14 +109,14 @@ impl People {
         for (room, members) in (0..).zip(&mut members) {
             if members.is_empty() {
                 members.push(0);
-                let of_first = &mut of_user[0];
-                let at = of_first.partition_point(|other| *other < room);
-                of_first.insert(at, room);
+                let first_users_rooms = &mut rooms_by_user[0];
+                let at = first_users_rooms.partition_point(|other| *other < room);
+                first_users_rooms.insert(at, room);
             }
         }
         People {
             creators: members.iter().map(|members| members[0]).collect(),
-            rooms: Lists::new(of_user.into_iter()),
+            rooms: Lists::new(rooms_by_user.into_iter()),
             members: Lists::new(members.into_iter()),
             prefill,
         }
@@ -144,9 +153,9 @@ impl People {
     }
 }
 
-/// Draws the rooms of a user, each at most once. Before that, the user gets its share of all rooms in turn,
-/// so that no room stays empty.
-fn drawn(
+/// Draws the rooms of a user, each at most once. First, all rooms are assigned to the users
+/// round-robin, so that no room stays empty.
+fn draw_rooms(
     population: &Population,
     seed: u64,
     user: u32,
@@ -159,18 +168,18 @@ fn drawn(
         ..
     } = *population;
     let mut draws = Draws::new(seed, stream::MEMBERS, u64::from(user));
-    let mut own: Vec<u32> = (user as usize..rooms).step_by(users).map(number).collect();
-    while own.len() < rooms_per_user {
-        let free = |room: &u32| !own.contains(room);
+    let mut joined: Vec<u32> = (user as usize..rooms).step_by(users).map(to_u32).collect();
+    while joined.len() < rooms_per_user {
+        let is_new = |room: &u32| !joined.contains(room);
         let room = (0..MAX_ATTEMPTS)
-            .map(|_| number(draw(&mut draws)))
-            .find(free)
-            .or_else(|| (0..number(rooms)).find(free));
-        own.push(room.expect("a user has at most as many rooms as there are"));
+            .map(|_| to_u32(draw(&mut draws)))
+            .find(is_new)
+            .or_else(|| (0..to_u32(rooms)).find(is_new));
+        joined.push(room.expect("a user has at most as many rooms as there are"));
     }
-    own
+    joined
 }
 
-fn number(place: usize) -> u32 {
-    u32::try_from(place).expect("populations are bounded")
+fn to_u32(index: usize) -> u32 {
+    u32::try_from(index).expect("populations are bounded")
 }

@@ -1,9 +1,9 @@
-//! The due times of arrivals when the rate changes.
+//! Computes the due times of arrivals for a rate that changes over the run.
 //!
-//! Arrivals are drawn for a process with one arrival per second. The inverse of the integrated rate maps the
-//! times of this process to the times of the run (the time-rescaling theorem; Çinlar, "Introduction to
-//! Stochastic Processes", 1975, section 4.7). Rates may therefore change in any way, and every due time has
-//! a closed formula.
+//! Arrivals are drawn for a process with one arrival per second. The inverse of the integrated rate
+//! maps the times of this process to the times of the run (the time-rescaling theorem; Çinlar,
+//! "Introduction to Stochastic Processes", 1975, section 4.7). Rates may therefore change in any
+//! way, and every due time has a closed formula.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ struct Piece {
     /// The rate at its end, per second.
     to: f64,
     /// The expected number of arrivals before this piece.
-    before: f64,
+    arrivals_before: f64,
 }
 
 impl Piece {
@@ -31,7 +31,7 @@ impl Piece {
     }
 
     /// Returns the time at which `nth` arrivals are expected, in seconds from its start.
-    fn when(&self, nth: f64) -> f64 {
+    fn time_of_arrival(&self, nth: f64) -> f64 {
         if nth <= 0.0 {
             // For a rate that rises from zero, the formula below would be 0 / 0.
             return 0.0;
@@ -55,61 +55,65 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// Returns the rate for `stages` after a warm-up. The warm-up has the first stage's first rate. The last
-    /// stage's last rate continues for ever.
+    /// Returns the rate for `stages` after a warm-up. The warm-up has the first stage's first rate.
+    /// The last stage's last rate continues for ever.
     pub fn new(stages: &[Stage], warmup: Duration) -> Self {
-        let first = stages.first().map_or(0.0, |stage| stage.rate);
+        let first_rate = stages.first().map_or(0.0, |stage| stage.rate);
         let mut pieces = Vec::new();
-        let mut at = Piece {
+        let mut current = Piece {
             start: 0.0,
             length: warmup.as_secs_f64(),
-            from: first,
-            to: first,
-            before: 0.0,
+            from: first_rate,
+            to: first_rate,
+            arrivals_before: 0.0,
         };
         for stage in stages {
             let to = stage.to.unwrap_or(stage.rate);
             let next = Piece {
-                start: at.start + at.length,
+                start: current.start + current.length,
                 length: stage
                     .length
                     .map_or(f64::INFINITY, |length| length.as_secs_f64()),
                 from: stage.rate,
                 to,
-                before: at.before + at.arrivals(),
+                arrivals_before: current.arrivals_before + current.arrivals(),
             };
-            pieces.push(at);
-            at = next;
+            pieces.push(current);
+            current = next;
         }
         // A last stage without a length is the endless piece itself.
-        if at.length.is_finite() {
-            pieces.push(at);
-            at = Piece {
-                start: at.start + at.length,
+        if current.length.is_finite() {
+            pieces.push(current);
+            current = Piece {
+                start: current.start + current.length,
                 length: f64::INFINITY,
-                from: at.to,
-                to: at.to,
-                before: at.before + at.arrivals(),
+                from: current.to,
+                to: current.to,
+                arrivals_before: current.arrivals_before + current.arrivals(),
             };
         }
         pieces.retain(|piece| piece.length > 0.0);
-        Rate { pieces, last: at }
+        Rate {
+            pieces,
+            last: current,
+        }
     }
 
-    /// Returns the time at which `nth` arrivals are expected, in seconds from the start of the run. `None`
-    /// if there are never so many.
+    /// Returns the time at which `nth` arrivals are expected, in seconds from the start of the run.
+    /// `None` if there are never so many.
     pub fn due(&self, nth: f64) -> Option<f64> {
-        let within = |piece: &&Piece| nth < piece.before + piece.arrivals();
+        let within = |piece: &&Piece| nth < piece.arrivals_before + piece.arrivals();
         match self.pieces.iter().find(within) {
-            Some(piece) => Some(piece.start + piece.when(nth - piece.before)),
+            Some(piece) => Some(piece.start + piece.time_of_arrival(nth - piece.arrivals_before)),
             None if self.last.from > 0.0 => {
-                Some(self.last.start + (nth - self.last.before) / self.last.from)
+                Some(self.last.start + (nth - self.last.arrivals_before) / self.last.from)
             }
             None => None,
         }
     }
 
-    /// Returns the expected number of arrivals between two times, in seconds from the start of the run.
+    /// Returns the expected number of arrivals between two times, in seconds from the start of the
+    /// run.
     pub fn expected(&self, from: f64, to: f64) -> f64 {
         self.expected_by(to) - self.expected_by(from)
     }
@@ -120,9 +124,9 @@ impl Rate {
             Some(piece) => {
                 let since = at - piece.start;
                 let slope = (piece.to - piece.from) / piece.length;
-                piece.before + since * (piece.from + slope * since / 2.0)
+                piece.arrivals_before + since * (piece.from + slope * since / 2.0)
             }
-            None => self.last.before + (at - self.last.start) * self.last.from,
+            None => self.last.arrivals_before + (at - self.last.start) * self.last.from,
         }
     }
 }
@@ -139,7 +143,7 @@ mod tests {
         }
     }
 
-    fn near(a: f64, b: f64) {
+    fn assert_near(a: f64, b: f64) {
         assert!((a - b).abs() < 1e-9 * b.abs().max(1.0), "{a} is not {b}");
     }
 
@@ -147,9 +151,9 @@ mod tests {
     fn arrivals_of_a_constant_rate_are_evenly_spaced() {
         let rate = Rate::new(&[stage(250.0, None, None)], Duration::from_secs(2));
         for nth in [0.0, 1.0, 499.0, 500.0, 12_345.0] {
-            near(rate.due(nth).expect("the rate never ends"), nth / 250.0);
+            assert_near(rate.due(nth).expect("the rate never ends"), nth / 250.0);
         }
-        near(rate.expected(2.0, 6.0), 1_000.0);
+        assert_near(rate.expected(2.0, 6.0), 1_000.0);
     }
 
     #[test]
@@ -162,10 +166,11 @@ mod tests {
             stage(50.0, None, Some(1)),
         ];
         let rate = Rate::new(&stages, Duration::from_secs(1));
-        // The warm-up has 100 arrivals, the stages 200, 1200, 500, 0 and 50. Then there are 50 a second.
-        near(rate.expected(0.0, 10.0), 2_000.0);
-        near(rate.expected(9.0, 10.0), 0.0);
-        near(rate.expected(11.0, 13.0), 100.0);
+        // The warm-up has 100 arrivals, the stages 200, 1200, 500, 0 and 50. Then there are 50 a
+        // second.
+        assert_near(rate.expected(0.0, 10.0), 2_000.0);
+        assert_near(rate.expected(9.0, 10.0), 0.0);
+        assert_near(rate.expected(11.0, 13.0), 100.0);
         for nth in 0..2_500 {
             let nth = f64::from(nth) + 0.25;
             let due = rate.due(nth).expect("the last rate holds");

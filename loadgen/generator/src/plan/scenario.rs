@@ -1,4 +1,5 @@
-//! A workload with its population and its recording.
+//! Combines a workload with its population and its recording, and creates a run's timeline or
+//! client plans from them.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -15,7 +16,7 @@ use crate::plan::draw::DrawError;
 use crate::plan::{ClientPlan, Drawn, Mix, People, Rate, StepSource, Timeline};
 
 /// The most entries in the room lists of all closed-loop clients. An entry needs four bytes.
-const MAX_LISTED: usize = 10_000_000;
+const MAX_ROOM_LIST_ENTRIES: usize = 10_000_000;
 
 /// A workload, its population and its recording.
 #[derive(Clone, Debug)]
@@ -33,7 +34,7 @@ pub struct Scenario {
 pub struct Replay {
     /// The recorded operations.
     pub trace: Arc<Trace>,
-    /// The time that its operations stand for. It may end long after the last one is due.
+    /// The period that the recording covers. It may end long after the last operation is due.
     span: Duration,
 }
 
@@ -49,7 +50,7 @@ pub enum ScenarioError {
     /// The clients' room lists would need too much memory.
     #[error(
         "workload {workload}: with popularity \"latest\", every client of a closed loop keeps a list of all rooms, and \
-         {clients} clients × {rooms} rooms exceed {MAX_LISTED}: use fewer, or an open loop"
+         {clients} clients × {rooms} rooms exceed {MAX_ROOM_LIST_ENTRIES}: use fewer, or an open loop"
     )]
     RoomLists {
         /// The workload's name.
@@ -96,9 +97,9 @@ impl Scenario {
         seed: u64,
         trace: Option<Arc<Trace>>,
     ) -> Result<Self, ScenarioError> {
-        let lists = workload.connections() * workload.population.rooms;
+        let list_entries = workload.connections() * workload.population.rooms;
         let latest = matches!(workload.population.popularity, Popularity::Latest(_));
-        if latest && workload.is_closed() && lists > MAX_LISTED {
+        if latest && workload.is_closed() && list_entries > MAX_ROOM_LIST_ENTRIES {
             return Err(ScenarioError::RoomLists {
                 clients: workload.connections(),
                 rooms: workload.population.rooms,
@@ -156,18 +157,16 @@ impl Scenario {
         Names(self.trace.clone())
     }
 
-    /// Returns how long the replay takes, which is at least until just after its last operation; none without a recording.
+    /// Returns how long the replay takes, which is at least until just after its last operation;
+    /// none without a recording.
     pub fn length(&self) -> Option<Duration> {
         let Arrival::Trace { speed, .. } = &self.workload.arrival else {
             return None;
         };
         let last = self.trace.as_ref()?.steps.last()?;
-        let length = Duration::from_nanos(last.due_ns).div_f64(*speed);
-        Some(
-            self.span
-                .div_f64(*speed)
-                .max(length + Duration::from_millis(1)),
-        )
+        let last_due = Duration::from_nanos(last.due_ns).div_f64(*speed);
+        let span = self.span.div_f64(*speed);
+        Some(span.max(last_due + Duration::from_millis(1)))
     }
 
     /// Returns all operations that are due in a run of an open workload.
@@ -191,13 +190,13 @@ impl Scenario {
                     spacing, stages, ..
                 },
                 _,
-            ) => self.drawn(seed, *spacing, stages, warmup)?,
+            ) => self.drawn_source(seed, *spacing, stages, warmup)?,
             _ => return Err(ScenarioError::NoTimeline),
         };
         Ok(Timeline::new(source, end_ns))
     }
 
-    fn drawn(
+    fn drawn_source(
         &self,
         seed: u64,
         spacing: Spacing,
@@ -221,8 +220,8 @@ impl Scenario {
             _ => Think::None,
         };
         let mix = Mix::new(&self.workload, &self.people)?;
-        let of = self.workload.connections();
-        Ok(ClientPlan::new(seed, client, of, think, mix))
+        let all_clients = self.workload.connections();
+        Ok(ClientPlan::new(seed, client, all_clients, think, mix))
     }
 
     /// Returns the expected number of operations per second that are due; none in a closed loop.
@@ -239,13 +238,14 @@ impl Scenario {
                 Some(arrivals / seconds + polls)
             }
             (Arrival::Trace { speed, .. }, Some(trace)) => {
-                let at = |moment: Duration| {
+                let steps_before = |moment: Duration| {
                     let nanos = moment.mul_f64(*speed).as_nanos();
-                    let before =
-                        |step: &telegraft_formats::workload::Step| u128::from(step.due_ns) < nanos;
-                    trace.steps.partition_point(before) as f64
+                    trace
+                        .steps
+                        .partition_point(|step| u128::from(step.due_ns) < nanos)
+                        as f64
                 };
-                Some((at(warmup + duration) - at(warmup)) / seconds)
+                Some((steps_before(warmup + duration) - steps_before(warmup)) / seconds)
             }
             _ => None,
         }
@@ -254,7 +254,8 @@ impl Scenario {
 
 #[doc(hidden)]
 impl Scenario {
-    /// Reads the recording that a workload replays, if it has one, and describes how the file was understood.
+    /// Reads the recording that a workload replays, if it has one, and describes how the file was
+    /// interpreted.
     pub fn read_and_describe(
         workload: &Workload,
     ) -> Result<Option<(Replay, String)>, ScenarioError> {
@@ -267,8 +268,11 @@ impl Scenario {
             say!("warning: {}: {warning}", file.display());
         }
         let text = understood.describe(&trace);
-        let (trace, span) = (Arc::new(trace), understood.span());
-        Ok(Some((Replay { trace, span }, text)))
+        let replay = Replay {
+            trace: Arc::new(trace),
+            span: understood.span(),
+        };
+        Ok(Some((replay, text)))
     }
 
     /// Does the same as [`Scenario::new`], for a recording whose span is known.
@@ -277,10 +281,12 @@ impl Scenario {
         seed: u64,
         replay: Option<Replay>,
     ) -> Result<Self, ScenarioError> {
-        let (trace, span) = replay.map(|replay| (replay.trace, replay.span)).unzip();
+        let Some(Replay { trace, span }) = replay else {
+            return Scenario::new(workload, seed, None);
+        };
         Ok(Scenario {
-            span: span.unwrap_or_default(),
-            ..Scenario::new(workload, seed, trace)?
+            span,
+            ..Scenario::new(workload, seed, Some(trace))?
         })
     }
 
@@ -300,28 +306,32 @@ impl Scenario {
             return Ok(None);
         };
         let mix = Mix::new(&self.workload, &self.people)?;
-        let of = self.workload.connections();
-        let plan = |client| ClientPlan::new(seed, client, of, think, mix.clone());
+        let all_clients = self.workload.connections();
+        let plan = |client| ClientPlan::new(seed, client, all_clients, think, mix.clone());
         Ok(Some(clients.map(plan).collect()))
     }
 
-    /// Returns the most operations that are due within any stretch of this length. For drawn arrivals, it is the expected number
-    /// at the highest rate.
-    pub fn most_due_within(&self, stretch: Duration) -> usize {
+    /// Returns the most operations that are due within any interval of this length. For drawn
+    /// arrivals, it is the expected number at the highest rate.
+    pub fn most_due_within(&self, interval: Duration) -> usize {
         let workload = &self.workload;
         if let (Arrival::Trace { speed, .. }, Some(trace)) = (&workload.arrival, &self.trace) {
-            let (steps, stretch_ns) = (&trace.steps, stretch.mul_f64(*speed).as_nanos());
-            let (mut first, mut most) = (0, 0);
+            let steps = &trace.steps;
+            let interval_ns = interval.mul_f64(*speed).as_nanos();
+            let mut first = 0;
+            let mut most = 0;
             for (last, step) in steps.iter().enumerate() {
-                while u128::from(step.due_ns - steps[first].due_ns) > stretch_ns {
+                while u128::from(step.due_ns - steps[first].due_ns) > interval_ns {
                     first += 1;
                 }
                 most = most.max(last - first + 1);
             }
             return most;
         }
-        let polls = workload.polling.map(|it| it.rate(&workload.population));
+        let polls = workload
+            .polling
+            .map(|polling| polling.rate(&workload.population));
         let per_s = workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0);
-        (per_s * stretch.as_secs_f64()).ceil() as usize
+        (per_s * interval.as_secs_f64()).ceil() as usize
     }
 }

@@ -15,11 +15,11 @@ use crate::plan::draw::BURSTINESS;
 
 const SEED: u64 = 11;
 
-fn population(users: usize, rooms: usize, each: usize, sizes: Popularity) -> Population {
+fn population(users: usize, rooms: usize, rooms_per_user: usize, sizes: Popularity) -> Population {
     Population {
         users,
         rooms,
-        rooms_per_user: each,
+        rooms_per_user,
         room_sizes: sizes,
         popularity: Popularity::Uniform,
         prefill: 3,
@@ -86,7 +86,7 @@ fn timeline(workload: &Workload, spacing: Spacing, stages: &[Stage], seconds: u6
 }
 
 /// Returns a timeline with about 900 arrivals and with 200 polls in two seconds.
-fn busy() -> Timeline {
+fn mixed_timeline() -> Timeline {
     let mut workload = workload();
     workload.polling = Some(Polling {
         catch_up: false,
@@ -106,30 +106,31 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
         rooms: 2,
         share: 0.9,
     };
-    // In the second and third case each room has one member, in the last one every user is in every room.
-    for (users, rooms, each) in [(40, 12, 3), (7, 7, 1), (5, 10, 2), (9, 4, 4)] {
+    // In the second and third case each room has one member, in the last one every user is in every
+    // room.
+    for (users, rooms, rooms_per_user) in [(40, 12, 3), (7, 7, 1), (5, 10, 2), (9, 4, 4)] {
         for sizes in [Popularity::Uniform, zipf, hot] {
-            let asked = population(users, rooms, each, sizes);
-            let people = People::new(&asked, SEED).expect("a population");
+            let population = population(users, rooms, rooms_per_user, sizes);
+            let people = People::new(&population, SEED).expect("a population");
             assert_eq!((people.users(), people.rooms()), (users, rooms));
             assert_eq!(people.prefill(), 3);
             let mut pairs = 0;
             for user in 0..u32::try_from(users).expect("few") {
                 let own = people.rooms_of(user);
-                assert_eq!(own.len(), each, "{asked:?}: user {user}");
+                assert_eq!(own.len(), rooms_per_user, "{population:?}: user {user}");
                 assert!(own.is_sorted_by(|a, b| a < b), "each once, in order");
                 let known = |room: &u32| people.members_of(*room).contains(&user);
-                assert!(own.iter().all(known), "{asked:?}: user {user}");
+                assert!(own.iter().all(known), "{population:?}: user {user}");
             }
             for room in 0..u32::try_from(rooms).expect("few") {
                 let members = people.members_of(room);
-                assert!(!members.is_empty(), "{asked:?}: room {room}");
+                assert!(!members.is_empty(), "{population:?}: room {room}");
                 assert!(members.is_sorted_by(|a, b| a < b), "each once, in order");
                 assert!(members.contains(&people.creator(room)));
                 pairs += members.len();
             }
-            assert_eq!(pairs, users * each, "{asked:?}");
-            assert_eq!(people, People::new(&asked, SEED).expect("the same"));
+            assert_eq!(pairs, users * rooms_per_user, "{population:?}");
+            assert_eq!(people, People::new(&population, SEED).expect("the same"));
         }
     }
 }
@@ -137,8 +138,8 @@ fn every_user_has_its_number_of_rooms_and_no_room_is_empty() {
 #[test]
 fn room_sizes_follow_their_distribution() {
     let sizes = |sizes| {
-        let asked = population(1_000, 50, 2, sizes);
-        let people = People::new(&asked, SEED).expect("a population");
+        let population = population(1_000, 50, 2, sizes);
+        let people = People::new(&population, SEED).expect("a population");
         let size = |room| people.members_of(room).len();
         (0..50).map(size).collect::<Vec<usize>>()
     };
@@ -174,7 +175,8 @@ fn operations_follow_the_weights_and_the_popularity() {
     let people = Arc::clone(mix.people());
     let count = 20_000;
     let mut kinds = [0.0; Kind::ALL.len()];
-    let (mut in_rooms, mut in_hot) = (0.0, 0.0);
+    let mut in_rooms = 0.0;
+    let mut in_hot = 0.0;
     for nth in 0..count {
         let step = mix.drawn(nth, &mut crate::plan::draw::Draws::new(SEED, 99, nth));
         assert_eq!(step.due_ns, nth);
@@ -191,21 +193,24 @@ fn operations_follow_the_weights_and_the_popularity() {
         assert_eq!(step.room != NO_ROOM, in_room, "{step:?}");
         if in_room {
             in_rooms += 1.0;
-            in_hot += f64::from(u8::from(step.room < 2));
+            if step.room < 2 {
+                in_hot += 1.0;
+            }
         }
         if matches!(step.kind, Kind::Send | Kind::Read) {
             assert!(people.members_of(step.room).contains(&step.user));
         }
     }
-    // With 20,000 draws, the standard deviation of a share is at most 0.0036. The tolerance is five of them.
-    let near = |share: f64, expected: f64| {
+    // With 20,000 draws, the standard deviation of a share is at most 0.0036. The tolerance is five
+    // of them.
+    let assert_near = |share: f64, expected: f64| {
         let difference = (share - expected).abs();
         assert!(difference < 0.018, "{share} is not {expected}");
     };
     for (kind, share) in [0.5, 0.3, 0.1, 0.1, 0.0].into_iter().enumerate() {
-        near(kinds[kind] / count as f64, share);
+        assert_near(kinds[kind] / count as f64, share);
     }
-    near(in_hot / in_rooms, 0.7);
+    assert_near(in_hot / in_rooms, 0.7);
 }
 
 #[test]
@@ -227,7 +232,7 @@ fn online_users_poll_at_the_same_interval_but_different_times() {
     }
     assert_eq!(
         times.keys().copied().collect::<Vec<_>>(),
-        Vec::from_iter(0..9)
+        (0..9).collect::<Vec<u32>>()
     );
     let mut phases: Vec<u64> = Vec::new();
     for (user, times) in times {
@@ -253,10 +258,15 @@ fn every_user_does_the_sequence() {
     let mut workload = workload();
     workload.operations.sequence = sequence.clone();
     let people = People::new(&workload.population, SEED).expect("a population");
-    let check = |user: u32, kinds: &[Kind]| {
+    let assert_follows_sequence = |user: u32, kinds: &[Kind]| {
         assert!(kinds.len() >= 6, "user {user}: {kinds:?}");
-        let due = sequence.iter().cycle();
-        assert!(kinds.iter().zip(due).all(|(kind, due)| kind == due));
+        let expected = sequence.iter().cycle();
+        assert!(
+            kinds
+                .iter()
+                .zip(expected)
+                .all(|(kind, expected)| kind == expected)
+        );
     };
     let mut kinds: BTreeMap<u32, Vec<Kind>> = BTreeMap::new();
     let stages = [stage(100.0, None, 1)];
@@ -268,7 +278,7 @@ fn every_user_does_the_sequence() {
     }
     assert_eq!(kinds.len(), 12);
     for (user, kinds) in kinds {
-        check(user, &kinds);
+        assert_follows_sequence(user, &kinds);
     }
 
     // In a closed loop, each client has its own users, and acts for one after the other.
@@ -283,7 +293,7 @@ fn every_user_does_the_sequence() {
         }
         assert_eq!(kinds.len(), (client..12).step_by(5).len());
         for (user, kinds) in kinds {
-            check(user, &kinds);
+            assert_follows_sequence(user, &kinds);
         }
     }
     // With more clients than users, several clients act for the same user.
@@ -294,52 +304,62 @@ fn every_user_does_the_sequence() {
 
 #[test]
 fn think_times_follow_their_distribution() {
-    use telegraft_formats::workload::Think;
     let ms = Duration::from_millis;
-    let thoughts = |think| {
+    let think_times = |think| {
         let mut plan = ClientPlan::new(SEED, 3, 5, think, mix(&workload()));
         plan.next(0);
-        let thoughts = (0..2_000).map(|nth| {
-            let thought = plan.think();
-            assert_eq!(thought, plan.think(), "asking twice changes nothing");
+        let think_times = (0..2_000).map(|nth| {
+            let think_time = plan.think();
+            assert_eq!(think_time, plan.think(), "asking twice changes nothing");
             plan.next(nth);
-            thought
+            think_time
         });
-        thoughts.collect::<Vec<Duration>>()
+        think_times.collect::<Vec<Duration>>()
     };
-    let mean = |thoughts: &[Duration]| thoughts.iter().sum::<Duration>().as_secs_f64() / 2.0;
-    assert!(thoughts(Think::None).iter().all(Duration::is_zero));
-    assert!(thoughts(Think::Fixed(ms(3))).iter().all(|it| *it == ms(3)));
-    let even = thoughts(Think::Uniform(ms(2), ms(6)));
-    assert!(even.iter().all(|it| (ms(2)..=ms(6)).contains(it)));
-    assert!((mean(&even) - 4.0).abs() < 0.2, "{}", mean(&even));
-    let exponential = thoughts(Think::Exponential(ms(4)));
-    assert!((mean(&exponential) - 4.0).abs() < 0.5);
-    assert!(exponential.iter().any(|it| *it > ms(12)));
+    // Seconds times 1,000, divided by the 2,000 draws.
+    let mean_ms =
+        |think_times: &[Duration]| think_times.iter().sum::<Duration>().as_secs_f64() / 2.0;
+    assert!(think_times(Think::None).iter().all(Duration::is_zero));
+    assert!(
+        think_times(Think::Fixed(ms(3)))
+            .iter()
+            .all(|time| *time == ms(3))
+    );
+    let uniform = think_times(Think::Uniform(ms(2), ms(6)));
+    assert!(uniform.iter().all(|time| (ms(2)..=ms(6)).contains(time)));
+    assert!(
+        (mean_ms(&uniform) - 4.0).abs() < 0.2,
+        "{}",
+        mean_ms(&uniform)
+    );
+    let exponential = think_times(Think::Exponential(ms(4)));
+    assert!((mean_ms(&exponential) - 4.0).abs() < 0.5);
+    assert!(exponential.iter().any(|time| *time > ms(12)));
 }
 
 #[test]
 fn clients_with_one_think_time_do_not_begin_together() {
-    let (think, mix) = (Think::Fixed(Duration::from_millis(100)), mix(&workload()));
+    let think = Think::Fixed(Duration::from_millis(100));
+    let mix = mix(&workload());
     let mut by_quarter = [0; 4];
     for client in 0..400 {
         let first = ClientPlan::new(SEED, client, 400, think, mix.clone()).think();
         by_quarter[first.as_millis() as usize / 25] += 1;
     }
-    let is_even = by_quarter.iter().all(|it| (70..=130).contains(it));
+    let is_even = by_quarter.iter().all(|count| (70..=130).contains(count));
     assert!(is_even, "{by_quarter:?}");
 }
 
 #[test]
 fn a_timeline_is_in_order_of_time_and_a_copy_has_the_same_operations() {
-    let whole: Vec<Step> = busy().collect();
+    let whole: Vec<Step> = mixed_timeline().collect();
     assert!(whole.is_sorted_by_key(|step| step.due_ns));
     assert!(whole.iter().all(|step| step.due_ns < 2_000_000_000));
     let polls = whole.iter().filter(|step| step.size == 7).count();
     assert_eq!(polls, 10 * 20);
     assert!((700..1_100).contains(&(whole.len() - polls)));
 
-    let mut first = busy();
+    let mut first = mixed_timeline();
     assert_eq!(first.by_ref().take(300).collect::<Vec<_>>(), whole[..300]);
     assert_eq!(first.due_ns(), Some(whole[300].due_ns));
     let copy = first.clone();
@@ -349,32 +369,33 @@ fn a_timeline_is_in_order_of_time_and_a_copy_has_the_same_operations() {
 
 #[test]
 fn shares_of_machines_and_threads_are_disjoint_and_complete() {
-    let whole: Vec<Step> = busy().collect();
+    let whole: Vec<Step> = mixed_timeline().collect();
     for of in [1, 2, 3, 7] {
         let mut machines = Vec::new();
         for nth in 0..of {
-            let machine = busy().of_machine(Share { nth, of });
+            let machine = mixed_timeline().of_machine(Share { nth, of });
             let own: Vec<Step> = machine.clone().collect();
             assert!(own.iter().all(|step| step.user % of == nth));
             let mut threads: Vec<(usize, Step)> = Vec::new();
             for thread in 0..3 {
                 let part = machine.of_thread(Share { nth: thread, of: 3 });
                 assert_eq!(part.due_ns(), part.clone().next().map(|step| step.due_ns));
-                let places = (thread as usize..).step_by(3);
-                threads.extend(places.zip(part));
+                let positions = (thread as usize..).step_by(3);
+                threads.extend(positions.zip(part));
             }
-            threads.sort_by_key(|(place, _)| *place);
+            threads.sort_by_key(|(position, _)| *position);
             let threads: Vec<Step> = threads.into_iter().map(|(_, step)| step).collect();
             assert_eq!(threads, own, "operation by operation");
             machines.extend(own);
         }
-        // Operations with the same time belong to different users, or are in the same order in both lists.
+        // Operations with the same time belong to different users, or are in the same order in both
+        // lists.
         machines.sort_by_key(|step| (step.due_ns, step.user));
         let mut all = whole.clone();
         all.sort_by_key(|step| (step.due_ns, step.user));
         assert_eq!(machines, all, "of {of}");
     }
-    let more_than_users = busy().of_machine(Share { nth: 12, of: 13 });
+    let more_than_users = mixed_timeline().of_machine(Share { nth: 12, of: 13 });
     assert_eq!(more_than_users.count(), 0);
 }
 
@@ -414,7 +435,7 @@ fn every_stage_has_its_expected_number_of_arrivals() {
 #[test]
 fn bursts_make_the_numbers_of_arrivals_vary_more() {
     let workload = workload();
-    let spread = |spacing| {
+    let variance_to_mean = |spacing| {
         const SECONDS: u64 = 2_000;
         let mut counts = vec![0.0; SECONDS as usize];
         for step in timeline(&workload, spacing, &[stage(100.0, None, SECONDS)], SECONDS) {
@@ -425,7 +446,7 @@ fn bursts_make_the_numbers_of_arrivals_vary_more() {
         squares.sum::<f64>() / SECONDS as f64 / mean
     };
     // The standard error of a variance from 2,000 counts is 3 %.
-    assert!((spread(Spacing::Poisson) - 1.0).abs() < 0.15);
-    let bursts = spread(Spacing::Bursts);
+    assert!((variance_to_mean(Spacing::Poisson) - 1.0).abs() < 0.15);
+    let bursts = variance_to_mean(Spacing::Bursts);
     assert!((bursts / BURSTINESS - 1.0).abs() < 0.15, "{bursts}");
 }

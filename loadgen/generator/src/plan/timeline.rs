@@ -1,4 +1,5 @@
-//! The operations of an open workload, in order of time.
+//! Generates the operations of an open workload in order of time, and divides them among machines
+//! and threads.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +34,7 @@ pub struct Drawn {
     /// The number of the next arrival, from 0.
     nth: u64,
     /// The time of the next arrival in a process with one arrival per second. See [`Rate`].
-    expected: f64,
+    unit_time: f64,
     polls: Option<Polls>,
 }
 
@@ -53,11 +54,11 @@ impl Drawn {
             rate,
             mix,
             nth: 0,
-            expected: 0.0,
+            unit_time: 0.0,
             polls,
         };
         if spacing != Spacing::Constant {
-            drawn.expected = drawn.gap(0);
+            drawn.unit_time = drawn.gap(0);
         }
         drawn
     }
@@ -73,7 +74,7 @@ impl Drawn {
 
     /// Returns the due time of the next arrival, if there is one.
     fn arrival_ns(&self) -> Option<u64> {
-        let due = self.rate.due(self.expected)?;
+        let due = self.rate.due(self.unit_time)?;
         // A time that does not fit into 64 bits is centuries away.
         Duration::try_from_secs_f64(due)
             .ok()
@@ -88,7 +89,7 @@ impl Drawn {
             (Some(arrival), poll) if poll.is_none_or(|poll| arrival <= poll) => {
                 let nth = self.nth;
                 self.nth += 1;
-                self.expected += self.gap(self.nth);
+                self.unit_time += self.gap(self.nth);
                 let mut draws = Draws::new(self.seed, stream::ARRIVALS, nth);
                 if !self.mix.is_in_turn() {
                     return Some(self.mix.drawn(arrival, &mut draws));
@@ -102,15 +103,16 @@ impl Drawn {
     }
 }
 
-/// The periodic inbox reads of all online users. The interval is the same for all, the first time is drawn.
+/// The periodic inbox reads of all online users. All users have the same interval, and each has a
+/// random offset.
 #[derive(Clone, Debug)]
 struct Polls {
     every_ns: u64,
     limit: u32,
     /// The time of each user's first poll in nanoseconds, with the user, in order of time.
-    firsts: Arc<[(u64, u32)]>,
-    /// The index in `firsts` of the next poll.
-    at: usize,
+    first_polls: Arc<[(u64, u32)]>,
+    /// The index in `first_polls` of the next poll.
+    position: usize,
     /// The number of polls that each user has done before this round.
     round: u64,
 }
@@ -121,35 +123,40 @@ impl Polls {
         let online = polling.users.unwrap_or(users).min(users);
         let every_ns = u64::try_from(polling.every.as_nanos()).expect("durations are bounded");
         let first = |user: u32| Draws::new(seed, stream::POLLING, u64::from(user)).below(every_ns);
-        let mut firsts: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
+        let mut first_polls: Vec<(u64, u32)> = (0..u32::try_from(online).expect("bounded"))
             .map(|user| (first(user), user))
             .collect();
-        firsts.sort_unstable();
-        (!firsts.is_empty()).then(|| Polls {
+        first_polls.sort_unstable();
+        if first_polls.is_empty() {
+            return None;
+        }
+        Some(Polls {
             every_ns,
             limit: u32::try_from(polling.limit).expect("pages are bounded"),
-            firsts: firsts.into(),
-            at: 0,
+            first_polls: first_polls.into(),
+            position: 0,
             round: 0,
         })
     }
 
     fn due_ns(&self) -> u64 {
-        self.firsts[self.at].0 + self.round * self.every_ns
+        let (offset_ns, _) = self.first_polls[self.position];
+        offset_ns + self.round * self.every_ns
     }
 
     fn next(&mut self) -> Step {
+        let (_, user) = self.first_polls[self.position];
         let step = Step {
             due_ns: self.due_ns(),
             kind: Kind::Inbox,
-            user: self.firsts[self.at].1,
+            user,
             room: NO_ROOM,
             size: self.limit,
             latest: false,
         };
-        self.at += 1;
-        if self.at == self.firsts.len() {
-            self.at = 0;
+        self.position += 1;
+        if self.position == self.first_polls.len() {
+            self.position = 0;
             self.round += 1;
         }
         step
@@ -158,25 +165,25 @@ impl Polls {
 
 /// The operations of a run in order of time, or a share of them.
 ///
-/// Each thread has its own copy, which computes all operations and returns those of its share. The threads
-/// therefore need no shared queue.
+/// Each thread has its own copy, which computes all operations and returns those of its share. The
+/// threads therefore need no shared queue.
 #[derive(Clone, Debug)]
 pub struct Timeline {
     source: StepSource,
     /// The index of the next step in a recording.
-    at: usize,
+    trace_position: usize,
     /// The machine's share of the users.
     machine: Share,
     /// The thread's share of the machine's operations.
     thread: Share,
-    /// The number of operations after which the threads' shares repeat: the number of connections.
-    round: u64,
+    /// The assignment of operations to threads repeats after this many operations.
+    connections: u64,
     /// The number of the machine's operations so far, including those of other threads.
     count: u64,
     /// The end of the run. Later operations are left out.
     end_ns: u64,
     /// How many more operations the source may give, for all machines together.
-    left: u64,
+    remaining: u64,
     next: Option<Step>,
 }
 
@@ -185,26 +192,27 @@ impl Timeline {
     pub fn new(source: StepSource, end_ns: u64) -> Self {
         let mut timeline = Timeline {
             source,
-            at: 0,
+            trace_position: 0,
             machine: Share::WHOLE,
             thread: Share::WHOLE,
-            round: u64::MAX,
+            connections: u64::MAX,
             count: 0,
             end_ns,
-            left: u64::MAX,
+            remaining: u64::MAX,
             next: None,
         };
-        timeline.next = timeline.find();
+        timeline.next = timeline.find_next();
         timeline
     }
 
-    /// Ends a whole timeline after `count` operations from `from_ns` on; at least one. A time could not end it, because the
-    /// operations of a recording may be due together.
+    /// Ends an undivided timeline after `count` operations from `from_ns` on. `count` must be at
+    /// least 1. An end time could not do this, because several operations of a recording may have
+    /// the same due time.
     #[doc(hidden)]
     pub fn at_most(mut self, count: u64, from_ns: u64) -> Self {
         let earlier = self.clone().take_while(|step| step.due_ns < from_ns);
         // The source has given `next` already.
-        self.left = earlier.count() as u64 + count - 1;
+        self.remaining = earlier.count() as u64 + count - 1;
         self
     }
 
@@ -219,24 +227,24 @@ impl Timeline {
             "a share cannot be divided again"
         );
         self.machine = machine;
-        match self.next {
-            Some(step) if !machine.has(u64::from(step.user)) => {
-                self.count = 0;
-                self.next = self.find();
-            }
-            _ => {}
+        if let Some(step) = self.next
+            && !machine.has(u64::from(step.user))
+        {
+            self.count = 0;
+            self.next = self.find_next();
         }
         self
     }
 
-    /// Sets the number of connections, which are dealt out to the threads one by one. A thread with more
-    /// connections than another one gets more operations.
+    /// Sets the number of connections, which are assigned to the threads round-robin. A thread with
+    /// more connections than another one gets more operations.
     pub fn among(mut self, connections: usize) -> Self {
-        self.round = u64::try_from(connections).unwrap_or(u64::MAX).max(1);
+        self.connections = u64::try_from(connections).unwrap_or(u64::MAX).max(1);
         self
     }
 
-    /// Returns the operations of one thread. The operations are dealt out to the threads one by one.
+    /// Returns the operations of one thread. The operations are assigned to the threads
+    /// round-robin.
     ///
     /// # Panics
     /// When an operation has been taken from the timeline.
@@ -249,7 +257,7 @@ impl Timeline {
         let mut own = self.clone();
         own.thread = thread;
         if self.next.is_some() && !thread.has(0) {
-            own.next = own.find();
+            own.next = own.find_next();
         }
         own
     }
@@ -259,14 +267,14 @@ impl Timeline {
         self.next.map(|step| step.due_ns)
     }
 
-    fn find(&mut self) -> Option<Step> {
+    fn find_next(&mut self) -> Option<Step> {
         loop {
-            self.left = self.left.checked_sub(1)?;
+            self.remaining = self.remaining.checked_sub(1)?;
             let step = match &mut self.source {
                 StepSource::Drawn(drawn) => drawn.next(),
                 StepSource::Recorded { trace, speed } => {
-                    let step = trace.steps.get(self.at).copied();
-                    self.at += 1;
+                    let step = trace.steps.get(self.trace_position).copied();
+                    self.trace_position += 1;
                     step.map(|step| Step {
                         due_ns: scaled(step.due_ns, *speed),
                         ..step
@@ -279,7 +287,7 @@ impl Timeline {
             }
             let nth = self.count;
             self.count += 1;
-            if self.thread.has(nth % self.round) {
+            if self.thread.has(nth % self.connections) {
                 return Some(step);
             }
         }
@@ -291,7 +299,7 @@ impl Iterator for Timeline {
 
     fn next(&mut self) -> Option<Step> {
         let step = self.next?;
-        self.next = self.find();
+        self.next = self.find_next();
         Some(step)
     }
 }
@@ -328,10 +336,10 @@ mod tests {
         let whole = Timeline::new(StepSource::Recorded { trace, speed: 1.0 }, 1_000).among(5);
         // Of the five connections, the first two threads have two each, and the third has one.
         let mut all = Vec::new();
-        for (nth, many) in [(0, 12), (1, 12), (2, 6)] {
+        for (nth, expected) in [(0, 12), (1, 12), (2, 6)] {
             let own = whole.of_thread(Share { nth, of: 3 });
             let own: Vec<u64> = own.map(|step| step.due_ns).collect();
-            assert_eq!(own.len(), many);
+            assert_eq!(own.len(), expected);
             all.extend(own);
         }
         all.sort_unstable();

@@ -1,9 +1,10 @@
-//! Parameters that define no distribution.
+//! The error for invalid parameters of a distribution.
 
 /// Why there is no distribution with these parameters.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum DrawError {
-    /// The weights, the exponent or the share of a choice is wrong. The text says which one and why.
+    /// The weights, the exponent or the share of a choice is wrong. The text says which one and
+    /// why.
     #[error("{0}")]
     Choice(String),
     /// The smallest size is above the largest.

@@ -3,10 +3,10 @@
 use super::Draws;
 
 /// The most items of one distribution. An item's index must fit into a `u32`.
-const MOST_ITEMS: usize = u32::MAX as usize;
+const MAX_ITEMS: usize = u32::MAX as usize;
 
-/// Picks an index of a list, with a probability in proportion to its weight. A pick takes constant time, and is exact except
-/// for the rounding of `f64`.
+/// Picks an index of a list, with a probability in proportion to its weight. A pick takes constant
+/// time, and is exact except for the rounding of `f64`.
 ///
 /// The alias method (Walker, ACM TOMS 3(3), 1977), its table made as by Vose ("A linear algorithm
 /// for generating random numbers with a given distribution", IEEE TSE 17(9), 1991): n columns of
@@ -31,16 +31,15 @@ impl Weighted {
     /// Says what is wrong: no weights, one that is negative or not finite, or nothing above 0.
     pub fn new(weights: &[f64]) -> Result<Self, String> {
         let n = weights.len();
-        if n == 0 || n > MOST_ITEMS {
-            return Err(format!("{n} weights: there must be 1 to {MOST_ITEMS}"));
+        if n == 0 || n > MAX_ITEMS {
+            return Err(format!("{n} weights: there must be 1 to {MAX_ITEMS}"));
         }
-        if let Some((nth, weight)) = (weights.iter().enumerate())
-            .find(|(_, weight)| !(weight.is_finite() && **weight >= 0.0))
-        {
-            return Err(format!(
-                "weight {} is {weight}: weights must be finite and not negative",
-                nth + 1
-            ));
+        for (number, weight) in (1_u64..).zip(weights) {
+            if !weight.is_finite() || *weight < 0.0 {
+                return Err(format!(
+                    "weight {number} is {weight}: weights must be finite and not negative"
+                ));
+            }
         }
         let total: f64 = weights.iter().sum();
         if total <= 0.0 || !total.is_finite() {
@@ -57,7 +56,8 @@ impl Weighted {
     pub fn pick(&self, draws: &mut Draws) -> usize {
         let own = draws.place(self.columns.len());
         let column = self.columns[own];
-        // The draw is in [0, 1), so a column with probability 0 never yields its own item, and one with 1 always does.
+        // The draw is in [0, 1), so a column with probability 0 never yields its own item, and one
+        // with 1 always does.
         if draws.unit() < column.own {
             own
         } else {
@@ -69,34 +69,36 @@ impl Weighted {
 fn columns(weights: &[f64], total: f64) -> Vec<Column> {
     let n = weights.len();
     // The probability that each item still needs, in units of one column.
-    let mut left: Vec<f64> = weights
+    let mut remaining: Vec<f64> = weights
         .iter()
         .map(|weight| weight / total * n as f64)
         .collect();
-    let whole = |item: usize| Column {
+    let full_column = |item: usize| Column {
         own: 1.0,
         alias: u32::try_from(item).expect("new() has checked the number of items"),
     };
-    let mut columns: Vec<Column> = (0..n).map(whole).collect();
+    let mut columns: Vec<Column> = (0..n).map(full_column).collect();
     let (mut small, mut large): (Vec<usize>, Vec<usize>) =
-        (0..n).partition(|item| left[*item] < 1.0);
-    while let (Some(item), Some(giver)) = (small.pop(), large.last().copied()) {
+        (0..n).partition(|item| remaining[*item] < 1.0);
+    while let (Some(item), Some(donor)) = (small.pop(), large.last().copied()) {
         columns[item] = Column {
-            own: left[item],
-            ..whole(giver)
+            own: remaining[item],
+            ..full_column(donor)
         };
-        left[giver] -= 1.0 - left[item];
-        if left[giver] < 1.0 {
+        remaining[donor] -= 1.0 - remaining[item];
+        if remaining[donor] < 1.0 {
             large.pop();
-            small.push(giver);
+            small.push(donor);
         }
     }
-    // An item that is left without a partner needs exactly one column, except for rounding. It keeps its own column whole.
+    // An item that is left without a partner needs exactly one column, except for rounding. It
+    // keeps its own column whole.
     columns
 }
 
-/// Draws ranks 0, 1, … n − 1 with probabilities in proportion to 1 / (rank + 1)^exponent. The exponent 0 is uniform, and 1 is
-/// Zipf's original law. The table takes 16 bytes per rank. It is exact for every exponent, and a draw costs one look-up.
+/// Draws ranks 0, 1, … n − 1 with probabilities in proportion to 1 / (rank + 1)^exponent. The
+/// exponent 0 is uniform, and 1 is Zipf's original law. The table takes 16 bytes per rank. It is
+/// exact for every exponent, and a draw costs one look-up.
 #[derive(Clone, Debug)]
 pub struct Zipf {
     ranks: Weighted,
@@ -113,8 +115,8 @@ impl Zipf {
                 "the exponent {exponent} must be finite and not negative"
             ));
         }
-        if n == 0 || n > MOST_ITEMS {
-            return Err(format!("{n} ranks: there must be 1 to {MOST_ITEMS}"));
+        if n == 0 || n > MAX_ITEMS {
+            return Err(format!("{n} ranks: there must be 1 to {MAX_ITEMS}"));
         }
         Ok(Zipf {
             ranks: Weighted::new(&Self::weights(n, exponent))?,
@@ -134,7 +136,8 @@ impl Zipf {
     }
 }
 
-/// A hot-set distribution: a share of the draws is spread evenly over the first items, and the rest evenly over the others.
+/// A hot-set distribution: a share of the draws is spread evenly over the first items, and the rest
+/// evenly over the others.
 #[derive(Clone, Copy, Debug)]
 pub struct Hot {
     n: usize,
@@ -143,7 +146,8 @@ pub struct Hot {
 }
 
 impl Hot {
-    /// Creates a distribution in which `share` (0 to 1) of the draws goes to the first `hot` of `n` items.
+    /// Creates a distribution in which `share` (0 to 1) of the draws goes to the first `hot` of `n`
+    /// items.
     ///
     /// # Errors
     /// Says what is wrong: a share outside of 0 to 1, or a part of the draws that has no items to
@@ -173,7 +177,8 @@ impl Hot {
 
     /// Draws the index of one item.
     pub fn pick(&self, draws: &mut Draws) -> usize {
-        // The draw is in [0, 1), so a share of 0 never picks a hot item, and a share of 1 always does.
+        // The draw is in [0, 1), so a share of 0 never picks a hot item, and a share of 1 always
+        // does.
         if draws.unit() < self.share {
             draws.place(self.hot)
         } else {
@@ -213,53 +218,61 @@ mod tests {
         for weights in cases {
             let total: f64 = weights.iter().sum();
             let table = probabilities(&Weighted::new(&weights).expect("fine weights"));
-            for (item, (weight, held)) in weights.iter().zip(table).enumerate() {
-                let wanted = weight / total;
-                // One item may give to all others, a rounding each time.
-                assert!((held - wanted).abs() < 1e-11, "{item}: {held} for {wanted}");
-                assert!(*weight > 0.0 || held == 0.0, "{item} has no weight: {held}");
+            for (item, (weight, actual)) in weights.iter().zip(table).enumerate() {
+                let expected = weight / total;
+                // One item may donate to all other columns, with a rounding error each time.
+                assert!(
+                    (actual - expected).abs() < 1e-11,
+                    "{item}: {actual} for {expected}"
+                );
+                assert!(
+                    *weight > 0.0 || actual == 0.0,
+                    "{item} has no weight: {actual}"
+                );
             }
         }
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
-        let wrong = |error: Result<(), String>, part: &str| {
+    fn errors_name_the_parameter() {
+        let assert_error = |error: Result<(), String>, part: &str| {
             let error = error.expect_err(part);
             assert!(error.contains(part), "{error}");
         };
         let weighted = |weights: &[f64]| Weighted::new(weights).map(drop);
-        wrong(weighted(&[]), "0 weights");
-        wrong(weighted(&[1.0, -2.0]), "weight 2 is -2");
-        wrong(weighted(&[f64::NAN]), "weight 1 is NaN");
-        wrong(weighted(&[0.0, 0.0]), "sum to 0");
-        wrong(weighted(&[f64::MAX, f64::MAX]), "sum to inf");
-        wrong(Zipf::new(0, 1.0).map(drop), "0 ranks");
-        wrong(Zipf::new(9, -0.1).map(drop), "exponent -0.1");
-        wrong(Zipf::new(9, f64::INFINITY).map(drop), "exponent inf");
-        wrong(Hot::new(10, 2, 1.1).map(drop), "share 1.1");
-        wrong(
+        assert_error(weighted(&[]), "0 weights");
+        assert_error(weighted(&[1.0, -2.0]), "weight 2 is -2");
+        assert_error(weighted(&[f64::NAN]), "weight 1 is NaN");
+        assert_error(weighted(&[0.0, 0.0]), "sum to 0");
+        assert_error(weighted(&[f64::MAX, f64::MAX]), "sum to inf");
+        assert_error(Zipf::new(0, 1.0).map(drop), "0 ranks");
+        assert_error(Zipf::new(9, -0.1).map(drop), "exponent -0.1");
+        assert_error(Zipf::new(9, f64::INFINITY).map(drop), "exponent inf");
+        assert_error(Hot::new(10, 2, 1.1).map(drop), "share 1.1");
+        assert_error(
             Hot::new(10, 11, 0.5).map(drop),
             "11 hot items were requested, but only 10 exist",
         );
-        wrong(
+        assert_error(
             Hot::new(10, 0, 0.5).map(drop),
             "needs at least one hot item",
         );
-        wrong(Hot::new(10, 10, 0.5).map(drop), "all 10 items are hot");
-        wrong(Hot::new(0, 0, 0.0).map(drop), "all 0 items are hot");
+        assert_error(Hot::new(10, 10, 0.5).map(drop), "all 10 items are hot");
+        assert_error(Hot::new(0, 0, 0.0).map(drop), "all 0 items are hot");
     }
 
     #[test]
     fn the_ends_of_the_hot_share_are_exact() {
-        let (never, always) = (Hot::new(4, 0, 0.0), Hot::new(4, 4, 1.0));
-        let (cold, hot) = (Hot::new(4, 1, 0.0), Hot::new(4, 1, 1.0));
+        let no_hot_items = Hot::new(4, 0, 0.0).expect("no hot items");
+        let all_hot = Hot::new(4, 4, 1.0).expect("all hot");
+        let never_hot = Hot::new(4, 1, 0.0).expect("all cold");
+        let always_hot = Hot::new(4, 1, 1.0).expect("one hot");
         let mut draws = Draws::new(5, 0, 0);
         for _ in 0..10_000 {
-            assert!(never.as_ref().expect("no hot items").pick(&mut draws) < 4);
-            assert!(always.as_ref().expect("all hot").pick(&mut draws) < 4);
-            assert!(cold.as_ref().expect("all cold").pick(&mut draws) > 0);
-            assert_eq!(hot.as_ref().expect("one hot").pick(&mut draws), 0);
+            assert!(no_hot_items.pick(&mut draws) < 4);
+            assert!(all_hot.pick(&mut draws) < 4);
+            assert!(never_hot.pick(&mut draws) > 0);
+            assert_eq!(always_hot.pick(&mut draws), 0);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Message sizes.
+//! Draws message sizes from a uniform, log-normal or tabulated distribution.
 
 use super::{DrawError, Draws, Weighted};
 
@@ -14,8 +14,8 @@ pub enum Sizes {
     },
     /// Log-normal, rounded to whole bytes and clamped to `min` and `max`.
     ///
-    /// Clamping keeps the median and always takes two draws, unlike drawing again. But `min` and `max`
-    /// themselves are drawn more often than their neighbours.
+    /// Clamping keeps the median and always takes two draws, unlike drawing again. But `min` and
+    /// `max` themselves are drawn more often than their neighbours.
     LogNormal {
         /// The median, if it is between `min` and `max`.
         median: f64,
@@ -41,7 +41,7 @@ impl Sizes {
     /// # Errors
     /// `min` is above `max`.
     pub fn uniform(min: usize, max: usize) -> Result<Self, DrawError> {
-        in_order(min, max)?;
+        check_order(min, max)?;
         Ok(Sizes::Uniform { min, max })
     }
 
@@ -50,7 +50,7 @@ impl Sizes {
     /// # Errors
     /// `min` is above `max`, the median is not above 0, or sigma is negative.
     pub fn log_normal(median: f64, sigma: f64, min: usize, max: usize) -> Result<Self, DrawError> {
-        in_order(min, max)?;
+        check_order(min, max)?;
         if !(median.is_finite() && median > 0.0) {
             return Err(DrawError::Median(median));
         }
@@ -100,7 +100,7 @@ impl Sizes {
     }
 }
 
-fn in_order(min: usize, max: usize) -> Result<(), DrawError> {
+fn check_order(min: usize, max: usize) -> Result<(), DrawError> {
     if min > max {
         return Err(DrawError::SizeOrder { min, max });
     }
@@ -113,17 +113,17 @@ mod tests {
 
     #[test]
     fn errors_name_the_parameter() {
-        let wrong = |sizes: Result<Sizes, DrawError>, part: &str| {
+        let assert_error = |sizes: Result<Sizes, DrawError>, part: &str| {
             let error = sizes.expect_err(part).to_string();
             assert!(error.contains(part), "{error}");
         };
-        wrong(Sizes::uniform(9, 8), "from 9 to 8");
-        wrong(Sizes::log_normal(5.0, 1.0, 9, 8), "from 9 to 8");
-        wrong(Sizes::log_normal(0.0, 1.0, 1, 8), "median 0");
-        wrong(Sizes::log_normal(f64::NAN, 1.0, 1, 8), "median NaN");
-        wrong(Sizes::log_normal(5.0, -1.0, 1, 8), "sigma -1");
-        wrong(Sizes::table(&[]), "0 weights");
-        wrong(Sizes::table(&[(3, -1.0)]), "weight 1 is -1");
+        assert_error(Sizes::uniform(9, 8), "from 9 to 8");
+        assert_error(Sizes::log_normal(5.0, 1.0, 9, 8), "from 9 to 8");
+        assert_error(Sizes::log_normal(0.0, 1.0, 1, 8), "median 0");
+        assert_error(Sizes::log_normal(f64::NAN, 1.0, 1, 8), "median NaN");
+        assert_error(Sizes::log_normal(5.0, -1.0, 1, 8), "sigma -1");
+        assert_error(Sizes::table(&[]), "0 weights");
+        assert_error(Sizes::table(&[(3, -1.0)]), "weight 1 is -1");
     }
 
     #[test]
@@ -133,13 +133,15 @@ mod tests {
         let all = Sizes::uniform(0, usize::MAX).expect("every size");
         let same = Sizes::log_normal(100.0, 0.0, 1, 1_000).expect("no spread");
         let wide = Sizes::log_normal(100.0, 500.0, 32, 4_096).expect("mostly at the ends");
-        let (mut smallest, mut largest) = (usize::MAX, 0);
+        let mut smallest = usize::MAX;
+        let mut largest = 0;
         for _ in 0..10_000 {
             assert_eq!(one.size(&mut draws), 7);
             assert_eq!(same.size(&mut draws), 100);
             let _ = all.size(&mut draws);
             let size = wide.size(&mut draws);
-            (smallest, largest) = (smallest.min(size), largest.max(size));
+            smallest = smallest.min(size);
+            largest = largest.max(size);
         }
         assert_eq!((smallest, largest), (32, 4_096));
     }
