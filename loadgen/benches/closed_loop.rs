@@ -1,13 +1,15 @@
-//! Compares the engine's closed loop with a bare loop on connections of hyper. The bare loop has the same
-//! threads, connections and requests, but draws nothing, checks nothing and records only a count.
+//! Compares the engine's closed loop with a bare loop on connections of hyper. The bare loop has
+//! the same threads, connections and requests, but draws nothing, checks nothing and records only a
+//! count.
 //!
 //! `cargo bench -p telegraft-loadgen --bench closed_loop`
 //!
-//! Both loops load one null system. It is a separate process (this program again), as in a benchmark;
-//! inside this process it would share the runtimes' time slices. The loops take turns, so that other
-//! load on the machine affects both. Criterion records the engine's mean time of an operation in a window.
-//! The ratio of the throughputs must reach [`LEAST_RATIO`], and the engine may take at most [`MOST_TIMES`] the
-//! bare loop's processor time for an operation.
+//! Both loops load one null system. It is a separate process (this program again), as in a
+//! benchmark; inside this process it would share the runtimes' time slices. The loops are
+//! interleaved, so that other load on the machine affects both. Criterion records the engine's mean
+//! time of an operation in a window. The ratio of the throughputs must reach
+//! [`MIN_THROUGHPUT_RATIO`], and the engine may take at most [`MAX_CPU_RATIO`] times the bare
+//! loop's CPU time per operation.
 
 #![allow(missing_docs, clippy::unwrap_used, reason = "a benchmark may panic")]
 
@@ -42,16 +44,16 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 /// The lowest allowed ratio of the engine's throughput to the bare loop's.
-const LEAST_RATIO: f64 = 0.75;
-/// The highest allowed ratio of the engine's processor time for an operation to the bare loop's.
-const MOST_TIMES: f64 = 1.5;
+const MIN_THROUGHPUT_RATIO: f64 = 0.75;
+/// The highest allowed ratio of the engine's CPU time per operation to the bare loop's.
+const MAX_CPU_RATIO: f64 = 1.5;
 /// A workload of 64 clients that send messages of 128 bytes.
 const WORKLOAD: &str = "send-only";
 /// The warm-up, in which the clients connect.
 const WARMUP: Duration = Duration::from_millis(200);
 /// How long each loop runs at a time. It does tens of thousands of operations.
 const WINDOW: Duration = Duration::from_secs(1);
-/// The number of pairs of windows that count. One pair before them is a warm-up.
+/// The number of measured pairs of windows. One pair before them is a warm-up.
 const SAMPLES: usize = 15;
 /// The argument with which this program runs as the null system.
 const SERVER: &str = "null-server";
@@ -119,18 +121,18 @@ fn threads(clients: usize) -> usize {
 }
 
 /// The server, the workload and the result files of both loops.
-struct Setting {
+struct Fixture {
     server: Server,
     endpoint: Endpoint,
     scenario: Scenario,
     results: ResultDir,
 }
 
-impl Setting {
+impl Fixture {
     fn new(results: ResultDir) -> Self {
         let workload = load_workload(WORKLOAD, &Overrides::default()).unwrap();
         let server = Server::start();
-        Setting {
+        Fixture {
             endpoint: server.url.clone().into(),
             server,
             scenario: Scenario::new(workload, 1, None).unwrap(),
@@ -140,7 +142,9 @@ impl Setting {
 
     fn run(&self, duration: Duration) -> Run {
         let mut suite = load_alone(WORKLOAD, &Overrides::default()).unwrap();
-        (suite.seed, suite.warmup, suite.duration) = (1, WARMUP, duration);
+        suite.seed = 1;
+        suite.warmup = WARMUP;
+        suite.duration = duration;
         Run {
             planned: PlannedRun::single("null-0-closed-loop-t1", &suite, System::Null, 0),
             scenario: self.scenario.clone(),
@@ -152,7 +156,7 @@ impl Setting {
     }
 
     /// Runs the engine's closed loop with everything that it records.
-    fn engine(&self) -> Speed {
+    fn engine(&self) -> Measurement {
         let run = self.run(WINDOW);
         let measured = runtime().block_on(async {
             let clients = run.set_up().await.unwrap();
@@ -162,34 +166,36 @@ impl Setting {
         });
         let send = &measured.collected.total[0];
         assert_eq!(send.missed(), 0, "{:?}", send.troubles);
-        Speed::new(send.ok, measured.totals.cpu_s)
+        Measurement::new(send.ok, measured.totals.cpu_s)
     }
 
     /// Runs the bare loop.
-    fn bare(&self) -> Speed {
+    fn bare(&self) -> Measurement {
         let run = self.run(WINDOW);
         let clients = runtime().block_on(run.set_up()).unwrap();
         let sends = self.sends(&clients);
         let window = run.window(Instant::now());
         let threads = threads(sends.len());
         thread::scope(|scope| {
-            let thread = |nth| {
-                let own: Vec<Send> = sends.iter().skip(nth).step_by(threads).cloned().collect();
+            let spawn_thread = |nth| {
+                let own: Vec<SendRequest> =
+                    sends.iter().skip(nth).step_by(threads).cloned().collect();
                 scope.spawn(move || runtime().block_on(bare_thread(own, window)))
             };
-            let running: Vec<_> = (0..threads).map(thread).collect();
+            let running: Vec<_> = (0..threads).map(spawn_thread).collect();
             let cpu_at = |moment: Instant| {
                 thread::sleep(moment.saturating_duration_since(Instant::now()));
                 cpu_seconds(std::process::id()).unwrap()
             };
-            let cpu_s = -cpu_at(window.from) + cpu_at(window.to);
+            let cpu_before = cpu_at(window.from);
+            let cpu_s = cpu_at(window.to) - cpu_before;
             let done = running.into_iter().map(|thread| thread.join().unwrap());
-            Speed::new(done.sum(), cpu_s)
+            Measurement::new(done.sum(), cpu_s)
         })
     }
 
     /// Returns a request for each task of the bare loop.
-    fn sends(&self, clients: &[Client]) -> Vec<Send> {
+    fn sends(&self, clients: &[Client]) -> Vec<SendRequest> {
         let world = clients[0].world();
         let text = "b".repeat(128);
         let send = |nth: usize| {
@@ -197,7 +203,7 @@ impl Setting {
             let members = world.people.members_of(u32::try_from(room).unwrap());
             let author = world.users[members[0] as usize];
             let room_id = world.rooms[room];
-            Send {
+            SendRequest {
                 host: self.server.url.trim_start_matches("http://").to_owned(),
                 path: format!("/v1/rooms/{room_id}/messages"),
                 body: format!(r#"{{"author":{author},"body":"{text}"}}"#).into(),
@@ -210,14 +216,14 @@ impl Setting {
 
 /// The request that one task of the bare loop repeats.
 #[derive(Clone)]
-struct Send {
+struct SendRequest {
     host: String,
     path: String,
     body: Bytes,
     key: HeaderValue,
 }
 
-impl Send {
+impl SendRequest {
     fn request(&self) -> Request<Full<Bytes>> {
         Request::builder()
             .method(Method::POST)
@@ -230,7 +236,7 @@ impl Send {
     }
 }
 
-async fn bare_thread(sends: Vec<Send>, window: Window) -> u64 {
+async fn bare_thread(sends: Vec<SendRequest>, window: Window) -> u64 {
     let mut tasks = JoinSet::new();
     for send in sends {
         tasks.spawn(async move {
@@ -245,9 +251,9 @@ async fn bare_thread(sends: Vec<Send>, window: Window) -> u64 {
                     return count;
                 }
                 sender.ready().await.unwrap();
-                let answer = sender.send_request(send.request()).await.unwrap();
-                assert!(answer.status().is_success());
-                answer.into_body().collect().await.unwrap();
+                let response = sender.send_request(send.request()).await.unwrap();
+                assert!(response.status().is_success());
+                response.into_body().collect().await.unwrap();
                 count += u64::from(window.contains(begun));
             }
         });
@@ -256,29 +262,48 @@ async fn bare_thread(sends: Vec<Send>, window: Window) -> u64 {
     tasks.join_all().await.iter().sum()
 }
 
-/// The speed of a loop in one window.
+/// The throughput and the CPU cost of a loop in one window.
 #[derive(Clone, Copy)]
-struct Speed {
-    /// Operations a second.
+struct Measurement {
+    /// Operations per second.
     per_s: f64,
-    /// This process's processor time for an operation, in microseconds.
+    /// This process's CPU time per operation, in microseconds.
     cpu_us: f64,
 }
 
-impl Speed {
+impl Measurement {
     fn new(operations: u64, cpu_s: f64) -> Self {
-        Speed {
+        Measurement {
             per_s: operations as f64 / WINDOW.as_secs_f64(),
             cpu_us: cpu_s * 1e6 / operations as f64,
         }
     }
 }
 
-/// The speeds of both loops in two consecutive windows.
+/// The measurements of both loops in two consecutive windows.
 #[derive(Clone, Copy)]
 struct Pair {
-    bare: Speed,
-    engine: Speed,
+    bare: Measurement,
+    engine: Measurement,
+}
+
+impl Pair {
+    /// Returns the values for [`print_row`].
+    fn row(&self) -> [f64; 6] {
+        let Pair { bare, engine } = self;
+        [
+            bare.per_s,
+            engine.per_s,
+            engine.per_s / bare.per_s,
+            bare.cpu_us,
+            engine.cpu_us,
+            engine.cpu_us / bare.cpu_us,
+        ]
+    }
+}
+
+fn print_row([bare, engine, ratio, bare_us, engine_us, cpu_ratio]: [f64; 6]) {
+    println!("{bare:8.0} {engine:8.0} {ratio:6.2}  {bare_us:8.1} {engine_us:8.1} {cpu_ratio:6.2}");
 }
 
 /// Returns the median of an odd number of values.
@@ -294,7 +319,7 @@ fn main() -> ExitCode {
     }
     let directory = tempfile::tempdir().unwrap();
     let results = ResultDir::create_at(&directory.path().join("results")).unwrap();
-    let setting = Setting::new(results);
+    let fixture = Fixture::new(results);
     let mut pairs: Vec<Pair> = Vec::new();
 
     let mut criterion = Criterion::default().configure_from_args();
@@ -308,12 +333,12 @@ fn main() -> ExitCode {
         bencher.iter_custom(|operations| {
             // Alternate which loop runs first.
             let pair = if pairs.len().is_multiple_of(2) {
-                let bare = setting.bare();
-                let engine = setting.engine();
+                let bare = fixture.bare();
+                let engine = fixture.engine();
                 Pair { bare, engine }
             } else {
-                let engine = setting.engine();
-                let bare = setting.bare();
+                let engine = fixture.engine();
+                let bare = fixture.bare();
                 Pair { bare, engine }
             };
             pairs.push(pair);
@@ -326,33 +351,25 @@ fn main() -> ExitCode {
     if pairs.len() < SAMPLES {
         return ExitCode::SUCCESS;
     }
-    let counted = &pairs[pairs.len() - SAMPLES..];
-    let of = |what: fn(&Pair) -> f64| median(counted.iter().map(what).collect());
-    let line = |columns: [f64; 6]| {
-        let [bare, engine, ratio, bare_us, engine_us, cpu_ratio] = columns;
-        println!(
-            "{bare:8.0} {engine:8.0} {ratio:6.2}  {bare_us:8.1} {engine_us:8.1} {cpu_ratio:6.2}"
-        );
-    };
-    let columns: [fn(&Pair) -> f64; 6] = [
-        |pair| pair.bare.per_s,
-        |pair| pair.engine.per_s,
-        |pair| pair.engine.per_s / pair.bare.per_s,
-        |pair| pair.bare.cpu_us,
-        |pair| pair.engine.cpu_us,
-        |pair| pair.engine.cpu_us / pair.bare.cpu_us,
-    ];
+    let rows: Vec<_> = pairs[pairs.len() - SAMPLES..]
+        .iter()
+        .map(Pair::row)
+        .collect();
+    let medians =
+        std::array::from_fn(|column| median(rows.iter().map(|row| row[column]).collect()));
     println!("   operations a second         µs of processor each");
     println!("    bare   engine  ratio      bare   engine  ratio");
-    for pair in counted {
-        line(columns.map(|column| column(pair)));
+    for row in rows {
+        print_row(row);
     }
     println!("medians:");
-    line(columns.map(of));
-    let (ratio, times) = (of(columns[2]), of(columns[5]));
-    println!("The ratio of the throughputs is {ratio:.2}; {LEAST_RATIO} is required.");
-    println!("The engine takes {times:.2} times the processor time; {MOST_TIMES} is allowed.");
-    if ratio < LEAST_RATIO || times > MOST_TIMES {
+    print_row(medians);
+    let [_, _, ratio, _, _, cpu_ratio] = medians;
+    println!("The ratio of the throughputs is {ratio:.2}; {MIN_THROUGHPUT_RATIO} is required.");
+    println!(
+        "The engine takes {cpu_ratio:.2} times the processor time; {MAX_CPU_RATIO} is allowed."
+    );
+    if ratio < MIN_THROUGHPUT_RATIO || cpu_ratio > MAX_CPU_RATIO {
         return ExitCode::FAILURE;
     }
     ExitCode::SUCCESS

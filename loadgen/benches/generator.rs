@@ -1,5 +1,5 @@
-//! How long the load generator takes to draw operations, to record their outcomes, and to read and replay a
-//! recording.
+//! How long the load generator takes to draw operations, to record their outcomes, and to read and
+//! replay a recording.
 //!
 //! `cargo bench --bench generator`
 

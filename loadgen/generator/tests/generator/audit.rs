@@ -1,4 +1,4 @@
-//! The audit of scripted replicas over HTTP.
+//! Tests the audit against scripted replicas over HTTP.
 
 use std::sync::{Arc, Mutex};
 
@@ -12,14 +12,21 @@ use telegraft_generator::{body, driver};
 use crate::support::{NONCE, Reply, Scripted, Seen};
 
 const ROOM: u64 = 11;
-/// An empty room.
-const EMPTY: u64 = 12;
+const EMPTY_ROOM: u64 = 12;
 /// The number of messages, which is more than a page.
 const MESSAGES: u32 = 2_300;
 
 /// Returns the size of a message's body.
-fn bytes_of(number: u32) -> usize {
+fn body_size(number: u32) -> usize {
     40 + number as usize % 100
+}
+
+/// A message with an unknown outcome, which a replica applies during the audit.
+#[derive(Clone, Copy)]
+struct LateWrite {
+    /// The number of pages that the replica serves first.
+    after_pages: usize,
+    number: u32,
 }
 
 /// A replica. The first room has messages of client 0.
@@ -30,11 +37,10 @@ struct Replica {
     index: u64,
     digest: &'static str,
     /// How many bytes longer each message is than the one that was sent.
-    longer: usize,
+    extra_bytes: usize,
     /// Whether the empty room is missing.
     lost_room: bool,
-    /// The number of message requests after which a message with an unknown outcome is applied.
-    late: Option<(usize, u32)>,
+    late: Option<LateWrite>,
 }
 
 impl Replica {
@@ -45,13 +51,13 @@ impl Replica {
             messages: (0..MESSAGES).collect(),
             index: u64::from(MESSAGES) + 5,
             digest: "00ff",
-            longer: 0,
+            extra_bytes: 0,
             lost_room: false,
             late: None,
         }
     }
 
-    fn answer(&mut self, seen: &Seen) -> Reply {
+    fn respond(&mut self, seen: &Seen) -> Reply {
         let path = seen.path.as_str();
         let body = if path == "/v1/status" {
             format!(
@@ -67,7 +73,7 @@ impl Replica {
                 return Reply::Answer(400, String::new());
             }
             format!(r#"{{"index":{},"digest":"{}"}}"#, self.index, self.digest)
-        } else if path.starts_with(&format!("/v1/rooms/{EMPTY}/")) {
+        } else if path.starts_with(&format!("/v1/rooms/{EMPTY_ROOM}/")) {
             if self.lost_room {
                 return Reply::Answer(404, String::new());
             }
@@ -79,7 +85,7 @@ impl Replica {
     }
 
     fn page(&mut self, path: &str) -> String {
-        let value = |name: &str| -> u64 {
+        let parameter = |name: &str| -> u64 {
             let (_, rest) = path.split_once(&format!("{name}=")).unwrap();
             rest.split('&').next().unwrap().parse().unwrap()
         };
@@ -89,10 +95,11 @@ impl Replica {
             "{path}"
         );
         assert!(
-            !self.has_local_reads || value("min_index") >= u64::from(MESSAGES),
+            !self.has_local_reads || parameter("min_index") >= u64::from(MESSAGES),
             "{path}"
         );
-        let (after, limit) = (value("after") as usize, value("limit") as usize);
+        let after = parameter("after") as usize;
+        let limit = parameter("limit") as usize;
         let page = self.messages.iter().enumerate().skip(after).take(limit);
         let messages: Vec<String> = page
             .map(|(at, number)| {
@@ -101,16 +108,16 @@ impl Replica {
                     client: 0,
                     number: *number,
                 };
-                body::write(&mut body, NONCE, id, bytes_of(*number) + self.longer);
+                body::write(&mut body, NONCE, id, body_size(*number) + self.extra_bytes);
                 let body = String::from_utf8(body).unwrap();
                 let seq = at + 1;
                 format!(r#"{{"seq":{seq},"author":7,"body":"{body}","sent_at":{seq}}}"#)
             })
             .collect();
-        if let Some((requests, number)) = &mut self.late {
-            *requests -= 1;
-            if *requests == 0 {
-                self.messages.push(*number);
+        if let Some(late) = &mut self.late {
+            late.after_pages -= 1;
+            if late.after_pages == 0 {
+                self.messages.push(late.number);
                 self.index += 1;
                 self.late = None;
             }
@@ -128,36 +135,41 @@ fn expected() -> Expected {
     let mut ledger = Ledger::default();
     for number in 0..MESSAGES {
         assert_eq!(ledger.take_number(), number);
-        let place = Receipt {
+        let receipt = Receipt {
             room_id: ROOM,
             seq: u64::from(number) + 1,
             author: 7,
-            bytes: bytes_of(number),
+            bytes: body_size(number),
         };
-        ledger.acknowledge(0, number, place);
+        ledger.acknowledge(0, number, receipt);
     }
     let unknown = ledger.take_number();
     ledger.unknown.insert(unknown);
     Expected {
         nonce: NONCE.to_owned(),
-        rooms: vec![ROOM, EMPTY],
+        rooms: vec![ROOM, EMPTY_ROOM],
         share: Share::WHOLE,
         ledgers: vec![ledger],
         gapless: true,
     }
 }
 
-async fn audit_of(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
+/// Audits two replicas, one of them modified by `change`. Returns the verdict, and the number of
+/// requests to the modified replica.
+async fn audit_with(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
     let mut servers = Vec::new();
     // Findings name the replicas by their ids.
     let mut changed = Replica::new(2);
     change(&mut changed);
-    // Both replicas share the count of requests, so that both apply the late message at the same time.
-    let late = changed.late;
-    for mut replica in [Replica::new(3), changed] {
-        replica.late = replica.late.or(late.map(|(_, number)| (3, number)));
+    // The other replica applies a late write too, but only after all three of its pages.
+    let mut other = Replica::new(3);
+    other.late = changed.late.map(|late| LateWrite {
+        after_pages: 3,
+        ..late
+    });
+    for replica in [other, changed] {
         let replica = Arc::new(Mutex::new(replica));
-        servers.push(Scripted::start(move |seen| replica.lock().unwrap().answer(seen)).await);
+        servers.push(Scripted::start(move |seen| replica.lock().unwrap().respond(seen)).await);
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
     let verdict = audit(
@@ -171,8 +183,8 @@ async fn audit_of(change: impl FnOnce(&mut Replica)) -> (Verdict, usize) {
     (verdict, servers[1].seen().len())
 }
 
-async fn finding(change: impl FnOnce(&mut Replica)) -> String {
-    let (verdict, _) = audit_of(change).await;
+async fn findings_with(change: impl FnOnce(&mut Replica)) -> String {
+    let (verdict, _) = audit_with(change).await;
     match &verdict {
         Verdict::Violated(findings) => findings.examples().join("\n"),
         other => panic!("nothing was found: {other:?}"),
@@ -181,7 +193,7 @@ async fn finding(change: impl FnOnce(&mut Replica)) -> String {
 
 #[tokio::test]
 async fn replicas_with_all_messages_pass() {
-    let (verdict, requests) = audit_of(|_| {}).await;
+    let (verdict, requests) = audit_with(|_| {}).await;
     assert_eq!(verdict, Verdict::Ok { replicas: 2 });
     assert_eq!(verdict.text(), "ok");
     // Two statuses before and two after, the metrics, three pages, an empty page, and a digest.
@@ -190,48 +202,52 @@ async fn replicas_with_all_messages_pass() {
 
 #[tokio::test]
 async fn the_finding_names_the_replica() {
-    let text = finding(|replica| replica.messages.truncate(2_299)).await;
+    let text = findings_with(|replica| replica.messages.truncate(2_299)).await;
     assert!(
         text.contains("replica 2: message 2299 of client 0 was acknowledged and is lost"),
         "{text}"
     );
     assert!(text.contains("replicas 3 and 2 differ"), "{text}");
-    let text = finding(|replica| replica.messages.swap(1_500, 1_501)).await;
+    let text = findings_with(|replica| replica.messages.swap(1_500, 1_501)).await;
     assert!(
         text.contains("different room, seq, author or size"),
         "{text}"
     );
-    let text = finding(|replica| replica.messages.push(MESSAGES + 1)).await;
+    let text = findings_with(|replica| replica.messages.push(MESSAGES + 1)).await;
     assert!(text.contains("was never sent"), "{text}");
-    let text = finding(|replica| replica.messages.push(3)).await;
+    let text = findings_with(|replica| replica.messages.push(3)).await;
     assert!(text.contains("is stored twice"), "{text}");
-    let text = finding(|replica| replica.longer = 1).await;
+    let text = findings_with(|replica| replica.extra_bytes = 1).await;
     assert!(
         text.contains("different room, seq, author or size"),
         "{text}"
     );
-    let text = finding(|replica| replica.lost_room = true).await;
+    let text = findings_with(|replica| replica.lost_room = true).await;
     assert!(
         text.contains("replica 2: room 12 was acknowledged and is lost"),
         "{text}"
     );
-    let text = finding(|replica| replica.digest = "00fe").await;
+    let text = findings_with(|replica| replica.digest = "00fe").await;
     assert!(text.contains("digests of replicas 3 and 2"), "{text}");
 }
 
 #[tokio::test]
 async fn a_late_write_with_an_unknown_outcome_is_no_finding() {
-    // It is applied after the first replica's pages were read, and before the second's.
-    let (verdict, requests) = audit_of(|replica| replica.late = Some((1, MESSAGES))).await;
+    // The write is missing from the first replica's pages, but is on the second's last page.
+    let late = LateWrite {
+        after_pages: 1,
+        number: MESSAGES,
+    };
+    let (verdict, requests) = audit_with(|replica| replica.late = Some(late)).await;
     assert_eq!(verdict, Verdict::Ok { replicas: 2 });
     assert!(requests > 10, "the replicas were read again");
 }
 
 #[tokio::test]
 async fn a_missing_digest_does_not_hide_a_lost_write() {
-    let (verdict, _) = audit_of(|replica| replica.digest = "").await;
+    let (verdict, _) = audit_with(|replica| replica.digest = "").await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
-    let (verdict, _) = audit_of(|replica| {
+    let (verdict, _) = audit_with(|replica| {
         replica.digest = "";
         replica.messages.pop();
     })
@@ -239,8 +255,8 @@ async fn a_missing_digest_does_not_hide_a_lost_write() {
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
 }
 
-/// Two replicas of a user's program.
-struct Program {
+/// Two replicas of a user's own system.
+struct UserSystem {
     replicas: [Replica; 2],
     leader: usize,
     term: u64,
@@ -250,13 +266,13 @@ struct Program {
     commit_reads: usize,
 }
 
-/// Audits a program. `interfere` may replace the response to a request for a page.
-async fn audit_program(
+/// `interfere` may replace the response to a request for a page.
+async fn audit_user_system(
     has_local_reads: bool,
-    mut interfere: impl FnMut(&mut Program) -> Option<Reply> + Send + 'static,
-    prepare: impl FnOnce(&mut Program),
+    mut interfere: impl FnMut(&mut UserSystem) -> Option<Reply> + Send + 'static,
+    prepare: impl FnOnce(&mut UserSystem),
 ) -> Verdict {
-    let mut program = Program {
+    let mut system = UserSystem {
         replicas: [1, 2].map(|id| Replica {
             has_local_reads,
             ..Replica::new(id)
@@ -267,15 +283,16 @@ async fn audit_program(
         pages: 0,
         commit_reads: 0,
     };
-    prepare(&mut program);
-    let respond = Arc::new(Mutex::new(move |at: usize, seen: &Seen| {
-        let (leads, index) = (program.leader == at, program.replicas[at].index);
+    prepare(&mut system);
+    let respond = Arc::new(Mutex::new(move |replica: usize, seen: &Seen| {
+        let leads = system.leader == replica;
+        let index = system.replicas[replica].index;
         if seen.path == "/v1/status" {
             let status = serde_json::json!({
                 "role": if leads { "leader" } else { "follower" },
-                "term": program.term,
+                "term": system.term,
                 "applied_index": index,
-                "last_index": index + u64::from(program.has_uncommitted),
+                "last_index": index + u64::from(system.has_uncommitted),
             });
             return Reply::Answer(200, status.to_string());
         }
@@ -283,38 +300,40 @@ async fn audit_program(
             return Reply::Answer(503, String::new());
         }
         if seen.path.ends_with("?limit=1") {
-            // The first of these reads fails, so it must not count.
-            program.commit_reads += 1;
-            let succeeds = program.commit_reads > 1;
-            program.has_uncommitted &= !succeeds;
-            return Reply::Answer(if succeeds { 200 } else { 503 }, String::new());
+            // The first of these reads fails, so the audit must repeat it.
+            system.commit_reads += 1;
+            if system.commit_reads == 1 {
+                return Reply::Answer(503, String::new());
+            }
+            system.has_uncommitted = false;
+            return Reply::Answer(200, String::new());
         }
-        program.pages += 1;
-        interfere(&mut program).unwrap_or_else(|| program.replicas[at].answer(seen))
+        system.pages += 1;
+        interfere(&mut system).unwrap_or_else(|| system.replicas[replica].respond(seen))
     }));
     let mut servers = Vec::new();
-    for at in 0..2 {
+    for replica in 0..2 {
         let respond = Arc::clone(&respond);
-        servers.push(Scripted::start(move |seen| respond.lock().unwrap()(at, seen)).await);
+        servers.push(Scripted::start(move |seen| respond.lock().unwrap()(replica, seen)).await);
     }
     let urls: Vec<String> = servers.iter().map(|server| server.url.clone()).collect();
-    let file = Box::leak(Box::new(SystemFile {
-        has: has_local_reads
-            .then_some(Promise::LocalReads)
-            .into_iter()
-            .collect(),
-        ..SystemFile::default()
-    }));
+    let file = Box::leak(Box::new(SystemFile::default()));
+    if has_local_reads {
+        file.has = [Promise::LocalReads].into();
+    }
     audit(file, expected(), &urls, u64::from(MESSAGES) + 5, CATCH_UP).await
 }
 
-/// Changes the leader at the `nth` page, and fails that request. Without a status, its connection breaks.
-fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut Program) -> Option<Reply> {
-    move |program| {
-        (program.pages == nth).then(|| {
-            (program.leader, program.term) = (1, 2);
-            status.map_or(Reply::Reset, |status| Reply::Answer(status, String::new()))
-        })
+/// Changes the leader at the `nth` page, and fails that request. Without a status, its connection
+/// breaks.
+fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut UserSystem) -> Option<Reply> {
+    move |system| {
+        if system.pages != nth {
+            return None;
+        }
+        system.leader = 1;
+        system.term = 2;
+        Some(status.map_or(Reply::Reset, |status| Reply::Answer(status, String::new())))
     }
 }
 
@@ -322,14 +341,14 @@ fn election_at(nth: usize, status: Option<u16>) -> impl FnMut(&mut Program) -> O
 async fn an_election_at_any_page_changes_no_verdict() {
     for (is_local, replicas) in [(false, 1), (true, 2)] {
         for (nth, status) in (1..).zip([Some(503), Some(500), None, Some(502), Some(504)]) {
-            let verdict = audit_program(is_local, election_at(nth, status), |_| {}).await;
+            let verdict = audit_user_system(is_local, election_at(nth, status), |_| {}).await;
             assert_eq!(verdict, Verdict::Ok { replicas }, "page {nth}");
-            let lose = |program: &mut Program| {
-                for replica in &mut program.replicas {
+            let lose = |system: &mut UserSystem| {
+                for replica in &mut system.replicas {
                     replica.messages.pop();
                 }
             };
-            let verdict = audit_program(is_local, election_at(nth, status), lose).await;
+            let verdict = audit_user_system(is_local, election_at(nth, status), lose).await;
             assert!(
                 matches!(verdict, Verdict::Violated(_)),
                 "page {nth}: {verdict:?}"
@@ -340,50 +359,50 @@ async fn an_election_at_any_page_changes_no_verdict() {
 
 #[tokio::test]
 async fn a_correct_new_leader_does_not_erase_a_loss_at_the_old_one() {
-    let lose = |program: &mut Program| program.replicas[0].messages.truncate(2_299);
+    let lose = |system: &mut UserSystem| system.replicas[0].messages.truncate(2_299);
     // The old leader serves the whole first room. Local reads stay at their replica in any case.
     for (is_local, nth) in [(false, 5), (true, 1), (true, 2)] {
-        let verdict = audit_program(is_local, election_at(nth, Some(503)), lose).await;
+        let verdict = audit_user_system(is_local, election_at(nth, Some(503)), lose).await;
         assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
     }
 }
 
 #[tokio::test]
-async fn a_read_that_fails_for_good_keeps_the_earlier_findings() {
-    let duplicate = |program: &mut Program| program.replicas[0].messages[1] = 0;
-    let verdict = audit_program(false, election_at(2, Some(400)), duplicate).await;
+async fn a_read_that_fails_permanently_keeps_the_earlier_findings() {
+    let duplicate = |system: &mut UserSystem| system.replicas[0].messages[1] = 0;
+    let verdict = audit_user_system(false, election_at(2, Some(400)), duplicate).await;
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
-    let verdict = audit_program(false, election_at(2, Some(400)), |_| {}).await;
+    let verdict = audit_user_system(false, election_at(2, Some(400)), |_| {}).await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
 }
 
 #[tokio::test]
 async fn retries_are_bounded() {
-    let refuse = |program: &mut Program| {
-        // Each attempt takes 5 s of the clock, and the replica recovers after a minute.
+    let refuse = |system: &mut UserSystem| {
+        // Each attempt advances the clock by 5 s, and the replica recovers after a minute.
         tokio::spawn(async {
             tokio::time::pause();
             tokio::time::advance(std::time::Duration::from_secs(5)).await;
             tokio::time::resume();
         });
-        (program.pages <= 12).then(|| Reply::Answer(503, String::new()))
+        (system.pages <= 12).then(|| Reply::Answer(503, String::new()))
     };
-    let verdict = audit_program(false, refuse, |_| {}).await;
+    let verdict = audit_user_system(false, refuse, |_| {}).await;
     assert!(matches!(verdict, Verdict::Impossible(_)), "{verdict:?}");
 }
 
 #[tokio::test]
 async fn a_leader_without_a_no_op_gets_a_read() {
-    let verdict = audit_program(true, |_| None, |program| program.has_uncommitted = true).await;
+    let verdict = audit_user_system(true, |_| None, |system| system.has_uncommitted = true).await;
     assert_eq!(verdict, Verdict::Ok { replicas: 2 });
 }
 
 #[tokio::test]
 async fn a_log_that_ends_before_an_acknowledged_write_is_a_violation() {
-    let truncate = |program: &mut Program| {
-        program.replicas[0].messages.pop();
-        program.replicas[0].index -= 1;
+    let truncate = |system: &mut UserSystem| {
+        system.replicas[0].messages.pop();
+        system.replicas[0].index -= 1;
     };
-    let verdict = audit_program(false, |_| None, truncate).await;
+    let verdict = audit_user_system(false, |_| None, truncate).await;
     assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
 }

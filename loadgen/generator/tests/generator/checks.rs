@@ -1,4 +1,4 @@
-//! Clients compare each answer with earlier answers to all clients.
+//! Tests that clients check each response against the earlier responses to all clients.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -53,27 +53,28 @@ fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
 }
 
 /// Returns two clients with a common world, and their server.
-async fn two(world: &Arc<World>, replies: Vec<Reply>) -> (Scripted, Client, Client) {
+async fn two_clients(world: &Arc<World>, replies: Vec<Reply>) -> (Scripted, Client, Client) {
     let mut replies = VecDeque::from(replies);
     let next = move |_: &_| replies.pop_front().expect("no more requests are expected");
     let server = Scripted::start(next).await;
     let client = |number| client_in(world, number, &[&server.url], Targets::Leader, |_| {});
-    let (one, other) = (client(0), client(1));
+    let [one, other] = [0, 1].map(client);
     (server, one, other)
 }
 
-fn full() -> Arc<World> {
+/// Returns a world with [`Checks::Full`].
+fn full_world() -> Arc<World> {
     world(&workload(2))
 }
 
-fn checked(checks: Checks) -> Arc<World> {
-    let full = full();
+fn world_with(checks: Checks) -> Arc<World> {
+    let full_world = full_world();
     Arc::new(World::new(
         NONCE.to_owned(),
         checks,
-        Arc::clone(&full.people),
-        full.users.clone(),
-        full.rooms.clone(),
+        Arc::clone(&full_world.people),
+        full_world.users.clone(),
+        full_world.rooms.clone(),
     ))
 }
 
@@ -88,7 +89,7 @@ async fn a_client_must_see_what_another_client_has_seen() {
     // One client's message was acknowledged. The other client does not find it in the room or in an
     // inbox.
     let replies = vec![sent(3), page(1..=2), page(1..=3)];
-    let (_server, mut one, mut other) = two(&full(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     let text = finding(&other);
@@ -97,11 +98,11 @@ async fn a_client_must_see_what_another_client_has_seen() {
     assert!(one.findings.is_empty());
     assert_eq!(one.perform(&read).await, Ending::Ok);
 
-    let own = step(Kind::Inbox, 0, NO_ROOM);
+    let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
     let replies = vec![page(1..=3), inbox(&[(11, 1), (11, 2)], "9")];
-    let (_server, mut one, mut other) = two(&full(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Read, 3, 0)).await, Ending::Ok);
-    assert_eq!(other.perform(&own).await, Ending::Failed);
+    assert_eq!(other.perform(&read_inbox).await, Ending::Failed);
     let text = finding(&other);
     assert!(
         text.contains(
@@ -112,14 +113,14 @@ async fn a_client_must_see_what_another_client_has_seen() {
 
     // A page must also have every message that an inbox had.
     let replies = vec![inbox(&[(11, 1), (11, 2)], "9"), page([1])];
-    let (_server, mut one, mut other) = two(&full(), replies).await;
-    assert_eq!(one.perform(&own).await, Ending::Ok);
+    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
+    assert_eq!(one.perform(&read_inbox).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
     assert!(finding(&other).contains("ends with seq 1, but a client had already seen seq 2"));
 
     // A new message cannot have the sequence number of a message that another client has seen.
     let replies = vec![page(1..=3), sent(3)];
-    let (_server, mut one, mut other) = two(&full(), replies).await;
+    let (_server, mut one, mut other) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&read).await, Ending::Ok);
     let send = step(Kind::Send, 3, 0);
     assert_eq!(other.perform(&send).await, Ending::Failed);
@@ -129,10 +130,10 @@ async fn a_client_must_see_what_another_client_has_seen() {
 
 #[tokio::test]
 async fn a_stale_read_may_only_miss_messages() {
-    let world = checked(Checks::MayBeStale);
+    let world = world_with(Checks::MayBeStale);
     let read = step(Kind::Read, 0, 0);
     let replies = vec![sent(3), page(1..=2), page([1, 3])];
-    let (server, mut one, mut other) = two(&world, replies).await;
+    let (server, mut one, mut other) = two_clients(&world, replies).await;
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Ok);
     assert_eq!(other.perform(&read).await, Ending::Failed);
@@ -141,34 +142,34 @@ async fn a_stale_read_may_only_miss_messages() {
 
     // For a system that stores nothing, any inbox is right.
     let replies = vec![inbox(&[(77, 5), (11, 9)], "9"), sent(1), sent(1)];
-    let (_server, mut one, mut other) = two(&checked(Checks::Shape), replies).await;
-    let own = step(Kind::Inbox, 0, NO_ROOM);
-    assert_eq!(one.perform(&own).await, Ending::Ok);
+    let (_server, mut one, mut other) = two_clients(&world_with(Checks::Shape), replies).await;
+    let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
+    assert_eq!(one.perform(&read_inbox).await, Ending::Ok);
     assert_eq!(one.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
     assert_eq!(other.perform(&step(Kind::Send, 3, 0)).await, Ending::Ok);
 }
 
 /// A server that holds each request until the test answers it.
-struct Held {
+struct ManualServer {
     server: Scripted,
-    asked: mpsc::UnboundedReceiver<oneshot::Sender<Reply>>,
+    requests: mpsc::UnboundedReceiver<oneshot::Sender<Reply>>,
 }
 
-impl Held {
+impl ManualServer {
     async fn start() -> Self {
-        let (ask, asked) = mpsc::unbounded_channel();
+        let (request_sender, requests) = mpsc::unbounded_channel();
         let server = Scripted::start(move |_| {
-            let (answer, answered) = oneshot::channel();
+            let (reply_sender, reply) = oneshot::channel();
             // The test may have ended.
-            let _ = ask.send(answer);
-            Reply::Later(answered)
+            let _ = request_sender.send(reply_sender);
+            Reply::Later(reply)
         })
         .await;
-        Held { server, asked }
+        ManualServer { server, requests }
     }
 
     async fn next(&mut self) -> oneshot::Sender<Reply> {
-        self.asked.recv().await.unwrap()
+        self.requests.recv().await.unwrap()
     }
 
     fn client(&self, world: &Arc<World>, number: u32) -> Client {
@@ -176,100 +177,117 @@ impl Held {
     }
 }
 
-fn answer(to: oneshot::Sender<Reply>, reply: Reply) {
+fn respond(to: oneshot::Sender<Reply>, reply: Reply) {
     assert!(to.send(reply).is_ok(), "somebody waits for it");
 }
 
 #[tokio::test]
 async fn two_clients_can_read_an_inbox_at_the_same_time() {
-    let own = step(Kind::Inbox, 0, NO_ROOM);
-    let (world, mut held) = (full(), Held::start().await);
-    let mut one = held.client(&world, 0);
-    let mut other = held.client(&world, 1);
-    let both = async { tokio::join!(one.perform(&own), other.perform(&own)) };
-    let answering = async {
-        let (first, second) = (held.next().await, held.next().await);
+    let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
+    let world = full_world();
+    let mut manual = ManualServer::start().await;
+    let mut one = manual.client(&world, 0);
+    let mut other = manual.client(&world, 1);
+    let both = async { tokio::join!(one.perform(&read_inbox), other.perform(&read_inbox)) };
+    let responding = async {
+        let first = manual.next().await;
+        let second = manual.next().await;
         // Both clients read from the start, so both get the same messages.
-        answer(second, inbox(&[(11, 1), (11, 2), (12, 1)], "9"));
-        answer(first, inbox(&[(11, 1), (11, 2), (12, 1)], "9"));
-        held
+        respond(second, inbox(&[(11, 1), (11, 2), (12, 1)], "9"));
+        respond(first, inbox(&[(11, 1), (11, 2), (12, 1)], "9"));
+        manual
     };
-    let (outcomes, mut held) = tokio::join!(both, answering);
+    let (outcomes, mut manual) = tokio::join!(both, responding);
     assert_eq!(outcomes, (Ending::Ok, Ending::Ok));
     // The next read can continue after either of them, and a gap is still a finding.
-    let answering = async {
-        answer(held.next().await, inbox(&[(11, 3)], "12"));
-        answer(held.next().await, inbox(&[(12, 3)], "14"));
+    let responding = async {
+        respond(manual.next().await, inbox(&[(11, 3)], "12"));
+        respond(manual.next().await, inbox(&[(12, 3)], "14"));
     };
-    let asked = async { (one.perform(&own).await, other.perform(&own).await) };
-    let (outcomes, ()) = tokio::join!(asked, answering);
+    let reading = async {
+        (
+            one.perform(&read_inbox).await,
+            other.perform(&read_inbox).await,
+        )
+    };
+    let (outcomes, ()) = tokio::join!(reading, responding);
     assert_eq!(outcomes, (Ending::Ok, Ending::Failed));
     assert!(one.findings.is_empty());
     assert!(finding(&other).contains("has seq 3 of room 12, but seq 2 should come next"));
-    let paths: Vec<String> = held.server.seen().into_iter().map(|it| it.path).collect();
-    let at = |after: &str| format!("/v1/users/101/inbox?limit=10{after}");
-    assert_eq!(paths, [at(""), at(""), at("&after=9"), at("&after=12")]);
+    let paths: Vec<String> = manual
+        .server
+        .seen()
+        .into_iter()
+        .map(|request| request.path)
+        .collect();
+    let path = |after: &str| format!("/v1/users/101/inbox?limit=10{after}");
+    assert_eq!(
+        paths,
+        [path(""), path(""), path("&after=9"), path("&after=12")]
+    );
 }
 
 #[tokio::test]
 async fn only_joined_rooms_appear_in_the_inbox() {
-    let own = step(Kind::Inbox, 0, NO_ROOM);
+    let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
     let join = step(Kind::Join, 0, 2);
-    let done = || Reply::Answer(200, "{}".to_owned());
+    let joined = || Reply::Answer(200, "{}".to_owned());
     // The first message can have any number. The ones after it must have no gap.
     let replies = vec![
-        done(),
+        joined(),
         inbox(&[(13, 7), (11, 1), (13, 8)], "9"),
         inbox(&[(13, 10)], "11"),
     ];
-    let (server, mut one, mut other) = two(&full(), replies).await;
+    let (server, mut one, mut other) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&join).await, Ending::Ok);
     assert_eq!(server.seen()[0].path, "/v1/rooms/13/members/101");
     assert_eq!(server.seen()[0].method, "PUT");
-    assert_eq!(other.perform(&own).await, Ending::Ok);
-    assert_eq!(other.perform(&own).await, Ending::Failed);
+    assert_eq!(other.perform(&read_inbox).await, Ending::Ok);
+    assert_eq!(other.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&other).contains("has seq 10 of room 13, but seq 9 should come next"));
 
     // No user joined this room.
-    let (_server, mut one, _) = two(&full(), vec![inbox(&[(13, 1)], "9")]).await;
-    assert_eq!(one.perform(&own).await, Ending::Failed);
+    let (_server, mut one, _) = two_clients(&full_world(), vec![inbox(&[(13, 1)], "9")]).await;
+    assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Only another user joined this room.
-    let replies = vec![done(), inbox(&[(13, 1)], "9")];
-    let (_server, mut one, _) = two(&full(), replies).await;
+    let replies = vec![joined(), inbox(&[(13, 1)], "9")];
+    let (_server, mut one, _) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Join, 3, 2)).await, Ending::Ok);
-    assert_eq!(one.perform(&own).await, Ending::Failed);
+    assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has a message of room 13"));
 
     // Joining a room twice changes nothing, so the message with seq 1 must still come first.
-    let replies = vec![done(), inbox(&[(11, 2)], "9")];
-    let (_server, mut one, _) = two(&full(), replies).await;
+    let replies = vec![joined(), inbox(&[(11, 2)], "9")];
+    let (_server, mut one, _) = two_clients(&full_world(), replies).await;
     assert_eq!(one.perform(&step(Kind::Join, 0, 0)).await, Ending::Ok);
-    assert_eq!(one.perform(&own).await, Ending::Failed);
+    assert_eq!(one.perform(&read_inbox).await, Ending::Failed);
     assert!(finding(&one).contains("has seq 2 of room 11, but seq 1 should come next"));
 }
 
 #[tokio::test]
 async fn a_room_can_be_joined_while_the_inbox_is_read() {
-    let (world, mut held) = (full(), Held::start().await);
-    let mut one = held.client(&world, 0);
-    let mut other = held.client(&world, 1);
-    let (own, join) = (step(Kind::Inbox, 0, NO_ROOM), step(Kind::Join, 0, 2));
-    let (asked, goes_on) = oneshot::channel();
-    let reading = one.perform(&own);
+    let world = full_world();
+    let mut manual = ManualServer::start().await;
+    let mut one = manual.client(&world, 0);
+    let mut other = manual.client(&world, 1);
+    let read_inbox = step(Kind::Inbox, 0, NO_ROOM);
+    let join = step(Kind::Join, 0, 2);
+    let (allow_join, join_allowed) = oneshot::channel();
+    let reading = one.perform(&read_inbox);
     let joining = async {
-        goes_on.await.unwrap();
+        join_allowed.await.unwrap();
         other.perform(&join).await
     };
-    let answering = async {
-        let inbox_asked = held.next().await;
-        asked.send(()).unwrap();
-        let join_asked = held.next().await;
-        answer(inbox_asked, inbox(&[(13, 4)], "9"));
-        answer(join_asked, Reply::Answer(200, "{}".to_owned()));
+    let responding = async {
+        let inbox_request = manual.next().await;
+        allow_join.send(()).unwrap();
+        let join_request = manual.next().await;
+        respond(inbox_request, inbox(&[(13, 4)], "9"));
+        respond(join_request, Reply::Answer(200, "{}".to_owned()));
     };
-    let (read, joined, ()) = tokio::join!(reading, joining, answering);
+    let (read, joined, ()) = tokio::join!(reading, joining, responding);
     assert_eq!((read, joined), (Ending::Ok, Ending::Ok));
     assert!(one.findings.is_empty(), "{:?}", one.findings);
 }
@@ -277,11 +295,11 @@ async fn a_room_can_be_joined_while_the_inbox_is_read() {
 #[tokio::test]
 async fn rooms_that_were_created_are_kept_for_the_audit() {
     let create = step(Kind::CreateRoom, 3, NO_ROOM);
-    let made = |id| Reply::Answer(201, format!(r#"{{"room_id":{id}}}"#));
+    let created = |id| Reply::Answer(201, format!(r#"{{"room_id":{id}}}"#));
     let refused = Reply::Answer(422, String::new());
     let garbled = Reply::Answer(201, "{".to_owned());
-    let replies = vec![made(21), refused, garbled, made(23)];
-    let (server, mut one, _) = two(&full(), replies).await;
+    let replies = vec![created(21), refused, garbled, created(23)];
+    let (server, mut one, _) = two_clients(&full_world(), replies).await;
     let mut outcomes = Vec::new();
     for _ in 0..4 {
         outcomes.push(one.perform(&create).await);
@@ -304,7 +322,7 @@ async fn rooms_that_were_created_are_kept_for_the_audit() {
 #[tokio::test]
 async fn a_message_has_the_length_of_its_step() {
     let replies = vec![sent(1), sent(2)];
-    let (server, _, mut other) = two(&full(), replies).await;
+    let (server, _, mut other) = two_clients(&full_world(), replies).await;
     for size in [32, 1_000] {
         let send = Step {
             size,

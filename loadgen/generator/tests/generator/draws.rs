@@ -1,17 +1,17 @@
-//! Tests of the random distributions: 10^6 draws with a fixed seed, at a significance level of 0.001. Each
-//! test must also reject the same draws for a slightly wrong distribution.
+//! Tests of the random distributions: 10^6 draws with a fixed seed, at a significance level of
+//! 0.001. Each test must also reject the same draws for a slightly wrong distribution.
 
 use telegraft_generator::plan::draw::{Draws, Hot, Recency, Sizes, Weighted, Zipf};
 
 use crate::fit::{ChiSquare, MIN_EXPECTED, chi_square, ks_distance, ks_p_value, normal_cdf};
 
-/// The significance level: the probability that a test rejects the right distribution. The seeds are fixed,
-/// so a test that passes once always passes.
+/// The significance level: the probability that a test rejects the right distribution. The seeds
+/// are fixed, so a test that passes once always passes.
 const ALPHA: f64 = 0.001;
 const DRAWS: usize = 1_000_000;
 const SEED: u64 = 20_260_301;
-/// The expected count of a large cell. 200 cells of this size reveal a distribution that is slightly wrong
-/// everywhere.
+/// The expected count of a large cell. 200 cells of this size reveal a distribution that is
+/// slightly wrong everywhere.
 const LARGE_CELL: f64 = DRAWS as f64 / 200.0;
 
 /// Returns the random numbers for one test.
@@ -29,7 +29,7 @@ fn counts(n: usize, mut pick: impl FnMut() -> usize) -> Vec<u64> {
 }
 
 /// Tests the counts with small cells and with large ones. Returns the first test that rejects them.
-fn follows(counts: &[u64], weights: &[f64]) -> Result<(), ChiSquare> {
+fn test_fit(counts: &[u64], weights: &[f64]) -> Result<(), ChiSquare> {
     for min_expected in [MIN_EXPECTED, LARGE_CELL] {
         let fit = chi_square(counts, weights, min_expected);
         if fit.p_value() < ALPHA {
@@ -41,82 +41,83 @@ fn follows(counts: &[u64], weights: &[f64]) -> Result<(), ChiSquare> {
 
 /// Checks that the counts follow the weights `right`, but not `wrong`.
 #[track_caller]
-fn fits(what: &str, counts: &[u64], right: &[f64], wrong: &[f64]) {
-    if let Err(fit) = follows(counts, right) {
-        panic!("{what} (seed {SEED}): {fit:?}, p = {}", fit.p_value());
+fn assert_fits(name: &str, counts: &[u64], right: &[f64], wrong: &[f64]) {
+    if let Err(fit) = test_fit(counts, right) {
+        panic!("{name} (seed {SEED}): {fit:?}, p = {}", fit.p_value());
     }
     assert!(
-        follows(counts, wrong).is_err(),
-        "{what}: a wrong distribution passes"
+        test_fit(counts, wrong).is_err(),
+        "{name}: a wrong distribution passes"
     );
 }
 
-/// Checks that the samples follow the cumulative distribution function `right`, but none of `wrong`.
+/// Checks that the samples follow the cumulative distribution function `right`, but none of
+/// `wrong`.
 #[track_caller]
-fn fits_curve(
-    what: &str,
+fn assert_fits_cdf(
+    name: &str,
     mut draw: impl FnMut() -> f64,
     right: impl Fn(f64) -> f64,
     wrong: &[&dyn Fn(f64) -> f64],
 ) {
     let mut samples: Vec<f64> = (0..DRAWS).map(|_| draw()).collect();
     let p = ks_p_value(ks_distance(&mut samples, right), DRAWS);
-    assert!(p >= ALPHA, "{what} (seed {SEED}): p = {p}");
+    assert!(p >= ALPHA, "{name} (seed {SEED}): p = {p}");
     for (nth, wrong) in wrong.iter().enumerate() {
         let p = ks_p_value(ks_distance(&mut samples, wrong), DRAWS);
         assert!(
             p < ALPHA,
-            "{what}: wrong distribution {nth} passes with p = {p}"
+            "{name}: wrong distribution {nth} passes with p = {p}"
         );
     }
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_unit_is_uniform() {
     let mut units = draws(1);
     let wrong = |x: f64| (x / 1.01).min(1.0);
-    fits_curve("unit", || units.unit(), |x| x, &[&wrong]);
+    assert_fits_cdf("unit", || units.unit(), |x| x, &[&wrong]);
     let mut units = draws(2);
-    fits_curve("open unit", || units.open_unit(), |x| x, &[&wrong]);
+    assert_fits_cdf("open unit", || units.open_unit(), |x| x, &[&wrong]);
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn an_exponential_has_mean_one() {
     let mut draws = draws(3);
-    let law = |mean: f64| move |x: f64| 1.0 - (-x / mean).exp();
-    fits_curve(
+    let cdf = |mean: f64| move |x: f64| 1.0 - (-x / mean).exp();
+    assert_fits_cdf(
         "exponential",
         || draws.exponential(),
-        law(1.0),
-        &[&law(1.01), &law(0.99)],
+        cdf(1.0),
+        &[&cdf(1.01), &cdf(0.99)],
     );
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_normal_has_mean_zero_and_deviation_one() {
     let mut draws = draws(4);
-    let law = |mean: f64, sigma: f64| move |x: f64| normal_cdf((x - mean) / sigma);
-    fits_curve(
+    let cdf = |mean: f64, sigma: f64| move |x: f64| normal_cdf((x - mean) / sigma);
+    assert_fits_cdf(
         "normal",
         || draws.normal(),
-        law(0.0, 1.0),
-        &[&law(0.01, 1.0), &law(0.0, 1.01), &law(0.0, 0.99)],
+        cdf(0.0, 1.0),
+        &[&cdf(0.01, 1.0), &cdf(0.0, 1.01), &cdf(0.0, 0.99)],
     );
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_log_normal_has_its_median_and_sigma() {
     let mut draws = draws(5);
-    let law = |median: f64, sigma: f64| move |x: f64| normal_cdf((x / median).ln() / sigma);
-    fits_curve(
+    let cdf = |median: f64, sigma: f64| move |x: f64| normal_cdf((x / median).ln() / sigma);
+    assert_fits_cdf(
         "log-normal",
         || draws.log_normal(300.0, 0.8),
-        law(300.0, 0.8),
-        &[&law(303.0, 0.8), &law(300.0, 0.808), &law(300.0, 0.792)],
+        cdf(300.0, 0.8),
+        &[&cdf(303.0, 0.8), &cdf(300.0, 0.808), &cdf(300.0, 0.792)],
     );
 }
 
@@ -128,9 +129,9 @@ fn below_is_uniform() {
         let uniform = vec![1.0; n];
         // The first half has 2 % more, the second half 2 % less.
         let tilted: Vec<f64> = (0..n)
-            .map(|place| if place < n / 2 { 1.02 } else { 0.98 })
+            .map(|index| if index < n / 2 { 1.02 } else { 0.98 })
             .collect();
-        fits(&format!("below {n}"), &counts, &uniform, &tilted);
+        assert_fits(&format!("below {n}"), &counts, &uniform, &tilted);
     }
 }
 
@@ -140,10 +141,10 @@ fn below_has_no_bias_where_a_plain_product_has_one() {
     let n = 3_u64 << 62;
     let mut draws = draws(7);
     let right = counts(3, || (draws.below(n) % 3) as usize);
-    assert_eq!(follows(&right, &[1.0; 3]), Ok(()));
+    assert_eq!(test_fit(&right, &[1.0; 3]), Ok(()));
     let plain = |bits: u64| (u128::from(bits) * u128::from(n)) >> 64;
     let biased = counts(3, || (plain(draws.u64()) % 3) as usize);
-    assert!(follows(&biased, &[1.0; 3]).is_err());
+    assert!(test_fit(&biased, &[1.0; 3]).is_err());
 }
 
 #[test]
@@ -153,7 +154,7 @@ fn zipf_ranks_follow_their_exponent() {
         for exponent in [0.0, 0.5, 0.99, 1.0, 1.5] {
             let zipf = Zipf::new(n, exponent).expect("valid parameters");
             let counts = counts(n, || zipf.rank(&mut draws));
-            fits(
+            assert_fits(
                 &format!("Zipf {n}, {exponent}"),
                 &counts,
                 &Zipf::weights(n, exponent),
@@ -171,24 +172,25 @@ fn items_are_picked_by_weight() {
     let counts = counts(weights.len(), || weighted.pick(&mut draws));
     let mut off = weights;
     off[2] *= 1.02;
-    fits("weights", &counts, &weights, &off);
+    assert_fits("weights", &counts, &weights, &off);
     // The test also notices when a rare item and one with no weight are swapped.
     let mut never = weights;
     never.swap(1, 5);
-    assert!(follows(&counts, &never).is_err());
+    assert!(test_fit(&counts, &never).is_err());
 }
 
 #[test]
 fn hot_items_get_their_share() {
     let weights = |n: usize, hot: usize, share: f64| -> Vec<f64> {
-        let each = [share / hot as f64, (1.0 - share) / (n - hot) as f64];
-        (0..n).map(|item| each[usize::from(item >= hot)]).collect()
+        let mut weights = vec![(1.0 - share) / (n - hot) as f64; n];
+        weights[..hot].fill(share / hot as f64);
+        weights
     };
     let mut draws = draws(10);
     for (n, hot_count, share) in [(100, 10, 0.9), (1_000, 1, 0.5), (5, 4, 0.2)] {
         let hot = Hot::new(n, hot_count, share).expect("valid parameters");
         let counts = counts(n, || hot.pick(&mut draws));
-        fits(
+        assert_fits(
             &format!("hot {hot_count} of {n}"),
             &counts,
             &weights(n, hot_count, share),
@@ -199,10 +201,11 @@ fn hot_items_get_their_share() {
 
 #[test]
 fn recency_draws_a_zipf_rank_and_moves_the_room_to_the_front() {
-    let (n, exponent) = (200, 1.0);
+    let n = 200;
+    let exponent = 1.0;
     let mut draws = draws(11);
     let mut recency = Recency::new(n, exponent).expect("valid parameters");
-    // A list that is kept as the definition says.
+    // The reference model: a plain move-to-front list.
     let mut list: Vec<usize> = (0..n).collect();
     let counts = counts(n, || {
         let room = recency.room(&mut draws);
@@ -211,7 +214,7 @@ fn recency_draws_a_zipf_rank_and_moves_the_room_to_the_front() {
         list.insert(0, room);
         rank
     });
-    fits(
+    assert_fits(
         "recency",
         &counts,
         &Zipf::weights(n, exponent),
@@ -224,9 +227,12 @@ fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
     let n = 50;
     let mut draws = draws(12);
     let mut recency = Recency::new(n, 1.0).expect("valid parameters");
-    let mut copy = (recency.clone(), draws.clone());
+    let mut recency_copy = recency.clone();
+    let mut draws_copy = draws.clone();
     let rooms: Vec<usize> = (0..DRAWS).map(|_| recency.room(&mut draws)).collect();
-    let again: Vec<usize> = (0..DRAWS).map(|_| copy.0.room(&mut copy.1)).collect();
+    let again: Vec<usize> = (0..DRAWS)
+        .map(|_| recency_copy.room(&mut draws_copy))
+        .collect();
     assert!(rooms == again, "a copy draws the same rooms");
 
     let mut uses = vec![0_usize; n];
@@ -239,10 +245,11 @@ fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
     let share = repeats as f64 / DRAWS as f64;
     assert!((0.215..0.230).contains(&share), "{share} repeat the room");
     // The draws depend on each other, so a chi-square test is not possible here.
-    let (min, max) = (uses.iter().min(), uses.iter().max());
+    let min = *uses.iter().min().unwrap();
+    let max = *uses.iter().max().unwrap();
     let expected = DRAWS / n;
     assert!(
-        min > Some(&(expected * 9 / 10)) && max < Some(&(expected * 11 / 10)),
+        min > expected * 9 / 10 && max < expected * 11 / 10,
         "{uses:?}"
     );
 }
@@ -250,29 +257,37 @@ fn recency_prefers_recent_rooms_but_uses_all_equally_in_the_long_run() {
 #[test]
 fn sizes_follow_their_distribution() {
     let mut draws = draws(13);
-    let (min, max) = (64, 1_500);
+    let min = 64;
+    let max = 1_500;
     let uniform = Sizes::uniform(min, max).expect("valid parameters");
     let counted = counts(max + 1, || uniform.size(&mut draws));
-    let even = |from: usize, to: usize| -> Vec<f64> {
+    let uniform_weights = |from: usize, to: usize| -> Vec<f64> {
         (0..=max)
-            .map(|size| f64::from(u8::from((from..=to).contains(&size))))
+            .map(|size| {
+                if (from..=to).contains(&size) {
+                    1.0
+                } else {
+                    0.0
+                }
+            })
             .collect()
     };
-    fits(
+    assert_fits(
         "uniform sizes",
         &counted,
-        &even(min, max),
-        &even(min + 1, max),
+        &uniform_weights(min, max),
+        &uniform_weights(min + 1, max),
     );
-    assert!(follows(&counted, &even(min, max - 1)).is_err());
+    assert!(test_fit(&counted, &uniform_weights(min, max - 1)).is_err());
 
-    // The smallest and the largest size have the probability of all sizes beyond them. The others have that
-    // of the numbers that are rounded to them.
-    let law = |median: f64, sigma: f64| -> Vec<f64> {
+    // The smallest and the largest size have the probability of all sizes beyond them. The others
+    // have that of the numbers that are rounded to them.
+    let log_normal_weights = |median: f64, sigma: f64| -> Vec<f64> {
         let up_to = |size: f64| normal_cdf((size / median).ln() / sigma);
         (0..=max)
             .map(|size| {
-                let (from, to) = (size as f64 - 0.5, size as f64 + 0.5);
+                let from = size as f64 - 0.5;
+                let to = size as f64 + 0.5;
                 match size {
                     _ if size < min => 0.0,
                     _ if size == min => up_to(to),
@@ -284,9 +299,13 @@ fn sizes_follow_their_distribution() {
     };
     let sizes = Sizes::log_normal(300.0, 0.8, min, max).expect("valid parameters");
     let counted = counts(max + 1, || sizes.size(&mut draws));
-    let right = law(300.0, 0.8);
-    for wrong in [law(303.0, 0.8), law(300.0, 0.808), law(300.0, 0.792)] {
-        fits("log-normal sizes", &counted, &right, &wrong);
+    let right = log_normal_weights(300.0, 0.8);
+    for wrong in [
+        log_normal_weights(303.0, 0.8),
+        log_normal_weights(300.0, 0.808),
+        log_normal_weights(300.0, 0.792),
+    ] {
+        assert_fits("log-normal sizes", &counted, &right, &wrong);
     }
 
     let table = Sizes::table(&[(64, 5.0), (512, 3.0), (64_000, 2.0)]).expect("valid weights");
@@ -296,105 +315,109 @@ fn sizes_follow_their_distribution() {
         64_000 => 2,
         other => panic!("{other} is not in the table"),
     });
-    fits("table", &counted, &[5.0, 3.0, 2.0], &[5.0, 3.0, 2.04]);
+    assert_fits("table", &counted, &[5.0, 3.0, 2.0], &[5.0, 3.0, 2.04]);
 }
 
 /// Returns the first number of a sequence for its seed, stream and index.
-type First = fn(u64, u64, u64) -> u64;
+type FirstDraw = fn(u64, u64, u64) -> u64;
 
-fn first(seed: u64, stream: u64, index: u64) -> u64 {
+fn first_draw(seed: u64, stream: u64, index: u64) -> u64 {
     Draws::new(seed, stream, index).u64()
 }
 
-#[test]
-#[ignore = "slow: the gate runs it"]
-fn every_bit_of_seed_stream_and_index_changes_half_of_the_first_draw() {
+/// Flips each input bit, and measures how often each output bit changes. Returns the largest
+/// deviation of these probabilities from 0.5, and their mean.
+fn avalanche(first_draw: FirstDraw) -> (f64, f64) {
     /// The number of pairs for each bit.
     const PAIRS: u64 = 4_096;
-    let avalanche = |first: First| {
-        let mut worst: f64 = 0.0;
-        let mut total = 0;
-        for word in 0..3 {
-            for bit in 0..64 {
-                let mut changed = [0_u64; 64];
-                for pair in 0..PAIRS {
-                    // Seeds, streams and indexes are small in practice.
-                    let mut words = [pair % 16, pair / 16 % 16, pair];
-                    let before = first(words[0], words[1], words[2]);
-                    words[word] ^= 1 << bit;
-                    let difference = before ^ first(words[0], words[1], words[2]);
-                    for (out, changed) in changed.iter_mut().enumerate() {
-                        *changed += difference >> out & 1;
-                    }
-                }
-                for changed in changed {
-                    worst = worst.max((changed as f64 / PAIRS as f64 - 0.5).abs());
-                    total += changed;
+    let mut worst: f64 = 0.0;
+    let mut total = 0;
+    for word in 0..3 {
+        for bit in 0..64 {
+            let mut changed = [0_u64; 64];
+            for pair in 0..PAIRS {
+                // Seeds, streams and indexes are small in practice.
+                let mut words = [pair % 16, pair / 16 % 16, pair];
+                let before = first_draw(words[0], words[1], words[2]);
+                words[word] ^= 1 << bit;
+                let difference = before ^ first_draw(words[0], words[1], words[2]);
+                for (out, changed) in changed.iter_mut().enumerate() {
+                    *changed += difference >> out & 1;
                 }
             }
+            for changed in changed {
+                worst = worst.max((changed as f64 / PAIRS as f64 - 0.5).abs());
+                total += changed;
+            }
         }
-        (worst, total as f64 / (3 * 64 * 64 * PAIRS) as f64)
-    };
-    // The standard deviation of a share is 0.5 / 64. The largest of 12,288 deviations is expected at about
-    // four of these.
-    let (worst, mean) = avalanche(first);
+    }
+    (worst, total as f64 / (3 * 64 * 64 * PAIRS) as f64)
+}
+
+#[test]
+#[ignore = "slow: CI runs it"]
+fn every_bit_of_seed_stream_and_index_changes_half_of_the_first_draw() {
+    // The standard deviation of a share is 0.5 / 64. The largest of 12,288 deviations is expected
+    // at about four of these.
+    let (worst, mean) = avalanche(first_draw);
     assert!(worst < 6.0 * 0.5 / 64.0, "a bit is off by {worst}");
     assert!((mean - 0.5).abs() < 0.001, "{mean} of the bits change");
-    let plain: First =
+    let plain: FirstDraw =
         |seed, stream, index| (seed ^ stream ^ index).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    assert!(avalanche(plain).0 > 0.4, "a bad mixer passes");
+    let (worst, _) = avalanche(plain);
+    assert!(worst > 0.4, "a bad mixer passes");
 }
 
 #[test]
 fn neighbouring_sequences_are_independent() {
     // Counts in which of 32 × 32 cells of the unit square each pair falls.
-    let related = |pair: &dyn Fn(u64) -> (u64, u64)| {
+    let are_correlated = |pair: &dyn Fn(u64) -> (u64, u64)| {
         let mut cells = vec![0; 1 << 10];
         for index in 0..DRAWS as u64 {
             let (x, y) = pair(index);
             cells[(x >> 59 << 5 | y >> 59) as usize] += 1;
         }
         let p = chi_square(&cells, &[1.0; 1 << 10], MIN_EXPECTED).p_value();
-        // Random counts are not too even, either.
+        // The test is two-sided, because counts that are too even are not random either.
         !(ALPHA / 2.0..=1.0 - ALPHA / 2.0).contains(&p)
     };
-    let second = |index| {
+    let second_draw = |index| {
         let mut draws = Draws::new(SEED, 0, index);
         draws.u64();
         draws.u64()
     };
     assert!(
-        !related(&|index| (first(SEED, 0, index), first(SEED, 0, index + 1))),
+        !are_correlated(&|index| (first_draw(SEED, 0, index), first_draw(SEED, 0, index + 1))),
         "indexes"
     );
     assert!(
-        !related(&|index| (first(SEED, 0, index), first(SEED, 1, index))),
+        !are_correlated(&|index| (first_draw(SEED, 0, index), first_draw(SEED, 1, index))),
         "streams"
     );
     assert!(
-        !related(&|index| (first(SEED, index, 0), first(SEED, index + 1, 0))),
+        !are_correlated(&|index| (first_draw(SEED, index, 0), first_draw(SEED, index + 1, 0))),
         "streams"
     );
     assert!(
-        !related(&|index| (first(index, 0, 0), first(index + 1, 0, 0))),
+        !are_correlated(&|index| (first_draw(index, 0, 0), first_draw(index + 1, 0, 0))),
         "seeds"
     );
     assert!(
-        !related(&|index| (first(index, 1, 0), first(index, 0, 1))),
+        !are_correlated(&|index| (first_draw(index, 1, 0), first_draw(index, 0, 1))),
         "swapped words"
     );
     assert!(
-        !related(&|index| (first(SEED, 0, index), second(index))),
+        !are_correlated(&|index| (first_draw(SEED, 0, index), second_draw(index))),
         "draws"
     );
     assert!(
-        !related(&|index| (first(SEED, 0, index + 1), second(index))),
+        !are_correlated(&|index| (first_draw(SEED, 0, index + 1), second_draw(index))),
         "overlaps"
     );
     // The test rejects a counter that is not mixed.
     let counter = |index: u64| index.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     assert!(
-        related(&|index| (counter(index), counter(index + 1))),
+        are_correlated(&|index| (counter(index), counter(index + 1))),
         "a counter passes"
     );
 }

@@ -1,4 +1,5 @@
-//! The framework with a driver that it has never seen: a system in memory, whose numbers have gaps.
+//! Tests the engine and the audit with a custom driver: an in-memory system whose sequence numbers
+//! have gaps.
 
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -35,14 +36,33 @@ enum Bug {
     Lags,
 }
 
-/// The room, the `seq` and the content of each message.
-type Stored = Vec<(u64, u64, Bytes)>;
+#[derive(Debug)]
+struct Stored {
+    room_id: u64,
+    seq: u64,
+    content: Bytes,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    sends: u64,
+    messages: Vec<Stored>,
+}
+
+impl State {
+    fn store(&mut self, room_id: u64, seq: u64, content: Bytes) {
+        self.messages.push(Stored {
+            room_id,
+            seq,
+            content,
+        });
+    }
+}
 
 #[derive(Clone, Debug)]
 struct Memory {
     bug: Bug,
-    /// The number of sends, and what is left of them.
-    state: Arc<Mutex<(u64, Stored)>>,
+    state: Arc<Mutex<State>>,
 }
 
 impl Driver for Memory {
@@ -70,7 +90,7 @@ impl Driver for Memory {
     }
 
     fn applied<'a>(&self, _: &'a str) -> BoxFuture<'a, Result<Option<Applied>, ReadBackError>> {
-        let index = self.state.lock().unwrap().0;
+        let index = self.state.lock().unwrap().sends;
         Box::pin(async move {
             Ok(Some(Applied {
                 id: None,
@@ -87,7 +107,12 @@ impl Driver for Memory {
         _: u64,
         sink: &'a mut dyn MessageSink,
     ) -> BoxFuture<'a, Result<Option<String>, ReadBackError>> {
-        for (room_id, seq, content) in &self.state.lock().unwrap().1 {
+        for Stored {
+            room_id,
+            seq,
+            content,
+        } in &self.state.lock().unwrap().messages
+        {
             let api::NewMessage { author, body } = serde_json::from_slice(content).unwrap();
             let message = Message {
                 seq: *seq,
@@ -138,26 +163,29 @@ impl Session for Memory {
         message: NewMessage,
         _: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Sent, Failed>> {
-        let (sends, stored) = &mut *self.state.lock().unwrap();
-        *sends += 1;
-        let (room_id, seq, content) = (message.room_id, *sends * 10, message.content);
-        match (self.bug, *sends) {
+        let mut state = self.state.lock().unwrap();
+        state.sends += 1;
+        let NewMessage {
+            room_id, content, ..
+        } = message;
+        let seq = state.sends * 10;
+        match (self.bug, state.sends) {
             (Bug::Loses, 5) => {}
             (Bug::Doubles, 5) => {
-                stored.extend([(room_id, seq, content.clone()), (room_id, seq + 1, content)]);
+                state.store(room_id, seq, content.clone());
+                state.store(room_id, seq + 1, content);
             }
             (Bug::Alters, 5) => {
                 let altered = String::from_utf8_lossy(&content).replace("mno", "MNO");
-                stored.push((room_id, seq, altered.into()));
+                state.store(room_id, seq, altered.into());
             }
-            _ => stored.push((room_id, seq, content)),
+            _ => state.store(room_id, seq, content),
         }
-        let index = 0;
         Box::pin(async move {
             Ok(Sent {
                 room_id,
                 seq,
-                index,
+                index: 0,
             })
         })
     }
@@ -167,11 +195,18 @@ impl Session for Memory {
         page: Page,
         _: &'a mut Tries,
     ) -> BoxFuture<'a, Result<Vec<u64>, Failed>> {
-        let stored = self.state.lock().unwrap().1.clone().into_iter();
-        let found = stored.filter(|(room_id, seq, _)| {
-            self.bug != Bug::Lags && *room_id == page.room_id && Some(*seq) > page.after
-        });
-        let seqs = found.map(|(_, seq, _)| seq).take(page.limit).collect();
+        if self.bug == Bug::Lags {
+            return Box::pin(async { Ok(Vec::new()) });
+        }
+        let after = page.after.unwrap_or(0);
+        let state = self.state.lock().unwrap();
+        let seqs = state
+            .messages
+            .iter()
+            .filter(|message| message.room_id == page.room_id && message.seq > after)
+            .map(|message| message.seq)
+            .take(page.limit)
+            .collect();
         Box::pin(async { Ok(seqs) })
     }
 
@@ -186,7 +221,7 @@ impl Session for Memory {
 }
 
 /// Returns a system, and its only client, which has sent four messages to each of three rooms.
-async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
+async fn prefilled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
     let state = Arc::default();
     let driver = Box::leak(Box::new(Memory { bug, state }));
     let params = SetUpParams {
@@ -206,8 +241,8 @@ async fn filled(bug: Bug, fresh: bool) -> (&'static Memory, Client) {
     (driver, clients.unwrap().remove(0))
 }
 
-async fn audit_of(bug: Bug) -> Verdict {
-    let (driver, client) = filled(bug, true).await;
+async fn audit_with(bug: Bug) -> Verdict {
+    let (driver, client) = prefilled(bug, true).await;
     assert_eq!(client.ledger.acknowledged.len(), 12);
     let expected = Expected {
         nonce: NONCE.to_owned(),
@@ -221,7 +256,7 @@ async fn audit_of(bug: Bug) -> Verdict {
 
 #[tokio::test]
 async fn a_driver_that_keeps_every_message_passes_the_audit() {
-    assert_eq!(audit_of(Bug::None).await, Verdict::Ok { replicas: 1 });
+    assert_eq!(audit_with(Bug::None).await, Verdict::Ok { replicas: 1 });
 }
 
 #[tokio::test]
@@ -234,14 +269,14 @@ async fn a_driver_that_loses_doubles_or_alters_one_message_fails_the_audit() {
         (Bug::Doubles, "message 4 of client 0 is stored twice"),
         (Bug::Alters, "seq 50 of room 2 was altered"),
     ] {
-        let verdict = audit_of(bug).await;
+        let verdict = audit_with(bug).await;
         assert!(matches!(verdict, Verdict::Violated(_)), "{verdict:?}");
         assert!(verdict.text().contains(finding), "{verdict:?}");
     }
 }
 
 #[tokio::test]
-async fn an_old_answer_is_wrong_only_if_the_system_promises_fresh_ones() {
+async fn a_stale_read_is_wrong_only_if_the_system_guarantees_fresh_reads() {
     let read = Step {
         due_ns: 0,
         kind: Kind::Read,
@@ -255,7 +290,7 @@ async fn an_old_answer_is_wrong_only_if_the_system_promises_fresh_ones() {
         (Bug::Lags, false, Ending::Ok),
         (Bug::Lags, true, Ending::Failed),
     ] {
-        let (_, mut client) = filled(bug, fresh).await;
+        let (_, mut client) = prefilled(bug, fresh).await;
         assert_eq!(client.perform(&read).await, outcome, "{bug:?}, {fresh}");
         assert_eq!(client.findings.is_empty(), outcome == Ending::Ok);
     }

@@ -4,8 +4,8 @@
 
 use statrs::distribution::{ChiSquared, ContinuousCDF as _};
 
-/// The smallest expected count of a cell for which the chi-square test is reliable (Cochran, "Some methods
-/// for strengthening the common χ² tests", Biometrics 10, 1954).
+/// The smallest expected count of a cell for which the chi-square test is reliable (Cochran, "Some
+/// methods for strengthening the common χ² tests", Biometrics 10, 1954).
 pub(crate) const MIN_EXPECTED: f64 = 5.0;
 
 /// The result of Pearson's chi-square test.
@@ -25,11 +25,18 @@ impl ChiSquare {
     }
 }
 
+/// The counts of one or several pooled items.
+#[derive(Default)]
+struct Cell {
+    observed: f64,
+    expected: f64,
+}
+
 /// Compares counts with the weights of their distribution, which need not sum to 1.
 ///
-/// Neighbouring cells are pooled until each has an expected count of `min_expected`, which is raised to
-/// [`MIN_EXPECTED`]. Small cells reveal a single wrong item. Large cells reveal a distribution that is
-/// slightly wrong everywhere.
+/// Neighbouring cells are pooled until each has an expected count of `min_expected`, which is
+/// raised to [`MIN_EXPECTED`]. Small cells reveal a single wrong item. Large cells reveal a
+/// distribution that is slightly wrong everywhere.
 ///
 /// A count above 0 for a weight of 0 makes the statistic infinite.
 ///
@@ -40,22 +47,26 @@ pub(crate) fn chi_square(observed: &[u64], weights: &[f64], min_expected: f64) -
     let total: f64 = weights.iter().sum();
     let draws = observed.iter().sum::<u64>() as f64;
     let min_expected = min_expected.max(MIN_EXPECTED);
-    let mut cells: Vec<(f64, f64)> = Vec::new();
-    let mut open = (0.0, 0.0);
+    let mut cells: Vec<Cell> = Vec::new();
+    let mut current = Cell::default();
     let mut impossible = false;
     for (count, weight) in observed.iter().zip(weights) {
         impossible |= *weight == 0.0 && *count > 0;
-        open = (open.0 + *count as f64, open.1 + weight / total * draws);
-        if open.1 >= min_expected {
-            cells.push(std::mem::take(&mut open));
+        current.observed += *count as f64;
+        current.expected += weight / total * draws;
+        if current.expected >= min_expected {
+            cells.push(std::mem::take(&mut current));
         }
     }
     // The rest is too small for a cell of its own.
     match cells.last_mut() {
-        Some(last) => *last = (last.0 + open.0, last.1 + open.1),
-        None => cells.push(open),
+        Some(last) => {
+            last.observed += current.observed;
+            last.expected += current.expected;
+        }
+        None => cells.push(current),
     }
-    let deviation = |(count, expected): &(f64, f64)| (count - expected).powi(2) / expected;
+    let deviation = |cell: &Cell| (cell.observed - cell.expected).powi(2) / cell.expected;
     ChiSquare {
         statistic: if impossible {
             f64::INFINITY
@@ -66,36 +77,42 @@ pub(crate) fn chi_square(observed: &[u64], weights: &[f64], min_expected: f64) -
     }
 }
 
-/// Returns the probability that a chi-square variable with `degrees` degrees of freedom is `statistic` or
-/// more. Without degrees of freedom there is nothing to test, and the result is 1, unless `statistic` is
-/// infinite.
+/// Returns the probability that a chi-square variable with `degrees` degrees of freedom is
+/// `statistic` or more. Without degrees of freedom there is nothing to test, and the result is 1,
+/// unless `statistic` is infinite.
 pub(crate) fn chi_square_p_value(statistic: f64, degrees: usize) -> f64 {
     if statistic == f64::INFINITY {
         return 0.0;
     }
     // `statrs` accepts only a positive number of degrees.
-    ChiSquared::new(degrees as f64).map_or(1.0, |law| law.sf(statistic))
+    ChiSquared::new(degrees as f64).map_or(1.0, |distribution| distribution.sf(statistic))
 }
 
-/// Returns the Kolmogorov–Smirnov distance: the largest difference between the cumulative distribution of
-/// `samples` and the continuous function `cdf`. Sorts the samples.
+/// Returns the Kolmogorov–Smirnov distance: the largest difference between the cumulative
+/// distribution of `samples` and the continuous function `cdf`. Sorts the samples.
 pub(crate) fn ks_distance(samples: &mut [f64], cdf: impl Fn(f64) -> f64) -> f64 {
     samples.sort_unstable_by(f64::total_cmp);
     let n = samples.len() as f64;
-    let at = |(nth, sample): (usize, &f64)| {
+    let distance_at = |(nth, sample): (usize, &f64)| {
         let expected = cdf(*sample);
-        let (before, after) = (nth as f64 / n, (nth + 1) as f64 / n);
+        let before = nth as f64 / n;
+        let after = (nth + 1) as f64 / n;
         (expected - before).max(after - expected)
     };
-    samples.iter().enumerate().map(at).fold(0.0, f64::max)
+    samples
+        .iter()
+        .enumerate()
+        .map(distance_at)
+        .fold(0.0, f64::max)
 }
 
 /// Returns the probability of a distance at least as large as this for `n` samples that follow the
 /// distribution.
 ///
-/// This is Kolmogorov's asymptotic distribution (Press et al., "Numerical Recipes", third edition, 2007,
-/// §6.14.12) with Stephens' correction for small samples ("Use of the Kolmogorov–Smirnov, Cramér–von Mises
-/// and related statistics without extensive tables", JRSS B 32, 1970), which is accurate from n = 5 on.
+/// This is Kolmogorov's asymptotic distribution (Press et al., "Numerical Recipes", third edition,
+/// 2007, §6.14.12) with Stephens' correction for small samples ("Use of the Kolmogorov–Smirnov,
+/// Cramér–von Mises and related statistics without extensive tables", JRSS B 32, 1970), which is
+/// accurate from n = 5 on.
 pub(crate) fn ks_p_value(distance: f64, n: usize) -> f64 {
     let root = (n as f64).sqrt();
     let z = (root + 0.12 + 0.11 / root) * distance;
@@ -119,8 +136,8 @@ pub(crate) fn normal_cdf(x: f64) -> f64 {
     if x < 0.0 { outside } else { 1.0 - outside }
 }
 
-/// Returns the probability that a normal variable is at least `z` standard deviations from its mean, in
-/// either direction.
+/// Returns the probability that a normal variable is at least `z` standard deviations from its
+/// mean, in either direction.
 pub(crate) fn normal_two_sided(z: f64) -> f64 {
     // The square of a standard normal variable has a chi-square distribution.
     chi_square_p_value(z * z, 1)
@@ -130,7 +147,7 @@ pub(crate) fn normal_two_sided(z: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn near(value: f64, expected: f64, relative: f64) {
+    fn assert_near(value: f64, expected: f64, relative: f64) {
         let error = (value / expected - 1.0).abs();
         assert!(
             error < relative,
@@ -154,7 +171,7 @@ mod tests {
             (100, 149.449, 0.001),
             (100, 77.929, 0.95),
         ] {
-            near(chi_square_p_value(statistic, degrees), p, 1e-3);
+            assert_near(chi_square_p_value(statistic, degrees), p, 1e-3);
         }
         // With an even number of degrees it is a finite sum (<https://dlmf.nist.gov/8.4.E10>).
         for half in [1, 2, 5, 40, 300] {
@@ -173,10 +190,10 @@ mod tests {
         // With many degrees it is almost normal (Wilson and Hilferty, 1931).
         for z in [-2.0, 0.0, 1.0, 3.0] {
             let degrees = 100_000;
-            let ninth = 2.0 / (9.0 * f64::from(degrees));
-            let statistic = f64::from(degrees) * (1.0 - ninth + z * ninth.sqrt()).powi(3);
+            let variance = 2.0 / (9.0 * f64::from(degrees));
+            let statistic = f64::from(degrees) * (1.0 - variance + z * variance.sqrt()).powi(3);
             let p = chi_square_p_value(statistic, 100_000);
-            near(p, 1.0 - normal_cdf(z), 1e-4);
+            assert_near(p, 1.0 - normal_cdf(z), 1e-4);
         }
         assert_eq!(chi_square_p_value(0.0, 3), 1.0);
         assert_eq!(chi_square_p_value(f64::INFINITY, 3), 0.0);
@@ -185,12 +202,12 @@ mod tests {
 
     #[test]
     fn normal_matches_the_tables() {
-        near(normal_cdf(0.0), 0.5, 1e-15);
-        near(normal_cdf(1.0), 0.841_344_746_068_542_9, 1e-14);
-        near(normal_cdf(-1.0), 0.158_655_253_931_457_05, 1e-13);
-        near(normal_cdf(1.959_963_984_540_054), 0.975, 1e-14);
-        near(normal_cdf(-6.0), 9.865_876_450_376_98e-10, 1e-12);
-        near(normal_two_sided(2.575_829_303_548_900_4), 0.01, 1e-12);
+        assert_near(normal_cdf(0.0), 0.5, 1e-15);
+        assert_near(normal_cdf(1.0), 0.841_344_746_068_542_9, 1e-14);
+        assert_near(normal_cdf(-1.0), 0.158_655_253_931_457_05, 1e-13);
+        assert_near(normal_cdf(1.959_963_984_540_054), 0.975, 1e-14);
+        assert_near(normal_cdf(-6.0), 9.865_876_450_376_98e-10, 1e-12);
+        assert_near(normal_two_sided(2.575_829_303_548_900_4), 0.01, 1e-12);
         assert_eq!((normal_cdf(-40.0), normal_cdf(40.0)), (0.0, 1.0));
     }
 
@@ -206,26 +223,27 @@ mod tests {
             (1.627_62, 0.01),
             (1.949_47, 0.001),
         ] {
-            near(ks_p_value(z * 1e-6, n), p, 1e-4);
+            assert_near(ks_p_value(z * 1e-6, n), p, 1e-4);
         }
         // The two series agree where one replaces the other.
-        let (below, above) = (ks_p_value(1.179_999_9e-6, n), ks_p_value(1.180_000_1e-6, n));
-        near(below, above, 1e-5);
+        let below = ks_p_value(1.179_999_9e-6, n);
+        let above = ks_p_value(1.180_000_1e-6, n);
+        assert_near(below, above, 1e-5);
         // Exact percentage points for small samples (Massey, JASA 46, 1951).
-        near(ks_p_value(0.409, 10), 0.05, 0.02);
-        near(ks_p_value(0.294, 20), 0.05, 0.02);
-        near(ks_p_value(0.352, 20), 0.01, 0.1);
+        assert_near(ks_p_value(0.409, 10), 0.05, 0.02);
+        assert_near(ks_p_value(0.294, 20), 0.05, 0.02);
+        assert_near(ks_p_value(0.352, 20), 0.01, 0.1);
         assert_eq!(ks_p_value(0.0, 10), 1.0);
         assert!(ks_p_value(1.0, 1_000) < 1e-300);
     }
 
     #[test]
     fn the_distance_is_the_largest_difference_in_either_direction() {
-        let even = |x: f64| x;
-        assert_eq!(ks_distance(&mut [0.5], even), 0.5);
-        assert_eq!(ks_distance(&mut [0.75, 0.25], even), 0.25);
-        assert_eq!(ks_distance(&mut [0.9, 0.8, 0.7, 0.6], even), 0.6);
-        assert_eq!(ks_distance(&mut [0.1, 0.2], even), 0.8);
+        let uniform_cdf = |x: f64| x;
+        assert_eq!(ks_distance(&mut [0.5], uniform_cdf), 0.5);
+        assert_eq!(ks_distance(&mut [0.75, 0.25], uniform_cdf), 0.25);
+        assert_eq!(ks_distance(&mut [0.9, 0.8, 0.7, 0.6], uniform_cdf), 0.6);
+        assert_eq!(ks_distance(&mut [0.1, 0.2], uniform_cdf), 0.8);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Open loops, whose operations have due times.
+//! Tests how the engine runs and counts the operations of an open loop.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ async fn each_due_operation_is_done_and_counted() {
     let sent: u64 = loaded
         .clients
         .iter()
-        .map(|it| it.ledger.acknowledged.len())
+        .map(|client| client.ledger.acknowledged.len())
         .sum();
     assert_eq!(
         sent,
@@ -88,7 +88,7 @@ async fn connections_are_open_before_the_load() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_stop_in_the_warm_up_ends_the_load() {
     let scenario = sends(2, 2_000.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;
@@ -96,7 +96,7 @@ async fn a_stop_in_the_warm_up_ends_the_load() {
     loadable.warmup = Duration::from_secs(3_600);
     loadable.stop.stop();
     let (loaded, seconds) = loadable.run(clients).await;
-    let sent: u32 = loaded.clients.iter().map(|it| it.ledger.sent).sum();
+    let sent: u32 = loaded.clients.iter().map(|client| client.ledger.sent).sum();
     assert_eq!(sent, 3 * 4, "only the rooms' first messages");
     assert_eq!(total(&seconds)[Kind::Send.index()].due(), 0);
 }

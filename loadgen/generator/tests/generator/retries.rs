@@ -1,4 +1,4 @@
-//! How a client handles missing, failed and wrong answers.
+//! Tests how a client handles missing, failed and wrong responses.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -34,7 +34,7 @@ fn sent(seq: u64) -> Reply {
     Reply::Answer(201, body)
 }
 
-/// Returns an answer with an error status and no body.
+/// Returns a response with an error status and no body.
 fn refusal(status: u16) -> Reply {
     Reply::Answer(status, String::new())
 }
@@ -64,7 +64,7 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
     for (failure, trouble) in cases {
         let server = scripted([failure, refusal(503), sent(1), sent(2)]).await;
         let mut client = client(&[&server.url], &workload(1), |caller| {
-            // Long enough that a slow answer on a busy machine is not taken for a missing one.
+            // Long enough that a slow response on a busy machine is not taken for a missing one.
             if trouble == Trouble::Timeout {
                 caller.limits.attempt = Duration::from_secs(2);
             }
@@ -88,8 +88,8 @@ async fn a_write_is_retried_with_its_key_and_counted_once() {
     }
 }
 
-/// Sends a message to a server that gives `replies`. Returns the outcome, whether the ledger has the
-/// message as unknown, and the number of tries.
+/// Sends a message to a server that gives `replies`. Returns the outcome, whether the ledger has
+/// the message as unknown, and the number of attempts.
 async fn outcome_of(replies: Vec<Reply>) -> (Ending, bool, u64) {
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
@@ -130,7 +130,7 @@ async fn every_operation_ends_at_its_deadline() {
             .tries
             .troubles
             .iter()
-            .all(|t| *t == Trouble::Timeout)
+            .all(|trouble| *trouble == Trouble::Timeout)
     );
     let read = step(Kind::Read, 0);
     assert_eq!(
@@ -183,10 +183,8 @@ async fn clients_leave_a_replica_that_does_not_answer() {
 
 #[tokio::test]
 async fn round_robin_asks_every_replica() {
-    let (one, two) = (
-        scripted([sent(1), sent(3)]).await,
-        scripted([sent(2), sent(4)]).await,
-    );
+    let one = scripted([sent(1), sent(3)]).await;
+    let two = scripted([sent(2), sent(4)]).await;
     let mut workload = workload(1);
     workload.targets = Targets::RoundRobin;
     let mut client = client(&[&one.url, &two.url], &workload, |_| {});
@@ -222,14 +220,16 @@ fn inbox(messages: &[(u64, u64)], cursor: &str) -> Reply {
     )
 }
 
-/// Does operations that all succeed except the last one, whose answer contradicts the earlier ones.
-/// Returns the finding and the paths of all requests.
+/// Does operations that all succeed except the last one, whose response contradicts the earlier
+/// ones. Returns the finding and the paths of all requests.
 async fn contradiction(latest: bool, steps: Vec<(Step, Reply)>) -> (String, Vec<String>) {
     let (steps, replies): (Vec<Step>, Vec<Reply>) = steps.into_iter().unzip();
     let server = scripted(replies).await;
     let mut client = client(&[&server.url], &workload(1), |_| {});
-    let latest = |step| Step { latest, ..step };
-    let steps: Vec<Step> = steps.into_iter().map(latest).collect();
+    let steps: Vec<Step> = steps
+        .into_iter()
+        .map(|step| Step { latest, ..step })
+        .collect();
     let (last, before) = steps.split_last().unwrap();
     for step in before {
         assert_eq!(client.perform(step).await, Ending::Ok, "{step:?}");
@@ -246,10 +246,10 @@ fn finding(client: &Client) -> String {
 }
 
 #[tokio::test]
-async fn answers_that_contradict_earlier_ones_are_findings() {
+async fn responses_that_contradict_earlier_ones_are_findings() {
     let read = |room, reply| (step(Kind::Read, room), reply);
     let send = |reply| (SEND, reply);
-    let in_box = |reply| (step(Kind::Inbox, 0), reply);
+    let read_inbox = |reply| (step(Kind::Inbox, 0), reply);
 
     let (text, paths) = contradiction(
         false,
@@ -310,9 +310,9 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
     let (text, paths) = contradiction(
         false,
         vec![
-            in_box(inbox(&[(11, 1), (12, 1), (11, 2)], "7")),
-            in_box(inbox(&[], "9")),
-            in_box(inbox(&[(11, 3), (12, 3)], "11")),
+            read_inbox(inbox(&[(11, 1), (12, 1), (11, 2)], "7")),
+            read_inbox(inbox(&[], "9")),
+            read_inbox(inbox(&[(11, 3), (12, 3)], "11")),
         ],
     )
     .await;
@@ -328,9 +328,13 @@ async fn answers_that_contradict_earlier_ones_are_findings() {
             "/v1/users/101/inbox?limit=10&after=9",
         ]
     );
-    let (text, _) = contradiction(false, vec![in_box(inbox(&[(13, 1)], "7"))]).await;
+    let (text, _) = contradiction(false, vec![read_inbox(inbox(&[(13, 1)], "7"))]).await;
     assert!(text.contains("has a message of room 13"), "{text}");
-    let (text, _) = contradiction(false, vec![send(sent(2)), in_box(inbox(&[(11, 1)], "7"))]).await;
+    let (text, _) = contradiction(
+        false,
+        vec![send(sent(2)), read_inbox(inbox(&[(11, 1)], "7"))],
+    )
+    .await;
     assert!(
         text.contains("ends with seq 1 of room 11, but a client had already seen seq 2"),
         "{text}"

@@ -1,4 +1,4 @@
-//! Recordings of chat traffic: reading, writing and error messages.
+//! Tests reading and writing recordings of chat traffic, and their error messages.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -14,7 +14,7 @@ use telegraft_formats::workload::trace::{
 use telegraft_formats::workload::{Kind, NO_ROOM, Step};
 use telegraft_generator::plan::Scenario;
 
-const HEAD: &str = "offset,user,operation,room,size\n";
+const HEADER: &str = "offset,user,operation,room,size\n";
 
 /// Reads a recording with this text.
 fn read(lines: &[u8]) -> Result<Trace, TraceError> {
@@ -24,9 +24,9 @@ fn read(lines: &[u8]) -> Result<Trace, TraceError> {
     Trace::read(&path)
 }
 
-/// Reads a recording with these lines below the usual head.
-fn lines(lines: &str) -> Result<Trace, TraceError> {
-    read(format!("{HEAD}{lines}").as_bytes())
+/// Reads a recording with these rows below the standard header.
+fn read_rows(rows: &str) -> Result<Trace, TraceError> {
+    read(format!("{HEADER}{rows}").as_bytes())
 }
 
 fn step(due_us: u64, kind: Kind, user: u32, room: u32, size: u32) -> Step {
@@ -65,7 +65,7 @@ fn record(
     )
 }
 
-fn entries(dir: &Path) -> Vec<String> {
+fn file_names(dir: &Path) -> Vec<String> {
     let entries = fs::read_dir(dir).unwrap();
     let mut names: Vec<String> = entries
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
@@ -76,7 +76,7 @@ fn entries(dir: &Path) -> Vec<String> {
 
 #[test]
 fn lines_become_steps() {
-    let trace = lines(
+    let trace = read_rows(
         "0.5,bob,read,lobby,20\n\
          0.25,alice,send,lobby,120\n\
          0.25,bob,inbox,,\n\
@@ -120,7 +120,7 @@ fn lines_become_steps() {
 
 #[test]
 fn the_first_user_creates_a_room_that_is_only_joined() {
-    let trace = lines("0,alice,inbox,,\n0,bob,join,lobby,\n").unwrap();
+    let trace = read_rows("0,alice,inbox,,\n0,bob,join,lobby,\n").unwrap();
     assert!(trace.memberships().iter().all(Vec::is_empty));
     assert_eq!(trace.memberships().len(), 2);
     assert_eq!(trace.creators(), [0]);
@@ -139,9 +139,9 @@ fn columns_may_have_any_order_and_others_are_ignored() {
 
 #[test]
 fn the_hash_covers_the_bytes_of_the_file() {
-    let one = lines("0,a,inbox,,50\n").unwrap();
-    let same = lines("0,a,inbox,,50\n").unwrap();
-    let other = lines("0,a,inbox,,\n").unwrap();
+    let one = read_rows("0,a,inbox,,50\n").unwrap();
+    let same = read_rows("0,a,inbox,,50\n").unwrap();
+    let other = read_rows("0,a,inbox,,\n").unwrap();
     assert_eq!(one, same);
     assert_eq!(one.steps, other.steps);
     assert_ne!(one.hash, other.hash);
@@ -211,12 +211,12 @@ fn errors_name_the_line_and_the_column() {
         ("0,a,send,\"r,40\n", "2: a quote is not closed"),
     ];
     for (text, expected) in cases {
-        let error = lines(text).expect_err(text).to_string();
+        let error = read_rows(text).expect_err(text).to_string();
         assert!(error.contains("chat.csv:"), "{error}");
-        let (_, place) = error.split_once("chat.csv:").unwrap();
-        assert!(place.contains(expected), "{text:?}: {error}");
+        let (_, detail) = error.split_once("chat.csv:").unwrap();
+        assert!(detail.contains(expected), "{text:?}: {error}");
     }
-    let whole: &[(&[u8], &str)] = &[
+    let whole_files: &[(&[u8], &str)] = &[
         (b"", "1: it is empty"),
         (
             b"offset,user,operation,room,size,user\n",
@@ -239,12 +239,12 @@ fn errors_name_the_line_and_the_column() {
             "2: a quote is not closed",
         ),
     ];
-    for (text, expected) in whole {
+    for (text, expected) in whole_files {
         let error = read(text).expect_err(expected).to_string();
         assert!(error.contains(&format!("chat.csv:{expected}")), "{error}");
     }
     let long = format!("0,{},inbox,,\n", "a".repeat(1_025));
-    let error = lines(&long).expect_err("a long name").to_string();
+    let error = read_rows(&long).expect_err("a long name").to_string();
     assert!(
         error.contains("2: column user: it has 1025 bytes"),
         "{error}"
@@ -311,7 +311,7 @@ fn recordings_saved_by_spreadsheets_and_programs_are_accepted() {
 /// MySQL writes a quotation mark as `\"`. In CSV, the field would continue on the next lines.
 #[test]
 fn quotation_marks_after_a_backslash_are_refused() {
-    let error = lines(
+    let error = read_rows(
         "0,\"Jo\\\"\",send,lobby,40\n1,ada,send,lobby,40\n2,bob,send,lobby,40\n\
          3,\"Al\\\"\",send,lobby,40\n",
     );
@@ -324,7 +324,7 @@ fn quotation_marks_after_a_backslash_are_refused() {
 
 #[test]
 fn offsets_are_precise_to_a_nanosecond_for_a_month_and_to_a_microsecond_for_a_year() {
-    let due = |offset: &str| lines(&format!("{offset},a,inbox,,\n")).unwrap().steps[0].due_ns;
+    let due = |offset: &str| read_rows(&format!("{offset},a,inbox,,\n")).unwrap().steps[0].due_ns;
     assert_eq!(due("2678400.123456789"), 2_678_400_123_456_789);
     assert_eq!(due("31000000.000007"), 31_000_000_000_007_000);
 }
@@ -332,8 +332,8 @@ fn offsets_are_precise_to_a_nanosecond_for_a_month_and_to_a_microsecond_for_a_ye
 #[test]
 fn a_quoted_name_may_end_with_a_line_break() {
     for end in ["\n", "\r\n"] {
-        let head = "offset,operation,size,room,user";
-        let text = format!("{head}{end}0,inbox,,,\"bob{end}\"{end}");
+        let header = "offset,operation,size,room,user";
+        let text = format!("{header}{end}0,inbox,,,\"bob{end}\"{end}");
         let trace = read(text.as_bytes()).unwrap();
         assert_eq!(trace.users, [format!("bob{end}")]);
     }
@@ -349,14 +349,14 @@ fn threads_record_one_file_and_leave_no_temporary_files() {
     // Each thread records its steps out of order, as operations that take different times do.
     let steps: Vec<Step> = (0..50_000_u32)
         .map(|nth| {
-            let late = u64::from(nth.wrapping_mul(2_654_435_761) >> 20);
-            let due_us = u64::from(nth) * 10 + late;
+            let jitter_us = u64::from(nth.wrapping_mul(2_654_435_761) >> 20);
+            let due_us = u64::from(nth) * 10 + jitter_us;
             step(due_us, Kind::Send, nth % 7, nth % 3, 32 + nth % 100)
         })
         .collect();
     let summary = record(&path, &steps, 4, &users, &rooms).unwrap();
     assert_eq!(summary.steps, 50_000);
-    assert_eq!(entries(dir.path()), ["chat.csv"]);
+    assert_eq!(file_names(dir.path()), ["chat.csv"]);
 
     let trace = Trace::read(&path).unwrap();
     assert!(trace.steps.is_sorted_by_key(|step| step.due_ns));
@@ -365,11 +365,14 @@ fn threads_record_one_file_and_leave_no_temporary_files() {
         let room = rooms[step.room as usize].clone();
         (step.due_ns, user, room, step.size)
     };
-    let mut expected: Vec<_> = steps.iter().map(|it| named(it, &users, &rooms)).collect();
+    let mut expected: Vec<_> = steps
+        .iter()
+        .map(|step| named(step, &users, &rooms))
+        .collect();
     let mut got: Vec<_> = trace
         .steps
         .iter()
-        .map(|it| named(it, &trace.users, &trace.rooms))
+        .map(|step| named(step, &trace.users, &trace.rooms))
         .collect();
     expected.sort();
     got.sort();
@@ -421,7 +424,7 @@ fn a_failed_recording_leaves_no_files() {
     let (recording, parts) = Recording::begin(&path, 2).unwrap();
     drop(recording);
     drop(parts);
-    assert!(entries(dir.path()).is_empty());
+    assert!(file_names(dir.path()).is_empty());
 
     let nowhere = dir.path().join("nowhere").join("chat.csv");
     let error = Recording::begin(&nowhere, 1).unwrap_err().to_string();
@@ -433,7 +436,7 @@ fn a_failed_recording_leaves_no_files() {
     let steps = [step(0, Kind::Send, 0, 0, 32)];
     let error = record(&path, &steps, 1, &names, &names).unwrap_err();
     assert!(matches!(error, RecordError::Io { .. }), "{error}");
-    assert_eq!(entries(dir.path()), ["chat.csv"]);
+    assert_eq!(file_names(dir.path()), ["chat.csv"]);
 }
 
 /// Generates names of any characters. Those that CSV must quote are frequent.
@@ -485,16 +488,26 @@ fn steps(users: usize, rooms: usize) -> impl Strategy<Value = Vec<Step>> {
 }
 
 /// A step with names instead of numbers.
-type Named = (u64, String, Kind, Option<String>, u32, bool);
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct NamedStep {
+    due_us: u64,
+    user: String,
+    kind: Kind,
+    room: Option<String>,
+    size: u32,
+    latest: bool,
+}
 
-fn named(steps: &[Step], users: &[String], rooms: &[String]) -> Vec<Named> {
-    let named = |step: &Step| {
-        let room = (step.room != NO_ROOM).then(|| rooms[step.room as usize].clone());
-        let micros = step.due_ns / 1_000;
-        let user = users[step.user as usize].clone();
-        (micros, user, step.kind, room, step.size, step.latest)
+fn named(steps: &[Step], users: &[String], rooms: &[String]) -> Vec<NamedStep> {
+    let with_names = |step: &Step| NamedStep {
+        due_us: step.due_ns / 1_000,
+        user: users[step.user as usize].clone(),
+        kind: step.kind,
+        room: (step.room != NO_ROOM).then(|| rooms[step.room as usize].clone()),
+        size: step.size,
+        latest: step.latest,
     };
-    let mut named: Vec<Named> = steps.iter().map(named).collect();
+    let mut named: Vec<NamedStep> = steps.iter().map(with_names).collect();
     named.sort();
     named
 }
@@ -531,8 +544,8 @@ proptest! {
 }
 
 /// Writes a recording of 5000 users in 400 rooms.
-fn large(path: &Path, lines: u64) {
-    let mut text = String::from(HEAD);
+fn write_large_recording(path: &Path, lines: u64) {
+    let mut text = String::from(HEADER);
     let mut random = 1_u64;
     for nth in 0..lines {
         random = random
@@ -540,14 +553,15 @@ fn large(path: &Path, lines: u64) {
             .wrapping_add(1);
         let user = (random >> 33) % 5_000;
         let room = (random >> 40) % 400;
-        let micros = nth * 1_200;
-        let (seconds, micros) = (micros / 1_000_000, micros % 1_000_000);
-        let done = match (random >> 50) % 10 {
+        let offset_us = nth * 1_200;
+        let seconds = offset_us / 1_000_000;
+        let micros = offset_us % 1_000_000;
+        let operation = match (random >> 50) % 10 {
             0 => format!("send,room-{room},128"),
             1..=6 => format!("read,room-{room},50"),
             _ => "inbox,,50".to_owned(),
         };
-        writeln!(text, "{seconds}.{micros:06},user-{user},{done}").unwrap();
+        writeln!(text, "{seconds}.{micros:06},user-{user},{operation}").unwrap();
     }
     fs::write(path, text).unwrap();
 }
@@ -556,7 +570,7 @@ fn large(path: &Path, lines: u64) {
 fn a_recording_of_200_000_lines_is_read_and_recorded_again() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("chat.csv");
-    large(&path, 200_000);
+    write_large_recording(&path, 200_000);
     let trace = Trace::read(&path).unwrap();
     assert_eq!(trace.steps.len(), 200_000);
     assert_eq!((trace.users.len(), trace.rooms.len()), (5_000, 400));
@@ -571,7 +585,7 @@ fn a_recording_of_200_000_lines_is_read_and_recorded_again() {
 fn manual_an_hour_of_chat_is_read_in_seconds() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("chat.csv");
-    large(&path, 3_000_000);
+    write_large_recording(&path, 3_000_000);
     let start = Instant::now();
     let trace = Trace::read(&path).unwrap();
     let read = start.elapsed();
@@ -618,7 +632,7 @@ fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
 }
 
 #[test]
-fn a_replay_takes_the_time_that_its_operations_stand_for() {
+fn a_replay_lasts_as_long_as_the_period_that_it_covers() {
     let minutes = ["12:00", "12:05", "12:05", "12:09"];
     assert_eq!(length_ms(&minutes, Some(60)), 60_000);
     assert_eq!(length_ms(&minutes, Some(10)), 60_000);

@@ -1,4 +1,4 @@
-//! A server whose answers a test scripts, and helpers that build a small run.
+//! A scripted HTTP server, and helpers that build a small run.
 #![allow(
     dead_code,
     unreachable_pub,
@@ -83,7 +83,8 @@ impl Scripted {
         let task = tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 accepted.fetch_add(1, Ordering::Relaxed);
-                let (script, log) = (Arc::clone(&script), Arc::clone(&log));
+                let script = Arc::clone(&script);
+                let log = Arc::clone(&log);
                 tokio::spawn(async move {
                     // The client may close the connection at any time; ignore the error.
                     let _ = serve(stream, |seen| {
@@ -122,7 +123,7 @@ impl Drop for Scripted {
 async fn serve(mut stream: TcpStream, mut reply: impl FnMut(&Seen) -> Reply) -> io::Result<()> {
     let mut bytes = Vec::new();
     loop {
-        let head = loop {
+        let head_len = loop {
             if let Some(end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") {
                 break end + 4;
             }
@@ -130,18 +131,18 @@ async fn serve(mut stream: TcpStream, mut reply: impl FnMut(&Seen) -> Reply) -> 
                 return Ok(());
             }
         };
-        let text = String::from_utf8_lossy(&bytes[..head]).into_owned();
+        let text = String::from_utf8_lossy(&bytes[..head_len]).into_owned();
         let mut lines = text.lines();
-        let mut first = lines.next().unwrap_or_default().split(' ');
-        let method = first.next().unwrap_or_default().to_owned();
-        let path = first.next().unwrap_or_default().to_owned();
+        let mut request_line = lines.next().unwrap_or_default().split(' ');
+        let method = request_line.next().unwrap_or_default().to_owned();
+        let path = request_line.next().unwrap_or_default().to_owned();
         let header = |name: &str| {
             let mut headers = text.lines().skip(1).filter_map(|line| line.split_once(':'));
             let found = headers.find(|(key, _)| key.eq_ignore_ascii_case(name));
             found.map(|(_, value)| value.trim().to_owned())
         };
         let length: usize = header("content-length").map_or(0, |text| text.parse().unwrap());
-        while bytes.len() < head + length {
+        while bytes.len() < head_len + length {
             if stream.read_buf(&mut bytes).await? == 0 {
                 return Ok(());
             }
@@ -150,9 +151,9 @@ async fn serve(mut stream: TcpStream, mut reply: impl FnMut(&Seen) -> Reply) -> 
             method,
             path,
             key: header("idempotency-key"),
-            body: String::from_utf8_lossy(&bytes[head..head + length]).into_owned(),
+            body: String::from_utf8_lossy(&bytes[head_len..head_len + length]).into_owned(),
         };
-        bytes.drain(..head + length);
+        bytes.drain(..head_len + length);
         let mut reply = reply(&seen);
         while let Reply::Later(later) = reply {
             reply = later.await.unwrap_or(Reply::Reset);
@@ -233,8 +234,8 @@ pub fn workload(clients: usize) -> Workload {
     }
 }
 
-/// Returns the shared state for clients of `workload`. The users have the ids 101, 102…, and the rooms
-/// 11, 12…
+/// Returns the shared state for clients of `workload`. The users have the ids 101, 102…, and the
+/// rooms 11, 12…
 pub fn world(workload: &Workload) -> Arc<World> {
     let people = Arc::new(People::new(&workload.population, 1).unwrap());
     let ids = |first: u64, count: usize| (first..).take(count).collect::<Vec<u64>>();
@@ -247,18 +248,19 @@ pub fn world(workload: &Workload) -> Arc<World> {
     ))
 }
 
-/// Returns client `number` in a world. Its session id is `number` + 5. `set` may change its caller.
+/// Returns client `number` in a world. Its session id is `number` + 5. `configure` may change its
+/// caller.
 pub fn client_in(
     world: &Arc<World>,
     number: u32,
     urls: &[&str],
     targets: Targets,
-    set: impl FnOnce(&mut Caller),
+    configure: impl FnOnce(&mut Caller),
 ) -> Client {
     let urls: Vec<String> = urls.iter().map(|url| (*url).to_owned()).collect();
     let routes = Arc::new(Routes::new(&urls, targets).unwrap());
     let mut caller = Caller::new(Connections::default(), routes, number as usize);
-    set(&mut caller);
+    configure(&mut caller);
     let keys = Keys::new(5 + u64::from(number));
     let consistency = match world.checks {
         Checks::Full => Consistency::Linearizable,
@@ -269,8 +271,8 @@ pub fn client_in(
 }
 
 /// Returns the only client of a new world for `workload`. Its session id is 5.
-pub fn client(urls: &[&str], workload: &Workload, set: impl FnOnce(&mut Caller)) -> Client {
-    client_in(&world(workload), 0, urls, workload.targets, set)
+pub fn client(urls: &[&str], workload: &Workload, configure: impl FnOnce(&mut Caller)) -> Client {
+    client_in(&world(workload), 0, urls, workload.targets, configure)
 }
 
 /// Sets the scenario up on the null system at `url`, and returns its clients.
@@ -418,8 +420,8 @@ pub fn moved(client: &Client, workload: &Workload, url: &str) -> Client {
     )
 }
 
-/// Starts a proxy that delays every answer of the server at `url`. Returns the proxy's URL.
-pub async fn slowed(url: &str, by: Duration) -> String {
+/// Starts a proxy that delays every response of the server at `url`. Returns the proxy's URL.
+pub async fn slowed(url: &str, delay: Duration) -> String {
     let address = url.strip_prefix("http://").unwrap().to_owned();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
@@ -428,21 +430,21 @@ pub async fn slowed(url: &str, by: Duration) -> String {
             let server = TcpStream::connect(&address).await.unwrap();
             client.set_nodelay(true).unwrap();
             tokio::spawn(async move {
-                let ((mut asks, mut hears), (mut answers, mut takes)) =
-                    (client.into_split(), server.into_split());
-                let asking = tokio::io::copy(&mut asks, &mut takes);
-                let answering = async {
-                    // The buffer is large enough for a whole answer.
+                let (mut from_client, mut to_client) = client.into_split();
+                let (mut from_server, mut to_server) = server.into_split();
+                let requests = tokio::io::copy(&mut from_client, &mut to_server);
+                let responses = async {
+                    // The buffer is large enough for a whole response.
                     let mut bytes = Vec::with_capacity(64 << 10);
-                    while answers.read_buf(&mut bytes).await? > 0 {
-                        tokio::time::sleep(by).await;
-                        hears.write_all(&bytes).await?;
+                    while from_server.read_buf(&mut bytes).await? > 0 {
+                        tokio::time::sleep(delay).await;
+                        to_client.write_all(&bytes).await?;
                         bytes.clear();
                     }
                     Ok::<_, io::Error>(0)
                 };
                 // Either side may close the connection at any time; ignore the error.
-                let _ = tokio::try_join!(asking, answering);
+                let _ = tokio::try_join!(requests, responses);
             });
         }
     });
