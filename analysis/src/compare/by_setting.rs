@@ -16,7 +16,8 @@ use crate::input::system::{is_null_system, with_replicas};
 use crate::lists::distinct;
 use crate::report::wording::english;
 
-/// The pairs of configurations that differ in one setting, and the configurations that have no partner.
+/// The pairs of configurations that differ in one setting, and the configurations that have no
+/// partner.
 pub(super) struct Matches {
     pub(super) pairs: Vec<Pair>,
     /// The values with which the others are compared, for example `mailbox lanes`.
@@ -27,9 +28,8 @@ pub(super) struct Matches {
     pub(super) gaps: Vec<String>,
 }
 
-/// Pairs each configuration with every base that differs from it only in `setting`. Bases are the
-/// configurations that found no base before them, in the order of [`Setting::rank`].
-pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
+/// Returns the indexes of the configurations in the order of [`Setting::rank`].
+fn ranked(configurations: &[Configuration], setting: Setting, data: &Data) -> Vec<usize> {
     let rank = |at: &usize| {
         let row = configurations[*at].row.as_ref();
         row.map_or(0.0, |row| setting.rank(row))
@@ -39,13 +39,24 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
         order.sort_by_cached_key(|at| system_sort_key(&configurations[*at], data));
     }
     // Among values of equal rank, the one that appears first is the baseline of all its pairs.
-    let value = |at: &usize| configurations[*at].row.as_ref().map(|it| setting.value(it));
+    let value = |at: &usize| {
+        configurations[*at]
+            .row
+            .as_ref()
+            .map(|row| setting.value(row))
+    };
     let values = distinct(order.iter().map(value));
-    order.sort_by_cached_key(|at| values.iter().position(|it| *it == value(at)));
+    order.sort_by_cached_key(|at| values.iter().position(|known| *known == value(at)));
     order.sort_by(|one, other| rank(one).total_cmp(&rank(other)));
+    order
+}
+
+/// Pairs each configuration with every base that differs from it only in `setting`. A configuration
+/// becomes a base if no earlier base matches it, in the order of [`Setting::rank`].
+pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &Data) -> Matches {
     let mut bases: Vec<usize> = Vec::new();
     let mut found: Vec<[usize; 2]> = Vec::new();
-    for at in order {
+    for at in ranked(configurations, setting, data) {
         let similar =
             |base: &&usize| differ_in(&configurations[**base], &configurations[at], setting);
         let partners: Vec<usize> = bases.iter().filter(similar).copied().collect();
@@ -57,36 +68,43 @@ pub(super) fn pairs(configurations: &[Configuration], setting: Setting, data: &D
     found.sort_by_key(|[base, _]| *base);
 
     let all = with_settings(configurations.iter().filter_map(|one| one.row.as_ref()));
-    let pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all);
+    let to_pair = |both: &[usize; 2]| pair(both.map(|at| &configurations[at]), setting, &all);
     let alone = (0..configurations.len()).filter(|at| !found.as_flattened().contains(at));
     let rows = found
         .iter()
         .filter_map(|[base, _]| configurations[*base].row.as_ref());
-    let baselines = distinct(rows.map(|row| match setting {
-        // The value of a load setting names its unit, as in `8 clients`, so the setting's name is left out.
-        _ if setting.is_load() => setting.value(row),
-        _ => format!("{} {}", setting.name(), setting.value(row)),
+    let baselines = distinct(rows.map(|row| {
+        if setting.is_load() {
+            // The value of a load setting names its unit, as in `8 clients`, so the setting's name
+            // is left out.
+            setting.value(row)
+        } else {
+            format!("{} {}", setting.name(), setting.value(row))
+        }
     }));
     Matches {
-        pairs: found.iter().filter_map(pair).collect(),
+        pairs: found.iter().filter_map(to_pair).collect(),
         baselines,
         gaps: gaps(configurations, &found, setting),
         unpaired: alone.map(|at| configurations[at].name()).collect(),
     }
 }
 
-/// Returns a message for each cluster configuration that lacks a partner of the other build, or of another system.
+/// Returns a message for each cluster configuration that lacks a partner of the other build, or of
+/// another system.
 fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting) -> Vec<String> {
     let value = |at: usize| {
         let row = configurations[at].row.as_ref()?;
-        setting
-            .of(row)
-            .filter(|_| !is_null_system(row) && !row.is_stress())
+        if is_null_system(row) || row.is_stress() {
+            return None;
+        }
+        setting.of(row)
     };
     let clusters = (0..configurations.len()).filter(|at| value(*at).is_some());
     let first = clusters.clone().next().and_then(value);
     let has_several = clusters.clone().any(|at| value(at) != first);
-    if !(setting == Setting::Build || setting == Setting::System && has_several) {
+    let needs_partners = setting == Setting::Build || (setting == Setting::System && has_several);
+    if !needs_partners {
         return Vec::new();
     }
     let compared = found
@@ -100,8 +118,8 @@ fn gaps(configurations: &[Configuration], found: &[[usize; 2]], setting: Setting
     names.map(gap).collect()
 }
 
-/// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order. Without it, the first
-/// trial shows the order, unless a system could not run.
+/// Orders systems as the user named them, with `null` last. `suite.toml` lists them in that order.
+/// Without it, the first trial shows the order, unless a system could not run.
 fn system_sort_key(one: &Configuration, data: &Data) -> Option<(bool, usize, usize)> {
     let row = one.row.as_ref()?;
     let runs = as_planned(data);
@@ -109,21 +127,32 @@ fn system_sort_key(one: &Configuration, data: &Data) -> Option<(bool, usize, usi
         .iter()
         .position(|run| run.config().system == row.system)?;
     let listed = &data.sources[runs[first_run].source].systems;
-    let place = listed.iter().position(|name| name == row.system.as_str());
+    let listed_at = listed.iter().position(|name| name == row.system.as_str());
     Some((
         is_null_system(row),
-        place.unwrap_or(listed.len()),
+        listed_at.unwrap_or(listed.len()),
         first_run,
     ))
 }
 
-/// Labels the pair by what changes, for example `telegraft ×1 → ×3` or `telegraft ×3, none → fsync`.
+/// Returns the indexes of the directories from which a configuration's trials come.
+fn directories(configuration: &Configuration) -> BTreeSet<usize> {
+    configuration
+        .trials
+        .iter()
+        .map(|trial| trial.directory())
+        .collect()
+}
+
+/// Labels the pair by what changes, for example `telegraft ×1 → ×3` or
+/// `telegraft ×3, none → fsync`.
 fn pair(
     [base, one]: [&Configuration; 2],
     setting: Setting,
     all: &[RowWithSettings<'_>],
 ) -> Option<Pair> {
-    let (from, to) = (base.row.as_ref()?, one.row.as_ref()?);
+    let from = base.row.as_ref()?;
+    let to = one.row.as_ref()?;
     let system = match setting {
         Setting::System => arrow(&with_replicas(from), &with_replicas(to)),
         Setting::Replicas => format!("{} → ×{}", with_replicas(from), to.replicas),
@@ -132,23 +161,22 @@ fn pair(
             format!("{}, {values}", with_replicas(from))
         }
     };
-    // Use the more detailed label, because one configuration may be paired with several of another system.
-    let [of_base, of_one] = [from, to].map(|row| distinction(row, all, Some(setting)));
-    let is_finer = setting == Setting::System && of_one.len() > of_base.len();
-    let distinction = if is_finer { of_one } else { of_base };
-    let directories =
-        |side: &Configuration| BTreeSet::from_iter(side.trials.iter().map(|it| it.turn.0));
+    // Use the more detailed label, because one configuration may be paired with several of another
+    // system.
+    let [base_label, other_label] = [from, to].map(|row| distinction(row, all, Some(setting)));
+    let is_finer = setting == Setting::System && other_label.len() > base_label.len();
+    let distinction = if is_finer { other_label } else { base_label };
     Some(Pair {
         names: Some(names(from, to, setting, &distinction)),
         system: [vec![system], distinction].concat().join(", "),
         directories_differ: directories(base) != directories(one),
-        has_turns: true,
-        ..base.with(one)
+        may_be_interleaved: true,
+        ..base.pair_with(one)
     })
 }
 
-/// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`, `with
-/// one queue` and `with lanes`.
+/// Returns the words for a sentence about the values of a setting, for example `telegraft ×3`,
+/// `with one queue` and `with lanes`.
 fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String]) -> Names {
     let distinction = match distinction {
         [] => String::new(),
@@ -156,7 +184,7 @@ fn names(from: &RunLine, to: &RunLine, setting: Setting, distinction: &[String])
     };
     let system_of_both = match setting {
         Setting::System => {
-            return Names::of_sides(&(with_replicas(from) + &distinction), &with_replicas(to));
+            return Names::for_sides(&(with_replicas(from) + &distinction), &with_replicas(to));
         }
         Setting::Replicas => from.system.to_string(),
         _ => with_replicas(from),

@@ -1,32 +1,39 @@
-//! Tells from `null` whether the machine changed between two sides.
+//! Detects machine drift between two sides, using `null` as the control.
 //!
-//! `null` answers without a cluster, so its speed is that of the machine and the load generator.
+//! `null` responds without a cluster, so its performance depends only on the machine and the load
+//! generator.
 
 use super::comparison::{Compared, Comparison};
 use super::rows::MetricRow;
 use super::trial::Statistic;
 use crate::stats::{Better, Interval};
 
-/// A change in the speed of the system `null` between two sides, which indicates that the machine changed.
+/// A change in the speed of the system `null` between two sides, which indicates that the machine
+/// changed.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct MachineChange<'a> {
     /// The row of `null` that shows the change most clearly.
     pub(super) row: &'a MetricRow,
-    /// The second side's speed divided by the first's, taken at the end of its interval that is farther from 1. This is
-    /// the largest change that the machine can explain or hide.
+    /// The second side's speed divided by the first's, taken at the end of its interval that is
+    /// farther from 1. This is the largest change that the machine can explain or hide.
     pub(super) speed: f64,
 }
 
 impl Comparison {
-    /// Returns the change that `rows` show for `null`. Between the values of a setting, `null` is no
-    /// control, because the setting may change its speed too.
+    /// Returns the change that `rows` show for `null`. Between the values of a setting, `null` is
+    /// no control, because the setting may change its speed too.
     pub(super) fn machine_change<'a>(&self, rows: &'a [MetricRow]) -> Option<MachineChange<'a>> {
         if matches!(self.what, Compared::Setting(_)) {
             return None;
         }
         let controls = || rows.iter().filter(|row| row.is_control());
-        let p = |row: &MetricRow| row.difference.and_then(|it| it.p()).unwrap_or(1.0);
-        // The median of an open loop depends on how fast idle processors wake up, so rates come first.
+        let p = |row: &MetricRow| {
+            row.difference
+                .and_then(|difference| difference.p())
+                .unwrap_or(1.0)
+        };
+        // The median of an open loop depends on how fast idle CPUs wake up, so throughput is
+        // preferred.
         let has_rate = controls().any(|row| row.measure == Statistic::OkPerS && row.is_tested());
         let row = controls()
             .filter(|row| row.differs() && (row.measure == Statistic::OkPerS || !has_rate))

@@ -1,4 +1,4 @@
-//! Finds differences between the sides other than the one that is compared.
+//! Finds confounders: differences between the sides other than the one that is compared.
 
 use std::collections::{BTreeSet, HashSet};
 use std::time::SystemTime;
@@ -42,28 +42,33 @@ pub(super) struct BothSides<'a> {
 impl BothSides<'_> {
     /// Returns the facts that may invalidate the comparison of two sides.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.shared_runs_warning());
+        let mut warnings = Vec::new();
+        warnings.extend(self.shared_runs_warning());
         warnings.extend(self.drift_warning());
         warnings.extend(self.machine_warnings());
         for (data, letter) in self.data.into_iter().zip(self.letters) {
-            warnings.extend(of_side(data, letter));
+            warnings.extend(side_warnings(data, letter));
         }
         warnings
     }
 
-    /// Returns the facts that may invalidate the comparison of two neighbouring sides of a trend. There is no check for
-    /// drift, because a trend's sides are never interleaved.
+    /// Returns the facts that may invalidate the comparison of two neighbouring sides of a trend.
+    /// There is no check for drift, because a trend's sides are never interleaved.
     pub(super) fn warnings_of_step(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.shared_runs_warning());
+        let mut warnings = Vec::new();
+        warnings.extend(self.shared_runs_warning());
         warnings.extend(self.machine_warnings());
         warnings
     }
 
     /// Whether both sides have runs, and no system in common.
     pub(super) fn systems_differ(&self) -> bool {
-        let [a, b] = self
-            .data
-            .map(|data| BTreeSet::from_iter(data.runs.iter().map(|run| &run.config().system)));
+        let [a, b] = self.data.map(|data| {
+            data.runs
+                .iter()
+                .map(|run| &run.config().system)
+                .collect::<BTreeSet<_>>()
+        });
         !a.is_empty() && !b.is_empty() && a.is_disjoint(&b)
     }
 
@@ -74,21 +79,21 @@ impl BothSides<'_> {
         differ
     }
 
-    fn differences(&self, of: &[(&str, OfEnvironment)]) -> Vec<String> {
-        let values = |data: &Data, value: OfEnvironment| {
-            let values: BTreeSet<String> = data.environments().map(value).collect();
-            Vec::from_iter(values).join(" and ")
-        };
+    /// Describes each of these properties of the environment that is known on both sides, and
+    /// differs.
+    fn differences(&self, properties: &[(&str, OfEnvironment)]) -> Vec<String> {
         let [one, other] = self.letters;
-        let of = of
-            .iter()
-            .map(|(name, value)| (name, self.data.map(|data| values(data, *value))));
-        of.filter(|(_, [a, b])| a != b && !a.is_empty() && !b.is_empty())
-            .map(|(name, [a, b])| format!("{name} {a} ({one}), {b} ({other})"))
-            .collect()
+        let mut differences = Vec::new();
+        for (name, property) in properties {
+            let [a, b] = self.data.map(|data| distinct_values(data, *property));
+            if a != b && !a.is_empty() && !b.is_empty() {
+                differences.push(format!("{name} {a} ({one}), {b} ({other})"));
+            }
+        }
+        differences
     }
 
-    /// Warns if the machines differ, or if their disks sync at different speeds.
+    /// Warns if the machines differ, or if their disks have different fsync latencies.
     fn machine_warnings(&self) -> Vec<String> {
         let [one, other] = self.letters;
         let mut warnings = Vec::new();
@@ -99,11 +104,12 @@ impl BothSides<'_> {
                 machines.join("; ")
             ));
         }
-        let middle = |data: &Data| {
-            let known = data.environments();
-            crate::number::spread(known.map(|e| e.fdatasync.p50_us)).map(|spread| spread.median)
+        let median_fsync_us = |data: &Data| {
+            let environments = data.environments();
+            crate::number::spread(environments.map(|environment| environment.fdatasync.p50_us))
+                .map(|spread| spread.median)
         };
-        if let [Some(a), Some(b)] = self.data.map(middle)
+        if let [Some(a), Some(b)] = self.data.map(median_fsync_us)
             && a.max(b) / a.min(b) > SYNC_FACTOR
         {
             warnings.push(format!(
@@ -122,43 +128,61 @@ impl BothSides<'_> {
         let in_a: HashSet<RunKey<'_>> = keys(a).collect();
         let count = keys(b).filter(|key| in_a.contains(key)).count();
         let [one, other] = self.letters;
-        (count > 0).then(|| {
-            let are = if count == 1 { "run is" } else { "runs are" };
-            format!("{count} {are} on both sides ({one} and {other}), and cannot differ there")
-        })
+        let are = match count {
+            0 => return None,
+            1 => "run is",
+            _ => "runs are",
+        };
+        Some(format!(
+            "{count} {are} on both sides ({one} and {other}), and cannot differ there"
+        ))
     }
 
     /// Warns unless both sides were measured during the same period.
     fn drift_warning(&self) -> Option<String> {
         let [a, b] = self.data.map(period);
-        let ([a_from, a_to], [b_from, b_to]) = (a?, b?);
+        let [a_from, a_to] = a?;
+        let [b_from, b_to] = b?;
         let middle = |from: SystemTime, to: SystemTime| {
             from + to.duration_since(from).unwrap_or_default() / 2
         };
         // The sides were interleaved if the middle of each period lies within the other one.
-        let by_turns = (b_from..=b_to).contains(&middle(a_from, a_to))
+        let is_interleaved = (b_from..=b_to).contains(&middle(a_from, a_to))
             && (a_from..=a_to).contains(&middle(b_from, b_to));
+        if is_interleaved && a_from != a_to {
+            return None;
+        }
         let [one, other] = self.letters;
-        (!by_turns || a_from == a_to).then(|| {
-            let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
-            format!(
-                "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: machine \
-                 drift can look like a change in the program"
-            )
-        })
+        let [a_from, a_to, b_from, b_to] = [a_from, a_to, b_from, b_to].map(minute);
+        Some(format!(
+            "{one} was measured from {a_from} to {a_to}, {other} from {b_from} to {b_to}: machine \
+             drift can look like a change in the program"
+        ))
     }
 }
 
+/// Lists the values that a property has in the environments of one side.
+fn distinct_values(data: &Data, property: OfEnvironment) -> String {
+    let values: BTreeSet<String> = data.environments().map(property).collect();
+    values.into_iter().collect::<Vec<_>>().join(" and ")
+}
+
 /// Returns the facts that may invalidate the numbers of one side.
-pub(super) fn of_side(data: &Data, letter: &str) -> Vec<String> {
-    let without = data.sources.iter().filter(|s| s.environment.is_none());
+pub(super) fn side_warnings(data: &Data, letter: &str) -> Vec<String> {
+    let without = data
+        .sources
+        .iter()
+        .filter(|source| source.environment.is_none());
     let mut warnings: Vec<String> = without
         .map(|source| format!("the machine of {} ({letter}) is unknown", source.name))
         .collect();
     let first = data.runs.first().map(|run| run.machine_and_build);
     let mut runs = data.runs.iter();
     if runs.any(|run| Some(run.machine_and_build) != first) {
-        let known = data.sources.iter().all(|s| s.environment.is_some());
+        let known = data
+            .sources
+            .iter()
+            .all(|source| source.environment.is_some());
         let are = if known { "are" } else { "may be" };
         warnings.push(format!(
             "the directories of {letter} {are} from different machines or builds, but are pooled"
@@ -181,18 +205,24 @@ pub(super) fn minute(moment: SystemTime) -> String {
 }
 
 /// Identifies a run independently of its directory.
-type RunKey<'a> = (Option<&'a str>, &'a str, &'a str, u64, &'a str);
+#[derive(PartialEq, Eq, Hash)]
+struct RunKey<'a> {
+    nonce: Option<&'a str>,
+    run_id: &'a str,
+    config_hash: &'a str,
+    seed: u64,
+    started_at: &'a str,
+}
 
 fn keys(data: &Data) -> impl Iterator<Item = RunKey<'_>> {
     data.runs.iter().map(|run| {
         let row = run.config();
-        let nonce = data.sources[run.source].nonce();
-        (
-            nonce,
-            &*row.run_id,
-            &*row.config_hash,
-            row.seed,
-            &*row.started_at,
-        )
+        RunKey {
+            nonce: data.sources[run.source].nonce(),
+            run_id: &row.run_id,
+            config_hash: &row.config_hash,
+            seed: row.seed,
+            started_at: &row.started_at,
+        }
     })
 }

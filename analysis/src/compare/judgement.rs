@@ -7,12 +7,12 @@ pub struct Regressions {
     pub limit: f64,
     /// A line for each regression: what became how much slower.
     pub found: Vec<String>,
-    /// A line for everything that the first side has, but that could not be judged, with the reason,
-    /// and for whatever else could hide a regression.
+    /// A line for everything that the first side has, but that could not be judged, with the
+    /// reason, and for whatever else could hide a regression.
     pub not_judged: Vec<String>,
     /// The number of rows that were judged.
     pub judged: usize,
-    /// The number of rows that were not judged because the first side has no figure to compare with.
+    /// The number of rows that were not judged because the first side has no value to compare with.
     pub without_baseline: usize,
     /// The indexes of the regressions in the comparison's rows.
     pub(super) rows: Vec<usize>,

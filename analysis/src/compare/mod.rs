@@ -10,12 +10,13 @@
 //! | `comparison.rs` | the result of a comparison |
 //! | `trend.rs`, `trend_rows.rs` | three or more sides in order of time |
 //! | `regressions.rs`, `judgement.rs` | changes for the worse beyond a limit |
-//! | `control.rs`, `differs.rs` | a change of the machine that `null` shows, and other differences between the sides |
+//! | `control.rs`, `differs.rs` | machine drift, and other confounders |
 //! | `names.rs`, `write/` | the comparison as text, Markdown and JSON |
 //!
-//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of configurations. The values of
-//! a setting are compared as in reports, by paired trials (`crate::groups::pairing`). Other comparisons have no paired
-//! trials, so they use Welch's interval. The printed interval decides whether a difference is reported.
+//! A row compares one measure (throughput, p50 or p99) of one operation between a pair of
+//! configurations. The values of a setting are compared as in reports, by paired trials
+//! (`crate::groups::pairing`). Other comparisons have no paired trials, so they use Welch's
+//! interval. The printed interval decides whether a difference is reported.
 
 mod by_setting;
 mod comparison;
@@ -64,7 +65,8 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         shown.collect::<Vec<_>>().join(", ")
     });
     let short = names::short(&[a, b]);
-    let (a, b) = (Side::read(a)?, Side::read(b)?);
+    let a = Side::read(a)?;
+    let b = Side::read(b)?;
     let names = if a.name() == b.name() {
         paths
     } else {
@@ -77,7 +79,8 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         _ => letters.map(str::to_owned),
     });
     comparison.foreign = a.is_foreign() || b.is_foreign();
-    let (of_a, of_b) = (a.configurations(), b.configurations());
+    let configurations_a = a.configurations();
+    let configurations_b = b.configurations();
     let (pairs, unpaired) = match (&a, &b) {
         (Side::Results(one), Side::Results(other)) => {
             let both = BothSides {
@@ -87,21 +90,30 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
             comparison.systems_differ = both.systems_differ();
             comparison.warnings = both.warnings();
             comparison.differs = both.expected_differences();
-            let (twins, unpaired) = pairs::twins(&of_a, &of_b);
-            let lettered = twins
+            let (matches, unpaired) = pairs::matches(&configurations_a, &configurations_b);
+            let lettered = matches
                 .iter()
                 .map(|[a, b]| [(letters[0], *a), (letters[1], *b)]);
-            comparison.warnings.extend(pairs::twin_warnings(lettered));
-            (twins.iter().map(|[a, b]| a.with(b)).collect(), unpaired)
+            comparison.warnings.extend(pairs::match_warnings(lettered));
+            (
+                matches.iter().map(|[a, b]| a.pair_with(b)).collect(),
+                unpaired,
+            )
         }
-        (Side::Foreign(one), Side::Foreign(other)) if one.is_like(other) => {
+        (Side::Foreign(one), Side::Foreign(other)) if one.has_same_tool(other) => {
             comparison.warnings.extend(one.shared_with(other));
             comparison.warnings.push(foreign::SAME_TOOL.to_owned());
-            (pairs::each_with_each(&of_a, &of_b), Default::default())
+            (
+                pairs::cross_product(&configurations_a, &configurations_b),
+                Default::default(),
+            )
         }
         _ => {
             comparison.warnings.push(differs::OTHER_TOOL.to_owned());
-            (pairs::each_with_each(&of_a, &of_b), Default::default())
+            (
+                pairs::cross_product(&configurations_a, &configurations_b),
+                Default::default(),
+            )
         }
     };
     comparison.take_pairs(pairs);
@@ -132,12 +144,15 @@ pub fn by(
     if found.pairs.iter().any(|pair| pair.directories_differ) {
         comparison.warnings.push(differs::DIRECTORIES.to_owned());
     }
-    let mut delays = found.pairs.iter().filter_map(|it| it.delay_warning.clone());
-    comparison.warnings.extend(delays.next());
+    let delay_warning = found
+        .pairs
+        .iter()
+        .find_map(|pair| pair.delay_warning.clone());
+    comparison.warnings.extend(delay_warning);
     comparison.gaps.extend(found.gaps);
     let mut versions = data.runs.iter().filter_map(Run::baseline_version);
     if let Some(first) = versions.next()
-        && let Some(other) = versions.find(|it| *it != first)
+        && let Some(other) = versions.find(|version| *version != first)
     {
         comparison.gaps.push(format!(
             "the baseline's runs come from different binaries: {first} and {other}"
@@ -145,7 +160,7 @@ pub fn by(
     }
     let rows = data.runs.iter().map(Run::config);
     let mut versions = rows.filter_map(|row| row.system_version.as_ref());
-    if setting == Setting::Build && versions.any(|it| it.ends_with(SAME_BUILD)) {
+    if setting == Setting::Build && versions.any(|version| version.ends_with(SAME_BUILD)) {
         comparison.warnings.push(differs::SAME_PROGRAM.to_owned());
     }
     comparison.take_pairs(found.pairs);

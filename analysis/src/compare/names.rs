@@ -4,30 +4,38 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 /// The most characters of a side's name. Longer names are shortened in the middle.
-const LONGEST: usize = 40;
+const MAX_CHARS: usize = 40;
 
 /// Returns a short name for each side, which is a list of paths. A name has the last parts of the
-/// paths, as many as it needs to differ from all others. Returns `None` if no names differ, because a
-/// side was given twice.
+/// paths, as many as it needs to differ from all others. Returns `None` if no names differ, because
+/// a side was given twice.
 pub(super) fn short(sides: &[&[PathBuf]]) -> Option<Vec<String>> {
     let sides: Vec<Vec<Vec<String>>> = sides
         .iter()
         .map(|paths| paths.iter().map(|path| parts(path)).collect())
         .collect();
     let deepest = sides.iter().flatten().map(Vec::len).max()?;
-    (1..=deepest).find_map(|count| {
-        let last = |parts: &Vec<String>| parts[parts.len().saturating_sub(count)..].join("/");
-        let name = |paths: &Vec<Vec<String>>| {
-            let names: Vec<String> = paths.iter().map(last).collect();
-            shortened(&names.join(","))
-        };
-        let names: Vec<String> = sides.iter().map(name).collect();
-        let different: BTreeSet<&String> = names.iter().collect();
-        (different.len() == names.len()).then_some(names)
-    })
+    for depth in 1..=deepest {
+        let names: Vec<String> = sides.iter().map(|paths| side_name(paths, depth)).collect();
+        let distinct_names = names.iter().collect::<BTreeSet<_>>().len();
+        if distinct_names == names.len() {
+            return Some(names);
+        }
+    }
+    None
 }
 
-/// Returns the components of a path. A path that ends without a name, such as `..`, is resolved first.
+/// Names a side by the last `depth` components of each of its paths.
+fn side_name(paths: &[Vec<String>], depth: usize) -> String {
+    let names: Vec<String> = paths
+        .iter()
+        .map(|parts| parts[parts.len().saturating_sub(depth)..].join("/"))
+        .collect();
+    shortened(&names.join(","))
+}
+
+/// Returns the components of a path. A path that ends without a name, such as `..`, is resolved
+/// first.
 fn parts(path: &Path) -> Vec<String> {
     let resolved = match path.file_name() {
         Some(_) => None,
@@ -48,10 +56,10 @@ fn parts(path: &Path) -> Vec<String> {
 
 fn shortened(name: &str) -> String {
     let count = name.chars().count();
-    if count <= LONGEST {
+    if count <= MAX_CHARS {
         return name.to_owned();
     }
-    let half = LONGEST / 2;
+    let half = MAX_CHARS / 2;
     let start: String = name.chars().take(half - 1).collect();
     let end: String = name.chars().skip(count - half).collect();
     format!("{start}…{end}")
@@ -91,7 +99,7 @@ mod tests {
         assert_eq!(found, ["monday-1,monday-2", "tuesday"]);
         let long = "very-".repeat(20) + "long";
         let found = names(&[&[&long], &["b"]]).unwrap();
-        assert_eq!(found[0].chars().count(), LONGEST);
+        assert_eq!(found[0].chars().count(), MAX_CHARS);
         assert!(found[0].starts_with("very-") && found[0].ends_with("-long"));
         // What differs may be in the middle.
         let twin = long.replacen("very-very-very-very-very-", "very-very-very-very-quite", 1);

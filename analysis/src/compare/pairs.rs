@@ -19,20 +19,21 @@ use crate::lists::{distinct, grouped_by};
 use crate::number::{all_digits, spread};
 use crate::report::document::text::shortened;
 
-/// A configuration and its trials. A configuration without a valid trial is kept too, so that the comparison can name it.
+/// A configuration and its trials. A configuration without a valid trial is kept too, so that the
+/// comparison can name it.
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
-    /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as `hey`,
-    /// measured it.
+    /// A row of `runs.csv` with the configuration's settings; `None` if another tool, such as
+    /// `hey`, measured it.
     pub(super) row: Option<RunLine>,
     pub(super) workload: String,
-    /// The configuration's label, for example `telegraft ×3, mailbox lanes`. It has the settings that
-    /// differ between configurations with the same workload, system and replicas, and the directory
-    /// if other directories have the same configuration.
+    /// The configuration's label, for example `telegraft ×3, mailbox lanes`. It has the settings
+    /// that differ between configurations with the same workload, system and replicas, and the
+    /// directory if other directories have the same configuration.
     pub(super) system: String,
     pub(super) trials: Vec<Trial>,
-    /// The index of the first directory that was measured with the same machine and build ([`Run::machine_and_build`]);
-    /// 0 if the comparison ignores machines and builds.
+    /// The index of the first directory that was measured with the same machine and build
+    /// ([`Run::machine_and_build`]); 0 if the comparison ignores machines and builds.
     pub(super) machine_and_build: usize,
     /// The text of the system file, if the system has one.
     system_file: Option<String>,
@@ -43,15 +44,18 @@ pub(super) struct Configuration {
 pub(super) struct Pair {
     pub(super) workload: String,
     pub(super) system: String,
-    /// The words for the two sides in sentences, if they differ from pair to pair, as in `compare --by`.
+    /// The words for the two sides in sentences, if they differ from pair to pair, as in
+    /// `compare --by`.
     pub(super) names: Option<Names>,
     pub(super) subject: Subject,
     pub(super) sides: [Vec<Trial>; 2],
-    /// Whether the trials of the two sides may have been interleaved, so that they can be paired ([`crate::groups::pairing`]).
-    pub(super) has_turns: bool,
+    /// Whether the trials of the two sides may have been interleaved, so that they can be paired
+    /// ([`crate::groups::pairing`]).
+    pub(super) may_be_interleaved: bool,
     /// Whether the trials of the two sides come from different directories.
     pub(super) directories_differ: bool,
-    /// The warning if the two sides simulate delays by different mechanisms; see [`Configuration::delay_warning`].
+    /// The warning if the two sides simulate delays by different mechanisms; see
+    /// [`Configuration::delay_warning`].
     pub(super) delay_warning: Option<String>,
 }
 
@@ -59,15 +63,16 @@ pub(super) struct Pair {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Subject {
     /// Both sides are systems under test. Only such a pair can regress.
-    Product,
+    UnderTest,
     /// `null`, which measures the machine and the load generator.
     Null,
     /// `null` on one side only.
     Mixed,
 }
 
-/// A trial is an outlier if its slowest percentile is more than this many times that of its side's median trial.
-const OUTLIER: f64 = 5.0;
+/// A trial is an outlier if its slowest percentile is more than this many times that of its side's
+/// median trial.
+const OUTLIER_FACTOR: f64 = 5.0;
 
 /// The most characters that a warning quotes from a system file.
 const MAX_QUOTED: usize = 300;
@@ -75,48 +80,69 @@ const MAX_QUOTED: usize = 300;
 /// Which trials a comparison uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
+    /// The valid trials.
     Counted,
     /// All trials, including the invalid ones.
     All,
-    /// The valid trials that did not stall and are not an [`OUTLIER`].
+    /// The valid trials that did not stall and are not an [`OUTLIER_FACTOR`].
     WithoutStalls,
 }
 
+/// Returns the median over a side's trials of their longest wait.
+fn median_longest_wait_us(side: &[Trial]) -> Option<u64> {
+    let mut longest: Vec<u64> = side
+        .iter()
+        .filter_map(|trial| trial.waits?.longest_us)
+        .collect();
+    longest.sort_unstable();
+    longest.get(longest.len() / 2).copied()
+}
+
+fn slowest_percentile(trial: &Trial) -> f64 {
+    trial
+        .readings
+        .iter()
+        .filter(|reading| reading.measure.is_percentile())
+        .filter_map(|reading| reading.value.own())
+        .fold(0.0, f64::max)
+}
+
+fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Trial> {
+    let outlier_threshold = spread(side.iter().map(slowest_percentile))
+        .map_or(0.0, |spread| spread.median * OUTLIER_FACTOR);
+    let is_selected = |trial: &&Trial| match selection {
+        Selection::All => true,
+        _ if trial.is_invalid => false,
+        Selection::Counted => true,
+        Selection::WithoutStalls => {
+            slowest_percentile(trial) <= outlier_threshold
+                && !trial.waits.is_some_and(|waits| waits.reach(stall_us))
+        }
+    };
+    side.iter().filter(is_selected).cloned().collect()
+}
+
 impl Pair {
-    /// Returns the shortest wait that counts as a stall. Both sides share this threshold, or the faster one would stall
-    /// sooner. It is at least twice the longest wait of a typical trial, so that a small change of that wait causes no stalls.
+    /// Returns the shortest wait that counts as a stall. Both sides share this threshold, or the
+    /// faster one would stall sooner. It is at least twice the longest wait of the median trial, so
+    /// that a small change of that wait causes no stalls.
     pub(super) fn stall_us(&self) -> u64 {
-        let usual = |side: &Vec<Trial>| {
-            let mut longest = Vec::from_iter(side.iter().filter_map(|it| it.waits?.longest_us));
-            longest.sort_unstable();
-            longest.get(longest.len() / 2).copied()
-        };
-        let usual_us = self.sides.iter().filter_map(usual).min().unwrap_or(0);
-        let waits = self.sides.iter().flatten().filter_map(|it| it.waits);
+        let usual_us = self
+            .sides
+            .iter()
+            .filter_map(|side| median_longest_wait_us(side))
+            .min()
+            .unwrap_or(0);
+        let waits = self.sides.iter().flatten().filter_map(|trial| trial.waits);
         Waits::stall_us(waits).max(usual_us.saturating_mul(2))
     }
 
     pub(super) fn trials(&self, selection: Selection) -> [Vec<Trial>; 2] {
         let stall_us = self.stall_us();
-        let slowest = |trial: &Trial| {
-            let readings = trial.readings.iter();
-            let percentiles = readings.filter(|it| it.measure.is_percentile());
-            let values = percentiles.filter_map(|it| it.value.own());
-            values.fold(0.0, f64::max)
-        };
-        let selected = |side: &Vec<Trial>| {
-            let most = spread(side.iter().map(slowest)).map_or(0.0, |it| it.median * OUTLIER);
-            let is_selected = |trial: &&Trial| match selection {
-                Selection::All => true,
-                _ if trial.is_invalid => false,
-                Selection::Counted => true,
-                Selection::WithoutStalls => {
-                    slowest(trial) <= most && !trial.waits.is_some_and(|it| it.reach(stall_us))
-                }
-            };
-            side.iter().filter(is_selected).cloned().collect()
-        };
-        let mut sides = self.sides.each_ref().map(selected);
+        let mut sides = self
+            .sides
+            .each_ref()
+            .map(|side| select_trials(side, selection, stall_us));
         trial::unify_percentiles(&mut sides);
         sides
     }
@@ -128,7 +154,8 @@ impl Pair {
 pub(super) struct Names {
     /// What both sides have in common, or the second side.
     pub(super) subject: String,
-    /// What distinguishes the second side, such as `with lanes`. Empty if `subject` already says it.
+    /// What distinguishes the second side, such as `with lanes`. Empty if `subject` already says
+    /// it.
     pub(super) condition: String,
     /// The words for the first side, such as `with one queue`.
     pub(super) other: String,
@@ -136,7 +163,7 @@ pub(super) struct Names {
 
 impl Names {
     /// Returns the words for two sides whose names tell them apart.
-    pub(super) fn of_sides(first: &str, second: &str) -> Names {
+    pub(super) fn for_sides(first: &str, second: &str) -> Names {
         Names {
             subject: second.to_owned(),
             condition: String::new(),
@@ -177,7 +204,8 @@ impl Configuration {
 
     /// Warns if the delays of two configurations come from different mechanisms.
     pub(super) fn delay_warning(&self, other: &Configuration) -> Option<String> {
-        let (one, other) = (self.delay_by()?, other.delay_by()?);
+        let one = self.delay_by()?;
+        let other = other.delay_by()?;
         (one != other).then(|| {
             format!("network delay was injected by {one} on one side and by {other} on the other, which may explain a difference")
         })
@@ -193,35 +221,36 @@ impl Configuration {
     }
 
     /// Pairs the configuration with the same one from another directory.
-    pub(super) fn with(&self, other: &Configuration) -> Pair {
+    pub(super) fn pair_with(&self, other: &Configuration) -> Pair {
         Pair {
             workload: self.workload.clone(),
             system: self.system.clone(),
             names: None,
             subject: match (self.is_null_system(), other.is_null_system()) {
-                (false, false) => Subject::Product,
+                (false, false) => Subject::UnderTest,
                 (true, true) => Subject::Null,
                 _ => Subject::Mixed,
             },
             sides: [self, other].map(|side| side.trials.clone()),
-            has_turns: false,
+            may_be_interleaved: false,
             directories_differ: true,
             delay_warning: self.delay_warning(other),
         }
     }
 
     /// Describes how long its trials are: `4 s after a warm-up of 1 s`.
-    fn length(&self) -> Option<String> {
+    fn trial_length(&self) -> Option<String> {
         let row = self.row.as_ref()?;
-        let (duration, warmup) = (all_digits(row.duration_s), all_digits(row.warmup_s));
+        let duration = all_digits(row.duration_s);
+        let warmup = all_digits(row.warmup_s);
         if let Some(count) = Setting::Operations.of(row) {
             return Some(format!("{count} operations after a warm-up of {warmup} s"));
         }
         Some(format!("{duration} s after a warm-up of {warmup} s"))
     }
 
-    /// Whether the tables of round trips differ only in their order, or in sites that the runs do not use.
-    fn has_same_places_from_other_table(&self, other: &Configuration) -> bool {
+    /// Whether the RTT matrices differ only in their order, or in sites that the runs do not use.
+    fn has_equivalent_rtt_matrix(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
@@ -230,7 +259,7 @@ impl Configuration {
     }
 
     /// Returns the connections of two open loops or traces, if these differ.
-    fn other_connections(&self, other: &Configuration) -> Option<[String; 2]> {
+    fn differing_connections(&self, other: &Configuration) -> Option<[String; 2]> {
         let rows = [self.row.as_ref()?, other.row.as_ref()?];
         let differ = rows[0].arrival != CLOSED && rows[0].connections != rows[1].connections;
         let value = |row: &RunLine| match row.connections {
@@ -242,94 +271,106 @@ impl Configuration {
 
     /// Returns the lines of each system file that the other lacks, if the files differ.
     fn edited_lines(&self, other: &Configuration) -> Option<[String; 2]> {
-        let (a, b) = (self.system_file.as_ref()?, other.system_file.as_ref()?);
-        let only_in = |(one, other): (&String, &String)| {
-            let other: HashSet<&str> = other.lines().collect();
-            let lines = Vec::from_iter(one.lines().filter(|line| !other.contains(line)));
-            format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED))
-        };
-        (a != b).then(|| [(a, b), (b, a)].map(only_in))
+        let a = self.system_file.as_ref()?;
+        let b = other.system_file.as_ref()?;
+        (a != b).then(|| [quote_lines_not_in(a, b), quote_lines_not_in(b, a)])
     }
 
-    /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials, the mechanism of
-    /// delays, the table for the same places, an open loop's connections, or the system file. These change the hash, so it cannot show
-    /// whether the workloads' files are equal.
+    /// Whether the two differ in `runs.csv` only in how they were measured: the length of trials,
+    /// the mechanism of delays, an equivalent RTT matrix, an open loop's connections, or the system
+    /// file. These change the hash, so it cannot show whether the workloads' files are equal.
     fn differs_only_in_method(&self, other: &Configuration) -> bool {
         let (Some(a), Some(b)) = (&self.row, &other.row) else {
             return false;
         };
-        let other_table = self.has_same_places_from_other_table(other);
-        let other_connections = self.other_connections(other).is_some();
-        let same = |(one, other): (_, (Aspect, String))| {
-            one == other
-                || other.0 == Aspect::WarmUp
-                || (other.0 == Aspect::Of(Setting::RoundTrips) && other_table)
-                || (matches!(other.0, Aspect::Connections | Aspect::Of(Setting::Clients))
-                    && other_connections)
+        let equivalent_matrix = self.has_equivalent_rtt_matrix(other);
+        let differing_connections = self.differing_connections(other).is_some();
+        let is_excused = |aspect: Aspect| match aspect {
+            Aspect::WarmUp => true,
+            Aspect::Of(Setting::RoundTrips) => equivalent_matrix,
+            Aspect::Connections | Aspect::Of(Setting::Clients) => differing_connections,
+            _ => false,
         };
         (&a.workload, with_replicas(a)) == (&b.workload, with_replicas(b))
-            && (self.length() != other.length()
+            && (self.trial_length() != other.trial_length()
                 || delays_differ(a, b)
-                || other_table
+                || equivalent_matrix
                 || self.edited_lines(other).is_some()
-                || other_connections)
-            && settings(a).into_iter().zip(settings(b)).all(same)
+                || differing_connections)
+            && settings(a)
+                .into_iter()
+                .zip(settings(b))
+                .all(|(own, (aspect, value))| is_excused(aspect) || own == (aspect, value))
     }
 
-    /// Returns the index of the same configuration in `others`. Failing that, returns one that [differs only in its
-    /// method](Self::differs_only_in_method), if that match is unique in both `others` and `own_side`.
-    pub(super) fn twin(
+    /// Returns the index of the same configuration in `others`. Failing that, returns one that
+    /// [differs only in its method](Self::differs_only_in_method), if that match is unique in both
+    /// `others` and `own_side`.
+    pub(super) fn find_match(
         &self,
         own_side: &[Configuration],
         others: &[&Configuration],
     ) -> Option<usize> {
+        if let Some(same) = others.iter().position(|other| self.is_same(other)) {
+            return Some(same);
+        }
         let similar =
             |a: &Configuration, b: &Configuration| a.is_same(b) || a.differs_only_in_method(b);
-        let only_similar = || {
-            let mut found = (0..others.len()).filter(|at| similar(self, others[*at]));
-            let at = found.next()?;
-            let rivals = own_side.iter().filter(|own| similar(own, others[at]));
-            (found.next().is_none() && rivals.count() == 1).then_some(at)
-        };
-        let same = others.iter().position(|other| self.is_same(other));
-        same.or_else(only_similar)
+        let mut found = (0..others.len()).filter(|at| similar(self, others[*at]));
+        let at = found.next()?;
+        let rivals = own_side.iter().filter(|own| similar(own, others[at]));
+        (found.next().is_none() && rivals.count() == 1).then_some(at)
     }
 }
 
-/// Returns warnings about matched configurations that differ in trial length, mechanism of delays, table of sites,
-/// connections or system file. Each configuration comes with its side's letter.
-pub(super) fn twin_warnings<'a>(
-    twins: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
+/// Quotes the lines of `text` that `other` lacks.
+fn quote_lines_not_in(text: &str, other: &str) -> String {
+    let other: HashSet<&str> = other.lines().collect();
+    let lines: Vec<&str> = text.lines().filter(|line| !other.contains(line)).collect();
+    format!("“{}”", shortened(&lines.join(" "), MAX_QUOTED))
+}
+
+/// Returns warnings about matched configurations that differ in trial length, mechanism of delays,
+/// RTT matrix, connections or system file. Each configuration comes with its side's letter.
+pub(super) fn match_warnings<'a>(
+    matches: impl Iterator<Item = [(&'a str, &'a Configuration); 2]>,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    for [(a, one), (b, other)] in twins.filter(|[(_, one), (_, other)]| !one.is_same(other)) {
-        let [of_a, of_b] = [one, other].map(|side| side.length().unwrap_or_default());
-        let lengths = (of_a != of_b).then(|| {
-            format!(
-                "trials of different lengths are compared, which may explain a difference: {of_a} \
-             ({a}), {of_b} ({b}); an edited workload file would go unnoticed"
-            )
-        });
-        let tables = one.has_same_places_from_other_table(other).then(|| {
-            "the RTT matrices differ, but not for the sites in use; an edited workload file would go unnoticed"
-                .to_owned()
-        });
-        let connections = one.other_connections(other).map(|[of_a, of_b]| {
-            format!(
+    for [(a, one), (b, other)] in matches {
+        if one.is_same(other) {
+            continue;
+        }
+        if let Some([lines_a, lines_b]) = one.edited_lines(other) {
+            warnings.push(format!(
+                "the system files differ: {lines_a} ({a}), {lines_b} ({b}); an edited workload file would go unnoticed"
+            ));
+        }
+        let [length_a, length_b] = [one, other].map(|side| side.trial_length().unwrap_or_default());
+        if length_a != length_b {
+            warnings.push(format!(
+                "trials of different lengths are compared, which may explain a difference: {length_a} \
+                 ({a}), {length_b} ({b}); an edited workload file would go unnoticed"
+            ));
+        }
+        warnings.extend(one.delay_warning(other));
+        if one.has_equivalent_rtt_matrix(other) {
+            warnings.push(
+                "the RTT matrices differ, but not for the sites in use; an edited workload file would go unnoticed"
+                    .to_owned(),
+            );
+        }
+        if let Some([size_a, size_b]) = one.differing_connections(other) {
+            warnings.push(format!(
                 "open loops with different connection pool sizes are compared, which may explain a \
-                 difference: {of_a} ({a}), {of_b} ({b}); an edited workload file would go unnoticed"
-            )
-        });
-        warnings.push(one.edited_lines(other).map(|[of_a, of_b]| {
-            format!("the system files differ: {of_a} ({a}), {of_b} ({b}); an edited workload file would go unnoticed")
-        }));
-        warnings.extend([lengths, one.delay_warning(other), tables, connections]);
+                 difference: {size_a} ({a}), {size_b} ({b}); an edited workload file would go unnoticed"
+            ));
+        }
     }
-    distinct(warnings.into_iter().flatten())
+    distinct(warnings)
 }
 
-/// Returns the name of a configuration, for example `chat: telegraft ×3`. Other tools have no workloads, so
-/// both parts are the tool.
+/// Returns the name of a configuration, for example `chat: telegraft ×3`. Other tools have no
+/// workloads, so both parts are the tool.
 pub(super) fn name(workload: &str, system: &str) -> String {
     if workload == system {
         workload.to_owned()
@@ -353,10 +394,11 @@ pub(super) fn configurations_by_machine_and_build(
     grouped(data, |run| run.machine_and_build, by_part)
 }
 
-/// Groups runs with the same hash, workload, system, replicas, machine and build into configurations.
+/// Groups runs with the same hash, workload, system, replicas, machine and build into
+/// configurations.
 ///
 /// The configurations are sorted by workload in order of appearance, then by system and replicas,
-/// with the baseline last.
+/// with `null` last.
 fn grouped(
     data: &Data,
     machine_and_build: impl Fn(&Run) -> usize,
@@ -366,42 +408,51 @@ fn grouped(
         let row = run.config();
         let system = (&row.system, row.replicas, delay_by(row));
         let part = by_part.then(|| row.configuration_name());
-        let place = machine_and_build(run);
-        (&row.config_hash, &row.workload, system, part, place)
+        let origin = machine_and_build(run);
+        (&row.config_hash, &row.workload, system, part, origin)
     });
     let configuration = |runs: Vec<&Run>| Configuration {
         row: Some(runs[0].config().clone()),
         workload: runs[0].config().workload.clone(),
         system: String::new(),
-        trials: runs.iter().map(|run| trial::of_run(run, data)).collect(),
+        trials: runs.iter().map(|run| trial::from_run(run, data)).collect(),
         machine_and_build: machine_and_build(runs[0]),
         system_file: system_file(data, runs[0]),
     };
-    let mut found: Vec<Configuration> = groups.into_iter().map(configuration).collect();
-    let rows: Vec<RunLine> = found.iter().filter_map(|one| one.row.clone()).collect();
+    let mut configurations: Vec<Configuration> = groups.into_iter().map(configuration).collect();
+    let rows: Vec<RunLine> = configurations
+        .iter()
+        .filter_map(|one| one.row.clone())
+        .collect();
     let all = with_settings(&rows);
-    let places: Vec<usize> = found.iter().map(|one| one.machine_and_build).collect();
-    for one in &mut found {
+    let origins: Vec<usize> = configurations
+        .iter()
+        .map(|one| one.machine_and_build)
+        .collect();
+    for one in &mut configurations {
         if let Some(row) = &one.row {
             one.system = [vec![with_replicas(row)], distinction(row, &all, None)]
                 .concat()
                 .join(", ");
-            let elsewhere = |(other, place): (&RunLine, &usize)| {
-                other.config_hash == row.config_hash && *place != one.machine_and_build
+            let elsewhere = |(other, origin): (&RunLine, &usize)| {
+                other.config_hash == row.config_hash && *origin != one.machine_and_build
             };
-            if rows.iter().zip(&places).any(elsewhere) {
+            if rows.iter().zip(&origins).any(elsewhere) {
                 one.system += &format!(", in {}", data.sources[one.machine_and_build].name);
             }
         }
     }
-    let workloads: Vec<String> = found.iter().map(|one| one.workload.clone()).collect();
-    found.sort_by_key(|one| {
+    let workloads: Vec<String> = configurations
+        .iter()
+        .map(|one| one.workload.clone())
+        .collect();
+    configurations.sort_by_key(|one| {
         let workload = workloads.iter().position(|name| *name == one.workload);
         let row = one.row.as_ref();
         let system = row.map(|row| (is_null_system(row), row.system.clone(), row.replicas));
         (workload, system)
     });
-    found
+    configurations
 }
 
 /// Reads the copy of a run's system file.
@@ -452,54 +503,73 @@ pub(super) fn distinction(
     parts
 }
 
-/// Returns the [matching configurations](Configuration::twin) of two sides, and the names of those on one side only.
-pub(super) fn twins<'a>(
+/// Returns the [matching configurations](Configuration::find_match) of two sides, and the names of
+/// those on one side only.
+pub(super) fn matches<'a>(
     a: &'a [Configuration],
     b: &'a [Configuration],
 ) -> (Vec<[&'a Configuration; 2]>, [Vec<String>; 2]) {
-    let of_b: Vec<&Configuration> = b.iter().collect();
-    let with_twin = |one: &'a Configuration| Some([one, of_b[one.twin(a, &of_b)?]]);
-    let twins: Vec<[&Configuration; 2]> = a.iter().filter_map(with_twin).collect();
-    let alone = |side: &[Configuration], of: &[Configuration]| {
-        let is_twin =
-            |one: &Configuration| twins.iter().flatten().any(|twin| std::ptr::eq(*twin, one));
-        let alone = side.iter().filter(|one| !is_twin(one));
-        alone
-            .map(|one| one.name() + &difference_from_similar(one, of))
-            .collect()
-    };
-    let alone = [alone(a, b), alone(b, a)];
-    (twins, alone)
+    let candidates: Vec<&Configuration> = b.iter().collect();
+    let mut matched = Vec::new();
+    for one in a {
+        if let Some(at) = one.find_match(a, &candidates) {
+            matched.push([one, candidates[at]]);
+        }
+    }
+    let unmatched = [
+        unmatched_names(a, b, &matched),
+        unmatched_names(b, a, &matched),
+    ];
+    (matched, unmatched)
 }
 
-/// Describes how a configuration differs from the first one on the other side with the same workload,
-/// system and replicas. Returns an empty text if there is none.
-fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String {
+/// Names the configurations of `side` that are not in `matched`.
+fn unmatched_names(
+    side: &[Configuration],
+    other_side: &[Configuration],
+    matched: &[[&Configuration; 2]],
+) -> Vec<String> {
+    let is_matched = |one: &Configuration| {
+        matched
+            .iter()
+            .flatten()
+            .any(|other| std::ptr::eq(*other, one))
+    };
+    side.iter()
+        .filter(|one| !is_matched(one))
+        .map(|one| one.name() + &difference_from_similar(one, other_side))
+        .collect()
+}
+
+/// Describes how a configuration differs from the first one on the other side with the same
+/// workload, system and replicas. Returns an empty text if there is none.
+fn difference_from_similar(one: &Configuration, other_side: &[Configuration]) -> String {
     let Some(row) = &one.row else {
         return String::new();
     };
-    let mut similar = of.iter().filter_map(|other| other.row.as_ref());
+    let mut similar = other_side.iter().filter_map(|other| other.row.as_ref());
     let Some(other) = similar
         .find(|other| other.workload == row.workload && with_replicas(other) == with_replicas(row))
     else {
         return String::new();
     };
-    let all = |row: &RunLine| {
+    let named_settings = |row: &RunLine| {
         let all = settings(row).into_iter();
-        let mut all: Vec<_> = all.map(|(it, value)| (it.name(), value)).collect();
+        let mut all: Vec<_> = all.map(|(aspect, value)| (aspect.name(), value)).collect();
         all.push(("duration (s)", all_digits(row.duration_s)));
         let preheat_s = row.measures.value(Measurement::PreheatS);
         all.push(("preheat (s)", all_digits(preheat_s.unwrap_or(0.0))));
         all
     };
-    let mut differ: Vec<String> = all(row)
+    let mut differ: Vec<String> = named_settings(row)
         .into_iter()
-        .zip(all(other))
+        .zip(named_settings(other))
         .filter(|(one, other)| one != other)
         .map(|((name, one), (_, other))| format!("{name} {one}, not {other}"))
         .collect();
     if differ.is_empty() {
-        // The settings in `runs.csv` are equal, so something else differs, such as the workload file.
+        // The settings in `runs.csv` are equal, so something else differs, such as the workload
+        // file.
         differ.push(format!(
             "configuration {}, not {}",
             row.config_hash, other.config_hash
@@ -510,14 +580,14 @@ fn difference_from_similar(one: &Configuration, of: &[Configuration]) -> String 
 
 /// Pairs each configuration of one side with each of the other. Used if the sides come from
 /// different tools.
-pub(super) fn each_with_each(a: &[Configuration], b: &[Configuration]) -> Vec<Pair> {
-    let of = |one: &Configuration, other: &Configuration| Pair {
+pub(super) fn cross_product(a: &[Configuration], b: &[Configuration]) -> Vec<Pair> {
+    let pair = |one: &Configuration, other: &Configuration| Pair {
         workload: arrow(&one.workload, &other.workload),
         system: arrow(&one.system, &other.system),
-        ..one.with(other)
+        ..one.pair_with(other)
     };
     a.iter()
-        .flat_map(|one| b.iter().map(move |other| of(one, other)))
+        .flat_map(|one| b.iter().map(move |other| pair(one, other)))
         .collect()
 }
 
@@ -531,20 +601,23 @@ pub(super) fn arrow(from: &str, to: &str) -> String {
 }
 
 /// Splits the trials of each configuration into odd and even ones. Their differences show how much
-/// equal configurations differ by chance. Also returns the names of configurations that lack one half.
+/// equal configurations differ by chance. Also returns the names of configurations that lack one
+/// half.
 pub(super) fn halves(configurations: &[Configuration]) -> (Vec<Pair>, Vec<String>) {
-    let (mut pairs, mut alone) = (Vec::new(), Vec::new());
+    let mut pairs = Vec::new();
+    let mut alone = Vec::new();
     for one in configurations {
         let trials = one.trials.iter().cloned();
-        let (odd, even): (Vec<Trial>, Vec<Trial>) = trials.partition(|it| it.turn.1 % 2 == 1);
-        let none_counts = |half: &[Trial]| half.iter().all(|it| it.is_invalid);
-        if none_counts(&odd) || none_counts(&even) {
+        let (odd, even): (Vec<Trial>, Vec<Trial>) =
+            trials.partition(|trial| trial.number() % 2 == 1);
+        let all_invalid = |half: &[Trial]| half.iter().all(|trial| trial.is_invalid);
+        if all_invalid(&odd) || all_invalid(&even) {
             alone.push(one.name());
         } else {
             pairs.push(Pair {
                 sides: [odd, even],
                 directories_differ: false,
-                ..one.with(one)
+                ..one.pair_with(one)
             });
         }
     }

@@ -1,8 +1,8 @@
 //! Finds regressions: changes for the worse that are larger than a limit.
 //!
-//! A check that passes because it had no data would be worse than none. So everything that the first
-//! side measured must be judged, and whatever could hide a regression makes the check incomplete; see
-//! [`Regressions::not_judged`].
+//! A check that passes because it had no data would be worse than none. So everything that the
+//! first side measured must be judged, and whatever could hide a regression makes the check
+//! incomplete; see [`Regressions::not_judged`].
 
 use telegraft_formats::results::{Reason, Row as _, RunRow};
 
@@ -19,15 +19,18 @@ use crate::report::wording::phrases::pluralize;
 use crate::stats::{ALPHA, Better, MIN_TRIALS, Verdict};
 
 impl Comparison {
-    /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 − `limit` times the
-    /// throughput, more than 1 + `limit` times the response time, or a share of stalled trials that is larger by `limit`.
-    /// The intervals are widened for the number of rows, and allow for a change of the machine that `null` shows.
+    /// Looks for significant losses whose estimates exceed `limit`, a fraction: less than 1 −
+    /// `limit` times the throughput, more than 1 + `limit` times the response time, or a share of
+    /// stalled trials that is larger by `limit`. The intervals are widened for the number of rows,
+    /// and allow for a change of the machine that `null` shows.
     ///
-    /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold above
-    /// `limit` is lowered to it.
+    /// From now on, [`Comparison::sentence`] and all output state the result. A noise threshold
+    /// above `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
         self.noise = self.noise.min(limit);
-        (self.rows, self.stalls) = self.compare(Selection::Counted, true);
+        let (rows, stalls) = self.compare(Selection::Counted, true);
+        self.rows = rows;
+        self.stalls = stalls;
         let mut found = self.check(&self.rows, &self.stalls, limit);
         found.not_judged.splice(..0, self.why_no_valid_trials());
         found.not_judged.extend(self.missing_configurations());
@@ -54,9 +57,9 @@ impl Comparison {
         let mut found = Regressions::new(limit);
         let machine = self.machine_change(rows);
         let speed = machine.map_or(1.0, |machine| machine.speed);
-        let mut blurred = 0;
+        let mut ambiguous = 0;
         for (at, row) in rows.iter().enumerate() {
-            if row.subject != Subject::Product {
+            if row.subject != Subject::UnderTest {
                 continue;
             }
             let is_worse = row.differs() && is_loss(row, limit, 1.0);
@@ -65,26 +68,30 @@ impl Comparison {
             } else if !row.is_tested() {
                 found.without_baseline += 1;
             } else if machine.is_some() && is_worse != is_loss(row, limit, speed) {
-                blurred += 1;
+                ambiguous += 1;
             } else {
                 found.judged += 1;
-                found.found.extend(is_worse.then(|| described(row)));
-                found.rows.extend(is_worse.then_some(at));
+                if is_worse {
+                    found.found.push(described(row));
+                    found.rows.push(at);
+                }
             }
         }
         for (at, stalls) in stalls.iter().enumerate() {
             let is_worse =
                 stalls.difference.verdict() == Verdict::Slower && stalls.rise().value > limit;
             if is_worse && speed < 1.0 {
-                blurred += 1;
+                ambiguous += 1;
             } else if is_worse {
                 found.judged += 1;
                 found.found.push(self.stalls_described(stalls));
                 found.stalls.push(at);
             }
         }
-        if let Some(machine) = machine.filter(|_| blurred > 0) {
-            let rows = pluralize(blurred, "row");
+        if let Some(machine) = machine
+            && ambiguous > 0
+        {
+            let rows = pluralize(ambiguous, "row");
             let effect = if speed < 1.0 { "explain" } else { "hide" };
             let change = self.machine_changed(machine);
             let line = format!("{change}, which may {effect} a regression in {rows}");
@@ -93,40 +100,28 @@ impl Comparison {
         found
     }
 
-    /// Returns the losses that the intervals do not prove, but that must not pass: very large ones, and those that show
-    /// only without the stalled trials. One stall among few trials widens an interval until even a tenfold p99 lies
-    /// within it. Only two trials may remain without stalls, so the p-value is used instead of the interval.
+    /// Returns the losses that the intervals do not prove, but that must not pass: very large ones,
+    /// and those that show only without the stalled trials. One stall among few trials widens an
+    /// interval until even a tenfold p99 lies within it. Only two trials may remain without stalls,
+    /// so the p-value is used instead of the interval.
     fn unproven_losses(&self, limit: f64) -> Vec<String> {
-        let (calm, _) = self.compare(Selection::WithoutStalls, true);
-        let is_beyond = |row: &MetricRow, least: f64| {
-            let found = row.difference.filter(|_| row.subject == Subject::Product);
-            found.is_some_and(|it| {
-                exceeds(row.measure, it.ratio.value, least.max(limit).max(it.noise))
-            })
-        };
-        let hidden = |row: &MetricRow| {
-            let is_significant = row.difference?.mean.p()? * (calm.len() as f64) < ALPHA;
-            (is_significant && is_beyond(row, 0.0)).then(|| described(row))
-        };
-        let gross = |row: &MetricRow| {
-            let (place, op, noun) = (row.configuration(), &row.op, row.measure.noun());
-            let ratio = sig3(row.ratio()?.value);
-            is_beyond(row, gross_loss(row.measure)).then(|| {
-                format!("{place}, {op}: the {noun} is {ratio} times the baseline's, but this is inconclusive without more trials")
-            })
-        };
-        let without = |line| format!("excluding stalled trials, {line}");
-        let lines: [Vec<String>; 3] = [
-            calm.iter().filter_map(hidden).map(without).collect(),
-            self.rows.iter().filter_map(gross).collect(),
-            calm.iter().filter_map(gross).map(without).collect(),
-        ];
-        let first = lines.into_iter().find(|it| !it.is_empty());
-        first.unwrap_or_default()
+        let (without_stalls, _) = self.compare(Selection::WithoutStalls, true);
+        let mut lines = significant_losses(&without_stalls, limit);
+        if lines.is_empty() {
+            let gross = gross_losses(&self.rows, limit);
+            if !gross.is_empty() {
+                return gross;
+            }
+            lines = gross_losses(&without_stalls, limit);
+        }
+        lines
+            .iter()
+            .map(|line| format!("excluding stalled trials, {line}"))
+            .collect()
     }
 
-    /// Returns messages for the second side's failed runs and unreadable rows. If both sides come from the same
-    /// directories, all runs and rows are checked.
+    /// Returns messages for the second side's failed runs and unreadable rows. If both sides come
+    /// from the same directories, all runs and rows are checked.
     fn failures(&self) -> Vec<String> {
         let is_new = |side: &str| self.what.has_one_source() || side == self.letters[1];
         let failed = self.invalid.iter();
@@ -143,49 +138,58 @@ impl Comparison {
 
     /// Whether the check is incomplete if this row cannot be judged.
     ///
-    /// A workload that kills its leader may have no known p99 in any run, which is accepted. Other tools inject no
-    /// faults, and round short latencies to 0, so an unknown or zero value from them may hide a regression.
+    /// A workload that kills its leader may have no known p99 in any run, which is accepted. Other
+    /// tools inject no faults, and round short latencies to 0, so an unknown or zero value from
+    /// them may hide a regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
-        first.estimate.is_some() || self.foreign && first.count() > 0
+        first.estimate.is_some() || (self.foreign && first.count() > 0)
     }
 
     /// Returns why a row has no interval.
     fn why_not_judged(&self, row: &MetricRow) -> String {
         let [a, b] = self.letters;
-        let place = row.configuration();
+        let configuration = row.configuration();
         match row.untestable {
             None => {
-                let [of_a, of_b] = row.sides.each_ref().map(Sample::count);
-                let needs = if of_a.min(of_b) < MIN_TRIALS {
+                let [trials_a, trials_b] = row.sides.each_ref().map(Sample::count);
+                let needs = if trials_a.min(trials_b) < MIN_TRIALS {
                     "each needs"
                 } else {
                     "they must share"
                 };
-                let of_a = pluralize(of_a, "valid trial");
-                format!("{place}: {of_a} in {a} and {of_b} in {b}; {needs} {MIN_TRIALS}")
+                let trials_a = pluralize(trials_a, "valid trial");
+                format!(
+                    "{configuration}: {trials_a} in {a} and {trials_b} in {b}; {needs} {MIN_TRIALS}"
+                )
             }
             Some(Untestable::Missing(_)) => {
-                let in_b =
-                    |other: &&MetricRow| other.pair == row.pair && other.sides[1].count() > 0;
-                let mut in_b = self.rows.iter().filter(in_b).peekable();
+                let mut in_b = self
+                    .rows
+                    .iter()
+                    .filter(|other| other.pair == row.pair && other.sides[1].count() > 0)
+                    .peekable();
                 if in_b.peek().is_none() {
-                    format!("{place}: no valid trials in {b}")
+                    format!("{configuration}: no valid trials in {b}")
                 } else if self.foreign || in_b.any(|other| other.op == row.op) {
-                    format!("{place}, {} {}: not in {b}", row.op, row.measure.shown())
+                    format!(
+                        "{configuration}, {} {}: not in {b}",
+                        row.op,
+                        row.measure.shown()
+                    )
                 } else {
-                    format!("{place}: no `{}` operations in {b}", row.op)
+                    format!("{configuration}: no `{}` operations in {b}", row.op)
                 }
             }
             Some(_) => {
                 let why = row.why(self.letters).unwrap_or_default();
-                format!("{place}, {} {}: {why}", row.op, row.measure.shown())
+                format!("{configuration}, {} {}: {why}", row.op, row.measure.shown())
             }
         }
     }
 
-    /// Returns the configurations of the first side that the second lacks. A suite whose configurations
-    /// are compared with each other may have some that have no counterpart.
+    /// Returns the configurations of the first side that the second lacks. A suite whose
+    /// configurations are compared with each other may have some that have no counterpart.
     fn missing_configurations(&self) -> Vec<String> {
         if matches!(self.what, Compared::Setting(_)) {
             return Vec::new();
@@ -199,8 +203,8 @@ impl Comparison {
             })
             .collect();
         for row in self.trend.iter().flat_map(|trend| &trend.rows) {
-            let of_a = row.values.first().is_some_and(|sample| sample.count() > 0);
-            if row.change.is_none() && of_a {
+            let is_in_first = row.values.first().is_some_and(|sample| sample.count() > 0);
+            if row.change.is_none() && is_in_first {
                 lines.push(format!("{}: not in {b}", name(&row.workload, &row.system)));
             }
         }
@@ -208,7 +212,52 @@ impl Comparison {
     }
 }
 
-/// Returns the loss, as a fraction, beyond which a check cannot pass even if the loss is not significant.
+/// Whether a system under test has an estimated loss beyond both `limit` and the noise threshold.
+fn has_estimated_loss(row: &MetricRow, limit: f64) -> bool {
+    row.subject == Subject::UnderTest
+        && row.difference.is_some_and(|difference| {
+            exceeds(
+                row.measure,
+                difference.ratio.value,
+                limit.max(difference.noise),
+            )
+        })
+}
+
+/// Describes the losses whose p-values are significant after a Bonferroni correction.
+fn significant_losses(rows: &[MetricRow], limit: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for row in rows {
+        let p = row.difference.and_then(|difference| difference.mean.p());
+        let is_significant = p.is_some_and(|p| p * (rows.len() as f64) < ALPHA);
+        if is_significant && has_estimated_loss(row, limit.max(0.0)) {
+            lines.push(described(row));
+        }
+    }
+    lines
+}
+
+/// Describes the losses beyond [`gross_loss`], whether they are significant or not.
+fn gross_losses(rows: &[MetricRow], limit: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for row in rows {
+        if let Some(ratio) = row.ratio()
+            && has_estimated_loss(row, gross_loss(row.measure).max(limit))
+        {
+            let configuration = row.configuration();
+            let op = &row.op;
+            let noun = row.measure.noun();
+            let ratio = sig3(ratio.value);
+            lines.push(format!(
+                "{configuration}, {op}: the {noun} is {ratio} times the baseline's, but this is inconclusive without more trials"
+            ));
+        }
+    }
+    lines
+}
+
+/// Returns the loss, as a fraction, beyond which a check cannot pass even if the loss is not
+/// significant.
 fn gross_loss(measure: Statistic) -> f64 {
     match measure {
         Statistic::OkPerS | Statistic::Arrived | Statistic::P50 => 0.25,
@@ -224,19 +273,19 @@ fn exceeds(measure: Statistic, ratio: f64, limit: f64) -> bool {
     }
 }
 
-/// Whether the whole interval is a loss and the estimate exceeds the limit, after allowing for a machine that has `speed` times
-/// its earlier speed.
+/// Whether the whole interval is a loss and the estimate exceeds the limit, after allowing for a
+/// machine that has `speed` times its earlier speed.
 fn is_loss(row: &MetricRow, limit: f64, speed: f64) -> bool {
-    let of_machine = match row.measure {
+    let machine_factor = match row.measure {
         Statistic::OkPerS => speed,
         Statistic::P50 | Statistic::P99 => 1.0 / speed,
         Statistic::Arrived => 1.0,
     };
-    let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / of_machine, limit);
+    let is_beyond = |ratio: f64, limit| exceeds(row.measure, ratio / machine_factor, limit);
     row.ratio().is_some_and(|ratio| {
         let is_significant = ratio
             .interval
-            .is_some_and(|it| is_beyond(it.low, 0.0) && is_beyond(it.high, 0.0));
+            .is_some_and(|interval| is_beyond(interval.low, 0.0) && is_beyond(interval.high, 0.0));
         is_significant && is_beyond(ratio.value, limit)
     })
 }

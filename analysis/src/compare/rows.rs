@@ -1,4 +1,4 @@
-//! The rows of a comparison, with their tests.
+//! Builds the rows of a comparison, and tests each for significance.
 
 use super::pairs::{self, Names, Pair, Selection, Subject};
 use super::trial::{Statistic, Trial, TrialValue};
@@ -10,7 +10,7 @@ use crate::lists::distinct;
 use crate::number::sig3;
 use crate::stats::{Estimate, Verdict};
 
-/// The fraction by which rounding to three digits may change a figure.
+/// The fraction by which rounding to three digits may change a value.
 const LAST_DIGIT: f64 = 0.005;
 
 /// One statistic of one operation, such as the p99 of sends, on both sides of a comparison.
@@ -23,8 +23,8 @@ pub(super) struct MetricRow {
     pub(super) subject: Subject,
     /// Whether the row covers all operations of its workload.
     pub(super) is_total: bool,
-    /// Whether the row is one of the few that sum up its configuration: the total rate, or without one
-    /// the total median; and the median and the share of deliveries.
+    /// Whether the row is one of the few that sum up its configuration: the total rate, or without
+    /// one the total median; and the median and the share of deliveries.
     pub(super) is_main: bool,
     pub(super) workload: String,
     /// The system, followed by what distinguishes the pair from others.
@@ -44,9 +44,10 @@ pub(super) struct Sample {
     /// The value in each trial that has the operation.
     values: Vec<(Turn, TrialValue)>,
     measure: Statistic,
-    /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is beyond it; otherwise 0.
+    /// If the pooled percentile is beyond the timeout, the number of trials whose own percentile is
+    /// beyond it; otherwise 0.
     pub(super) beyond_timeout: usize,
-    /// The figure of all trials; `None` if it is 0 or lies beyond the timeout.
+    /// The pooled value of all trials; `None` if it is 0 or lies beyond the timeout.
     pub(super) estimate: Option<Estimate>,
     /// The mean length of the trials, if that of each is known.
     pub(super) seconds: Option<f64>,
@@ -59,39 +60,49 @@ pub(super) struct Sample {
 pub(super) enum Untestable {
     /// The side has no such operation.
     Missing(usize),
-    /// Too many operations of a trial have no answer, so its percentile is unknown.
+    /// Too many operations of a trial have no response, so its percentile is unknown.
     BeyondTimeout,
-    /// The figure over all trials is known, but some single trials have 0 or a value beyond the timeout.
-    NoTypicalTrial,
-    /// The figure is 0, or a percentile without a histogram is 0 in a trial. So there is no ratio.
+    /// The pooled value is known, but some single trials have 0 or a value beyond the timeout.
+    NoGeometricMean,
+    /// The pooled value is 0, or a percentile without a histogram is 0 in a trial. So there is no
+    /// ratio.
     Zero(usize),
 }
 
 /// Returns all rows of all pairs, with the 95 % intervals that a report has for them.
 pub(super) fn rows(pairs: &[Pair], selection: Selection, noise: f64) -> Vec<MetricRow> {
-    let of_pair = |(at, pair)| of_pair(at, pair, selection, noise);
-    pairs.iter().enumerate().flat_map(of_pair).collect()
+    pairs
+        .iter()
+        .enumerate()
+        .flat_map(|(at, pair)| pair_rows(at, pair, selection, noise))
+        .collect()
 }
 
-/// Widens the intervals for multiple tests, so that they hold jointly. The control rows of `null` are corrected
-/// separately, because they answer another question: whether the machine changed.
+/// Widens the intervals for multiple tests, so that they hold jointly. The control rows of `null`
+/// are corrected separately, because they answer another question: whether the machine changed.
 pub(super) fn correct_together(rows: &mut [MetricRow]) {
     for is_control in [false, true] {
-        let mut tested: Vec<&mut Difference> = rows
+        let tested: Vec<&mut Difference> = rows
             .iter_mut()
             .filter(|row| row.is_control() == is_control)
-            .filter_map(|row| row.difference.as_mut().filter(|it| it.is_tested()))
+            .filter_map(|row| {
+                row.difference
+                    .as_mut()
+                    .filter(|difference| difference.is_tested())
+            })
             .collect();
         let tests = tested.len();
-        tested.iter_mut().for_each(|it| **it = it.among(tests));
+        for difference in tested {
+            *difference = difference.among(tests);
+        }
     }
 }
 
-/// Returns each operation and measure that any of the trials has, with all operations together after
-/// the single ones, and deliveries and elections last.
+/// Returns each operation and measure that any of the trials has, with all operations together
+/// after the single ones, and deliveries and elections last.
 pub(super) fn keys<'a>(trials: impl Iterator<Item = &'a Trial>) -> Vec<(&'a str, Statistic)> {
     let readings = trials.flat_map(|trial| &trial.readings);
-    let mut keys = distinct(readings.map(|it| (it.op.as_str(), it.measure)));
+    let mut keys = distinct(readings.map(|reading| (reading.op.as_str(), reading.measure)));
     keys.sort_by_key(|(op, _)| (is_apart(op), *op == ALL.as_str()));
     keys
 }
@@ -101,15 +112,20 @@ pub(super) fn is_total(op: &str, keys: &[(&str, Statistic)]) -> bool {
     let is_alone = keys
         .iter()
         .all(|(other, _)| *other == op || is_apart(other));
-    op == ALL.as_str() || is_alone && !is_apart(op)
+    op == ALL.as_str() || (is_alone && !is_apart(op))
 }
 
-fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
+fn pair_rows(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<MetricRow> {
     let trials = pair.trials(selection);
     let keys = keys(trials.iter().flatten());
     let row = |&(op, measure): &(&str, Statistic)| {
-        let sides = trials.each_ref().map(|side| Sample::of(side, op, measure));
-        let values = second_and_first(sides.each_ref().map(|it| &it.values[..]), pair.has_turns);
+        let sides = trials
+            .each_ref()
+            .map(|side| Sample::from_trials(side, op, measure));
+        let values = in_ratio_order(
+            sides.each_ref().map(|sample| &sample.values[..]),
+            pair.may_be_interleaved,
+        );
         let shared = Shared::of(values.each_ref().map(Vec::as_slice));
         let found = difference(sides.each_ref(), &shared, noise);
         let lacks_ratio = found.is_none() && shared.count() > 0;
@@ -130,20 +146,22 @@ fn of_pair(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Metr
             op: op.to_owned(),
             measure,
             difference: found,
-            untestable: untestable(&sides).or(lacks_ratio.then_some(Untestable::NoTypicalTrial)),
+            untestable: untestable(&sides).or(lacks_ratio.then_some(Untestable::NoGeometricMean)),
             sides,
         }
     };
     keys.iter().map(row).collect()
 }
 
-/// Returns the second side's values and then the first's, as a ratio needs them. Unless `has_turns`, no trials can be paired.
-pub(super) fn second_and_first(
+/// Returns the second side's values and then the first's, as a ratio needs them. Unless
+/// `may_be_interleaved`, no trials can be paired.
+pub(super) fn in_ratio_order(
     sides: [&[(Turn, TrialValue)]; 2],
-    has_turns: bool,
+    may_be_interleaved: bool,
 ) -> [Vec<(Turn, TrialValue)>; 2] {
     [1, 0].map(|side| {
-        let turn = |own| if has_turns { own } else { (side, 0) };
+        // Trials from different directories are never paired, so give each side its own directory.
+        let turn = |own| if may_be_interleaved { own } else { (side, 0) };
         let values = sides[side].iter();
         values
             .map(|(own, value)| (turn(*own), value.clone()))
@@ -153,27 +171,28 @@ pub(super) fn second_and_first(
 
 /// Compares the second side with the first. Other tools may record their values in coarser steps.
 fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<Difference> {
-    let (first, second) = (a.estimate?.value, b.estimate?.value);
+    let first = a.estimate?.value;
+    let second = b.estimate?.value;
     let noise = noise.max(resolution(a.step.max(b.step), first.min(second)));
     shared.difference(Some(second / first), a.measure.metric(), noise)
 }
 
 /// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
 pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
-    let values = second_and_first(sides.map(|it| &it.values[..]), false);
+    let values = in_ratio_order(sides.map(|sample| &sample.values[..]), false);
     let shared = Shared::of(values.each_ref().map(Vec::as_slice));
     difference(sides, &shared, noise)
 }
 
 /// Returns why the samples cannot be tested, if they cannot.
 fn untestable(sides: &[Sample; 2]) -> Option<Untestable> {
-    let first = |is: fn(&Sample) -> bool| sides.iter().position(is);
-    if let Some(side) = first(|sample| sample.count() == 0) {
+    let first_side = |predicate: fn(&Sample) -> bool| sides.iter().position(predicate);
+    if let Some(side) = first_side(|sample| sample.count() == 0) {
         Some(Untestable::Missing(side))
-    } else if first(|sample| sample.beyond_timeout > 0).is_some() {
+    } else if first_side(|sample| sample.beyond_timeout > 0).is_some() {
         Some(Untestable::BeyondTimeout)
     } else {
-        first(|sample| sample.estimate.is_none()).map(Untestable::Zero)
+        first_side(|sample| sample.estimate.is_none()).map(Untestable::Zero)
     }
 }
 
@@ -182,7 +201,7 @@ impl MetricRow {
     pub(super) fn verdict(&self) -> Option<Verdict> {
         let verdict = self
             .difference
-            .map_or(Verdict::TooFewTrials, |it| it.verdict());
+            .map_or(Verdict::TooFewTrials, |difference| difference.verdict());
         self.untestable.is_none().then_some(verdict)
     }
 
@@ -192,7 +211,8 @@ impl MetricRow {
     }
 
     pub(super) fn is_tested(&self) -> bool {
-        self.difference.is_some_and(|it| it.is_tested())
+        self.difference
+            .is_some_and(|difference| difference.is_tested())
     }
 
     /// Whether the row sums up `null`, and so shows the speed of the machine.
@@ -207,16 +227,20 @@ impl MetricRow {
 
     /// Whether the ratio comes from pairs of trials.
     pub(super) fn is_paired(&self) -> bool {
-        self.difference.is_some_and(|it| it.is_paired)
+        self.difference
+            .is_some_and(|difference| difference.is_paired)
     }
 
-    /// If the ratio is not the quotient of the two columns, returns the figures behind it: `4.82 → 3.88 in 9 paired trials`.
-    pub(super) fn own_figures(&self) -> Option<String> {
+    /// If the ratio is not the quotient of the two columns, returns the values behind it:
+    /// `4.82 → 3.88 in 9 paired trials`.
+    pub(super) fn ratio_operands(&self) -> Option<String> {
         let quotient = self.sides[1].estimate?.value / self.sides[0].estimate?.value;
         let found = self
             .difference
-            .filter(|it| (it.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
-        let [b, a] = found.figures.map(|it| sig3(self.measure.in_shown_unit(it)));
+            .filter(|difference| (difference.ratio.value / quotient - 1.0).abs() > LAST_DIGIT)?;
+        let [b, a] = found
+            .figures
+            .map(|value| sig3(self.measure.in_shown_unit(value)));
         Some(match found.ratio.trials {
             count if found.is_typical => format!("{a} → {b} (geomean of {count} trials)"),
             _ => format!("{a} → {b} in {}", found.trials()),
@@ -225,14 +249,15 @@ impl MetricRow {
 
     /// Whether the row's interval shows a difference between the sides.
     pub(super) fn differs(&self) -> bool {
-        self.difference.is_some_and(|it| it.is_significant())
+        self.difference
+            .is_some_and(|difference| difference.is_significant())
     }
 
     /// Returns why the row cannot be tested, if it cannot. `letters` are those of its sides.
     pub(super) fn why(&self, letters: [&str; 2]) -> Option<String> {
         Some(match self.untestable? {
             Untestable::Missing(side) => format!("not in {}", letters[side]),
-            Untestable::NoTypicalTrial => "0 or >timeout in single trials".to_owned(),
+            Untestable::NoGeometricMean => "0 or >timeout in single trials".to_owned(),
             Untestable::Zero(side) if self.sides[side].is_mean_of_percentiles() => {
                 format!("0 in a trial of {}", letters[side])
             }
@@ -240,26 +265,31 @@ impl MetricRow {
             Untestable::BeyondTimeout => {
                 let beyond = self.sides.iter().zip(letters);
                 let beyond = beyond.filter(|(sample, _)| sample.beyond_timeout > 0);
-                let of = |(sample, letter): (&Sample, &str)| {
-                    let (some, all) = (sample.beyond_timeout, sample.count());
+                let describe = |(sample, letter): (&Sample, &str)| {
+                    let some = sample.beyond_timeout;
+                    let all = sample.count();
                     format!(">timeout in {some} of {all} trials of {letter}")
                 };
-                beyond.map(of).collect::<Vec<String>>().join(", ")
+                beyond.map(describe).collect::<Vec<String>>().join(", ")
             }
         })
     }
 }
 
 impl Sample {
-    pub(super) fn of<'a>(
+    pub(super) fn from_trials<'a>(
         trials: impl IntoIterator<Item = &'a Trial>,
         op: &str,
         measure: Statistic,
     ) -> Sample {
-        let (mut values, mut lengths, mut step) = (Vec::new(), Vec::new(), 0.0_f64);
+        let mut values = Vec::new();
+        let mut lengths = Vec::new();
+        let mut step = 0.0_f64;
         for trial in trials {
             let mut readings = trial.readings.iter();
-            if let Some(reading) = readings.find(|it| it.op == op && it.measure == measure) {
+            if let Some(reading) =
+                readings.find(|reading| reading.op == op && reading.measure == measure)
+            {
                 step = step.max(reading.step);
                 values.push((trial.turn, reading.value.clone()));
                 lengths.push(reading.seconds);
@@ -276,15 +306,18 @@ impl Sample {
     }
 
     fn new(values: Vec<(Turn, TrialValue)>, measure: Statistic, step: f64) -> Sample {
-        let present: Vec<&TrialValue> = values.iter().map(|it| &it.1).collect();
-        let figure = measure.metric().pool(&present);
-        let beyond_timeout = match figure {
-            Figure::BeyondTimeout => present.iter().filter(|it| it.known().is_none()).count(),
+        let present: Vec<&TrialValue> = values.iter().map(|(_, value)| value).collect();
+        let pooled_value = measure.metric().pool(&present);
+        let beyond_timeout = match pooled_value {
+            Figure::BeyondTimeout => present
+                .iter()
+                .filter(|value| value.known().is_none())
+                .count(),
             _ => 0,
         };
         Sample {
             seconds: None,
-            estimate: figure.known(),
+            estimate: pooled_value.known(),
             values,
             measure,
             beyond_timeout,
@@ -297,14 +330,15 @@ impl Sample {
         self.values.len()
     }
 
-    /// Whether the figure is the geometric mean of the trials' percentiles, because histograms are missing.
+    /// Whether the estimate is the geometric mean of the trials' percentiles, because histograms
+    /// are missing.
     pub(super) fn is_mean_of_percentiles(&self) -> bool {
         let mut values = self.values.iter();
         values.any(|(_, value)| matches!(value, TrialValue::Known(_)))
     }
 
     /// Returns a sample with the trials of all these samples.
-    pub(super) fn together(samples: &[&Sample]) -> Sample {
+    pub(super) fn pooled(samples: &[&Sample]) -> Sample {
         let values = samples.iter().flat_map(|sample| &sample.values);
         let steps = samples.iter().map(|sample| sample.step);
         let measure = samples
@@ -314,7 +348,7 @@ impl Sample {
         Sample::new(values.cloned().collect(), measure, step)
     }
 
-    /// Returns the ratio to another sample; `None` if one of them has no figure.
+    /// Returns the ratio to another sample; `None` if one of them has no estimate.
     pub(super) fn divided_by(&self, other: &Sample) -> Option<Estimate> {
         Some(unpaired([other, self], 0.0)?.ratio)
     }
@@ -350,9 +384,9 @@ mod tests {
             workload: "chat".to_owned(),
             system: "telegraft ×3".to_owned(),
             names: None,
-            subject: Subject::Product,
+            subject: Subject::UnderTest,
             sides: [side(a_us), side(b_us)],
-            has_turns: false,
+            may_be_interleaved: false,
             directories_differ: true,
         };
         rows(&[pair], Selection::Counted, 0.0).remove(0).verdict()

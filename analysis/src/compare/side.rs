@@ -33,7 +33,7 @@ impl Side {
     pub(super) fn name(&self) -> String {
         match self {
             Side::Results(data) => {
-                let names: Vec<&str> = data.sources.iter().map(|s| &*s.name).collect();
+                let names: Vec<&str> = data.sources.iter().map(|source| &*source.name).collect();
                 names.join(", ")
             }
             Side::Foreign(output) => output.name.clone(),

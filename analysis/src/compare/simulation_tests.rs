@@ -1,4 +1,5 @@
-//! Measures how comparisons end on trials that are drawn from the committed runs.
+//! Measures the false alarm rate and the power of comparisons, on trials that are resampled from
+//! the committed runs.
 //!
 //! `cargo test --lib real_trials -- --ignored --nocapture` prints the shares of 2,000 draws each.
 
@@ -15,28 +16,34 @@ use crate::stats::{self, NOISE};
 
 const SEED: u64 = 20_260_302;
 
-/// Returns the closed loops with at least eight trials, and with sends and reads like the recipe's nine rows.
+/// Returns the closed loops with at least eight trials that have nine readings: three statistics
+/// each for sends, reads and all operations, as in the regression check for CI.
 fn real_configurations() -> Vec<Configuration> {
     let results = Path::new(env!("CARGO_MANIFEST_DIR")).join("../results");
-    let runs = ["exam", "peers"].map(|it| results.join(it));
+    let runs = ["exam", "peers"].map(|name| results.join(name));
     let mut all = pairs::configurations(&Data::read(&runs).unwrap());
     for one in &mut all {
         one.trials
-            .retain(|it| !it.is_invalid && it.readings.len() == 9);
+            .retain(|trial| !trial.is_invalid && trial.readings.len() == 9);
         // Ratios use the trials' own percentiles. Adding up their histograms would only take time.
-        let readings = one.trials.iter_mut().flat_map(|it| &mut it.readings);
-        for reading in readings.filter(|it| it.measure.is_percentile()) {
+        let readings = one.trials.iter_mut().flat_map(|trial| &mut trial.readings);
+        for reading in readings.filter(|reading| reading.measure.is_percentile()) {
             reading.value = TrialValue::Known(reading.value.known().unwrap());
         }
     }
-    // A comparison with a baseline leaves the shares of a processor out.
-    let has_share = |one: &Configuration| one.row.as_ref().is_some_and(|row| row.cpus().is_some());
-    all.retain(|one| one.trials.len() >= 8 && !has_share(one));
+    // A comparison with a baseline leaves out the configurations with a CPU limit.
+    let has_cpu_limit =
+        |one: &Configuration| one.row.as_ref().is_some_and(|row| row.cpus().is_some());
+    all.retain(|one| one.trials.len() >= 8 && !has_cpu_limit(one));
     all
 }
 
 fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
-    for reading in trial.readings.iter_mut().filter(|it| it.measure == measure) {
+    for reading in trial
+        .readings
+        .iter_mut()
+        .filter(|reading| reading.measure == measure)
+    {
         match &mut reading.value {
             TrialValue::Rate(value, _) | TrialValue::Known(value) => *value *= factor,
             other => panic!("{other:?} is not a figure"),
@@ -48,12 +55,13 @@ fn scale(trial: &mut Trial, measure: Statistic, factor: f64) {
 fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
     let rate = |trial: &Trial| {
         let mut readings = trial.readings.iter();
-        let total = readings.find(|it| it.op == "all" && it.measure == Statistic::OkPerS);
+        let total =
+            readings.find(|reading| reading.op == "all" && reading.measure == Statistic::OkPerS);
         (total.unwrap().value.known().unwrap(), 1.0)
     };
     let [first, second] = sides
         .each_ref()
-        .map(|side| Vec::from_iter(side.iter().map(rate)));
+        .map(|side| side.iter().map(rate).collect::<Vec<_>>());
     let ratio = stats::paired_rate_ratio(&second, &first).unwrap().ratio;
     ratio.interval.unwrap().high / ratio.value <= 1.05
 }
@@ -61,14 +69,17 @@ fn is_precise(sides: &[Vec<Trial>; 2]) -> bool {
 /// Changes a trial of the current build.
 type Change = fn(&mut Trial, &mut Random);
 
-/// Follows the recipe for CI, or makes a fixed number of `trials`. Each round has two different trials of one real configuration.
-fn recipe(
+/// Adds rounds until the ratio is precise, as the regression check for CI does, or for a fixed
+/// number of `trials`. Each round has two different trials of one real configuration. Returns the
+/// judgement and the number of rounds.
+fn simulate_check(
     one: &Configuration,
     change: Change,
     trials: Option<u32>,
     random: &mut Random,
 ) -> (Judgement, usize) {
-    let (mut sides, count) = ([Vec::new(), Vec::new()], one.trials.len());
+    let mut sides = [Vec::new(), Vec::new()];
+    let count = one.trials.len();
     for round in 1..=trials.unwrap_or(200) {
         let first = random.below(count);
         let second = (first + 1 + random.below(count - 1)) % count;
@@ -88,39 +99,48 @@ fn recipe(
         Comparison::new(Compared::Setting(Setting::Build), Default::default(), NOISE);
     comparison.pairs = vec![Pair {
         sides,
-        has_turns: true,
-        ..one.with(one)
+        may_be_interleaved: true,
+        ..one.pair_with(one)
     }];
     (comparison.find_regressions(0.05).judgement(), rounds)
 }
 
-/// Whether `compare` names a difference between two runs that have the default suite's 20 trials of each configuration.
+fn resample(trials: &[Trial], random: &mut Random) -> Vec<Trial> {
+    (0..20)
+        .map(|_| trials[random.below(trials.len())].clone())
+        .collect()
+}
+
+/// Whether `compare` names a difference between two runs that have the default suite's 20 trials of
+/// each configuration.
 fn names_a_difference(all: &[Configuration], random: &mut Random) -> bool {
-    let mut pair = |one: &Configuration| {
-        let mut side =
-            || Vec::from_iter((0..20).map(|_| one.trials[random.below(one.trials.len())].clone()));
-        Pair {
-            sides: [side(), side()],
-            ..one.with(one)
-        }
+    let mut pair = |one: &Configuration| Pair {
+        sides: [resample(&one.trials, random), resample(&one.trials, random)],
+        ..one.pair_with(one)
     };
-    let of_default = |one: &&Configuration| {
+    let is_in_default_suite = |one: &&Configuration| {
         one.workload.ends_with("-heavy") && !one.system.contains(", websocket")
     };
     let mut comparison = Comparison::new(Compared::Sides, Default::default(), NOISE);
-    comparison.take_pairs(all.iter().filter(of_default).map(&mut pair).collect());
+    comparison.take_pairs(
+        all.iter()
+            .filter(is_in_default_suite)
+            .map(&mut pair)
+            .collect(),
+    );
     let warns = comparison.machine_change(&comparison.rows).is_some();
     let sentence = comparison.sentence();
     let undecided = ["No significant difference", "The comparison of"];
-    warns || !undecided.iter().any(|it| sentence.starts_with(it))
+    warns || !undecided.iter().any(|start| sentence.starts_with(start))
 }
 
 /// `slack` is the number of percentage points by which few draws may miss the bounds.
 fn simulate(draws: usize, slack: f64) {
-    let (all, mut random) = (real_configurations(), Random(SEED));
-    let products: Vec<_> = all
+    let all = real_configurations();
+    let mut random = Random(SEED);
+    let under_test: Vec<_> = all
         .iter()
-        .filter(|it| it.with(it).subject == Subject::Product)
+        .filter(|one| one.pair_with(one).subject == Subject::UnderTest)
         .collect();
     let percent = |count: usize| 100.0 * count as f64 / draws as f64;
     let changes: [(&str, Change); 4] = [
@@ -142,24 +162,35 @@ fn simulate(draws: usize, slack: f64) {
         ),
     ];
     for (nth, (name, change)) in changes.into_iter().enumerate() {
+        let should_pass = nth == 0;
         let mut wrong = BTreeMap::new();
-        let draw = |_| {
-            let one = products[random.below(products.len())];
-            let end = recipe(one, change, None, &mut random);
-            if (end.0 == Judgement::Passed) != (nth == 0) {
+        let mut judgements = Vec::new();
+        let mut total_rounds = 0;
+        for _ in 0..draws {
+            let one = under_test[random.below(under_test.len())];
+            let (judgement, rounds) = simulate_check(one, change, None, &mut random);
+            if (judgement == Judgement::Passed) != should_pass {
                 *wrong.entry((&one.workload, &one.system)).or_insert(0) += 1;
             }
-            end
+            judgements.push(judgement);
+            total_rounds += rounds;
+        }
+        let share = |wanted: Judgement| {
+            percent(
+                judgements
+                    .iter()
+                    .filter(|judgement| **judgement == wanted)
+                    .count(),
+            )
         };
-        let ends: Vec<(Judgement, usize)> = (0..draws).map(draw).collect();
-        let share = |judgement| percent(ends.iter().filter(|it| it.0 == judgement).count());
-        let (passed, regressed) = (share(Judgement::Passed), share(Judgement::Regressed));
-        let rounds = ends.iter().map(|it| it.1).sum::<usize>() / draws;
+        let passed = share(Judgement::Passed);
+        let regressed = share(Judgement::Regressed);
+        let rounds = total_rounds / draws;
         let found = format!(
             "seed {SEED}, {name}: {passed} % pass and {regressed} % regress, after {rounds} rounds on average. Wrong: {wrong:?}"
         );
         eprintln!("{found}");
-        let is_right = if nth == 0 {
+        let is_right = if should_pass {
             passed >= 95.0 - slack
         } else {
             regressed >= 90.0 - slack
@@ -168,38 +199,37 @@ fn simulate(draws: usize, slack: f64) {
     }
     for trials in [3, 5] {
         let mut passed = |change: Change| {
-            let mut draw = |_: &usize| {
-                recipe(
-                    products[random.below(products.len())],
-                    change,
-                    Some(trials),
-                    &mut random,
-                )
-                .0 == Judgement::Passed
-            };
-            percent((0..draws).filter(&mut draw).count())
+            let mut count = 0;
+            for _ in 0..draws {
+                let one = under_test[random.below(under_test.len())];
+                let (judgement, _) = simulate_check(one, change, Some(trials), &mut random);
+                if judgement == Judgement::Passed {
+                    count += 1;
+                }
+            }
+            percent(count)
         };
-        let (equal, halved) = (
-            passed(|_, _| {}),
-            passed(|trial, _| scale(trial, Statistic::OkPerS, 0.5)),
-        );
+        let equal = passed(|_, _| {});
+        let halved = passed(|trial, _| scale(trial, Statistic::OkPerS, 0.5));
         let found = format!(
             "seed {SEED}, {trials} trials: {equal} % of equal builds pass, and {halved} % with half the rate"
         );
         eprintln!("{found}");
         assert!(halved <= 1.0 + slack, "{found}");
     }
-    let named = percent(
-        (0..draws)
-            .filter(|_| names_a_difference(&all, &mut random))
-            .count(),
-    );
+    let mut false_alarms = 0;
+    for _ in 0..draws {
+        if names_a_difference(&all, &mut random) {
+            false_alarms += 1;
+        }
+    }
+    let named = percent(false_alarms);
     eprintln!("seed {SEED}: {named} % of equal default runs differ");
     assert!(named <= 10.0 + slack, "seed {SEED}: {named} %");
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn some_draws_of_real_trials() {
     simulate(30, 5.0);
 }

@@ -1,10 +1,11 @@
 //! Compares how many trials of each side stalled.
 //!
-//! A stall in a few trials hardly moves a typical trial, but widens the rate's interval until it shows no loss. So stalls
-//! are counted: a trial scores 1 if it stalled and 0 if not, and the difference of the shares gets Student's interval.
+//! A stall in a few trials hardly moves the geometric mean over trials, but widens the rate's
+//! interval until it shows no loss. So stalls are counted: a trial scores 1 if it stalled and 0 if
+//! not, and the difference of the shares gets Student's interval.
 
 use super::pairs::{Pair, Selection, Subject};
-use super::rows::second_and_first;
+use super::rows::in_ratio_order;
 use super::trial::{Trial, TrialValue};
 use crate::groups::metric::Metric;
 use crate::groups::pairing::{Difference, Shared};
@@ -17,47 +18,59 @@ pub(super) struct Stalls {
     pub(super) pair: usize,
     /// For each side, the number of compared trials that stalled, and of all compared trials.
     pub(super) sides: [[usize; 2]; 2],
-    /// The test. It takes logarithms, so a stalled trial enters as 1/e and any other as 1. [`Stalls::rise`] converts back.
+    /// The test. It takes logarithms, so a stalled trial enters as 1/e and any other as 1.
+    /// [`Stalls::rise`] converts back.
     pub(super) difference: Difference,
 }
 
 impl Stalls {
-    /// Returns the stalls of all systems under test. `is_corrected` widens their intervals for multiple tests.
+    /// Returns the stalls of all systems under test. `is_corrected` widens their intervals for
+    /// multiple tests.
     pub(super) fn of_all(
         pairs: &[Pair],
         selection: Selection,
         noise: f64,
         is_corrected: bool,
     ) -> Vec<Stalls> {
-        let products = (0..pairs.len()).filter(|at| pairs[*at].subject == Subject::Product);
+        let under_test = (0..pairs.len()).filter(|at| pairs[*at].subject == Subject::UnderTest);
         let tests = if is_corrected {
-            products.clone().count()
+            under_test.clone().count()
         } else {
             1
         };
-        let of_pair = |at: usize| Stalls::of(at, &pairs[at], selection, noise, tests);
-        products.filter_map(of_pair).collect()
+        under_test
+            .filter_map(|at| Stalls::for_pair(at, &pairs[at], selection, noise, tests))
+            .collect()
     }
 
-    fn of(
+    fn for_pair(
         at: usize,
         pair: &Pair,
         selection: Selection,
         noise: f64,
         tests: usize,
     ) -> Option<Stalls> {
-        let (stall_us, calm) = (pair.stall_us(), TrialValue::Known(1.0));
-        let figure = |trial: &Trial| {
-            let stalled = f64::from(u8::from(trial.waits?.reach(stall_us)));
+        let stall_us = pair.stall_us();
+        let no_stall = TrialValue::Known(1.0);
+        let score = |trial: &Trial| {
+            let stalled: f64 = if trial.waits?.reach(stall_us) {
+                1.0
+            } else {
+                0.0
+            };
             Some((trial.turn, TrialValue::Known((-stalled).exp())))
         };
         let sides = pair
             .trials(selection)
-            .map(|side| Vec::from_iter(side.iter().filter_map(figure)));
-        let values = second_and_first(sides.each_ref().map(Vec::as_slice), pair.has_turns);
+            .map(|side| side.iter().filter_map(score).collect::<Vec<_>>());
+        let values = in_ratio_order(sides.each_ref().map(Vec::as_slice), pair.may_be_interleaved);
         let shared = Shared::of(values.each_ref().map(Vec::as_slice));
-        let counts =
-            |side: &[&TrialValue]| [side.iter().filter(|it| ***it != calm).count(), side.len()];
+        let counts = |side: &[&TrialValue]| {
+            [
+                side.iter().filter(|value| ***value != no_stall).count(),
+                side.len(),
+            ]
+        };
         let stalls = Stalls {
             pair: at,
             sides: [1, 0].map(|side| counts(&shared.sides[side])),

@@ -1,13 +1,14 @@
 //! Compares three or more sides in order of time.
 //!
-//! The first and the last side are compared like any two sides. In addition, each row lists the value
-//! of every side, and the steps at which the values changed.
+//! The first and the last side are compared like any two sides. In addition, each row lists the
+//! value of every side, and the steps at which the values changed.
 //!
-//! Steps are found by binary segmentation: the sides are split where they differ most clearly, and both parts are split
-//! again, until no difference is seen. (Scott and Knott, "A cluster analysis method for grouping means in the analysis
-//! of variance", Biometrics 30, 1974.) Each possible split gets two tests. One compares all trials before the split
-//! with all after it, and so finds the right place even if trials vary a lot. The other compares only the two
-//! neighbouring sides, and finds changes that went away again.
+//! Steps are found by binary segmentation: the sides are split where they differ most clearly, and
+//! both parts are split again, until no difference is seen. (Scott and Knott, "A cluster analysis
+//! method for grouping means in the analysis of variance", Biometrics 30, 1974.) Each possible
+//! split gets two tests. One compares all trials before the split with all after it, and so finds
+//! the right place even if trials vary a lot. The other compares only the two neighbouring sides,
+//! and finds changes that went away again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -44,8 +45,8 @@ struct MeasuredSide {
     started: Option<SystemTime>,
 }
 
-/// Compares the last side with the first, in order of the time at which they were measured, and finds
-/// the steps between them. Each side is a list of paths as in [`super::sides`].
+/// Compares the last side with the first, in order of the time at which they were measured, and
+/// finds the steps between them. Each side is a list of paths as in [`super::sides`].
 ///
 /// # Errors
 /// If a directory does not exist, or a file has an unknown format.
@@ -110,13 +111,15 @@ impl MeasuredSide {
             return None;
         };
         let known = data.environments();
-        let revisions: BTreeSet<&str> = known.filter_map(|e| e.git_revision.as_deref()).collect();
-        (!revisions.is_empty()).then(|| Vec::from_iter(revisions).join(", "))
+        let revisions: BTreeSet<&str> = known
+            .filter_map(|environment| environment.git_revision.as_deref())
+            .collect();
+        (!revisions.is_empty()).then(|| revisions.into_iter().collect::<Vec<_>>().join(", "))
     }
 }
 
-/// Frees the memory of everything but the rows of `runs.csv`. The configurations keep the histograms
-/// that are compared.
+/// Frees the memory of everything but the rows of `runs.csv`. The configurations keep the
+/// histograms that are compared.
 fn drop_measurements(data: &mut Data) {
     for run in &mut data.runs {
         run.latencies = BTreeMap::new();
@@ -139,34 +142,32 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
         }
     }
 
-    let steps = several.iter().flat_map(|one| {
-        let members = || one.members().map(|(side, member)| (LETTERS[side], member));
-        members().zip(members().skip(1)).map(<[_; 2]>::from)
-    });
-    comparison.warnings.extend(pairs::twin_warnings(steps));
+    let mut neighbours = Vec::new();
+    for one in &several {
+        let members: Vec<_> = one
+            .members()
+            .map(|(side, member)| (LETTERS[side], member))
+            .collect();
+        neighbours.extend(members.windows(2).map(|two| [two[0], two[1]]));
+    }
+    comparison
+        .warnings
+        .extend(pairs::match_warnings(neighbours.into_iter()));
 
     let mut pairs = Vec::new();
-    let mut pair_of = Vec::new();
+    let mut pair_indexes = Vec::new();
     for one in &several {
-        let ends = one.0[0].zip(one.0[last]);
-        pair_of.push(ends.map(|_| pairs.len()));
-        pairs.extend(ends.map(|(first, latest)| {
-            // Take the trials from the whole series: if any side lacks histograms, the first and last must not use theirs.
-            let counted = one.trials();
-            let side = |at: usize, own: &Configuration| {
-                let invalid = own.trials.iter().filter(|it| it.is_invalid);
-                counted[at].iter().chain(invalid).cloned().collect()
-            };
-            Pair {
-                sides: [side(0, first), side(last, latest)],
-                ..first.with(latest)
-            }
-        }));
+        if let Some(pair) = one.first_and_last() {
+            pair_indexes.push(Some(pairs.len()));
+            pairs.push(pair);
+        } else {
+            pair_indexes.push(None);
+        }
     }
     comparison.take_pairs(pairs);
 
     let mut found = Vec::new();
-    for (one, pair) in several.iter().zip(pair_of) {
+    for (one, pair) in several.iter().zip(pair_indexes) {
         found.extend(one.rows(comparison, pair));
     }
     find_steps(comparison, &mut found);
@@ -188,47 +189,46 @@ fn compare(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     });
 }
 
-/// Finds the steps of all rows. If a row changed from the first side to the last, there must be a step,
-/// so its tests are corrected only for the number of places where it can be. In all other rows, the
-/// tests are corrected for the number of these rows, too.
+/// Finds the steps of all rows. If a row changed from the first side to the last, there must be a
+/// step, so its tests are corrected only for the number of places where it can be. In all other
+/// rows, the tests are corrected for the number of these rows, too.
 fn find_steps(comparison: &Comparison, found: &mut [TrendRow]) {
     let changed = |row: &TrendRow| row.change.is_some_and(|at| comparison.rows[at].differs());
     let others = found.iter().filter(|row| !changed(row)).count();
     for row in found {
         let mut known: Vec<(usize, &Sample)> = row.values.iter().enumerate().collect();
         known.retain(|(_, sample)| sample.estimate.is_some());
-        let places = known.len().saturating_sub(1);
+        let positions = known.len().saturating_sub(1);
         let tests = if changed(row) {
-            places * TESTS_OF_PLACE
+            positions * TESTS_PER_POSITION
         } else {
-            places * TESTS_OF_PLACE * others
+            positions * TESTS_PER_POSITION * others
         };
         let test = |before: &[(usize, &Sample)], after: &[(usize, &Sample)]| {
             let [before, after] = [before, after].map(|sides| {
                 let samples: Vec<&Sample> = sides.iter().map(|(_, sample)| *sample).collect();
-                Sample::together(&samples)
+                Sample::pooled(&samples)
             });
-            let found = rows::unpaired([&before, &after], comparison.noise)?;
-            Some(found.among(tests)).filter(Difference::is_significant)
+            let difference = rows::unpaired([&before, &after], comparison.noise)?.among(tests);
+            difference.is_significant().then_some(difference)
         };
         let mut ends = splits(&known, &test);
         ends.push(known.len());
         let mut steps = Vec::new();
         let mut start = 0;
-        for two in ends.windows(2) {
-            let change = test(&known[start..two[0]], &known[two[0]..two[1]]);
-            steps.extend(change.map(|change| Step {
-                at: known[two[0]].0,
-                change,
-            }));
-            start = two[0];
+        for (&split, &end) in ends.iter().zip(&ends[1..]) {
+            if let Some(change) = test(&known[start..split], &known[split..end]) {
+                let (at, _) = known[split];
+                steps.push(Step { at, change });
+            }
+            start = split;
         }
         row.steps = steps;
     }
 }
 
 /// The number of tests in [`splits`] for each place where a step can be.
-const TESTS_OF_PLACE: usize = 2;
+const TESTS_PER_POSITION: usize = 2;
 
 /// Returns the indexes of the sides that begin a new part, in ascending order.
 fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> Vec<usize> {
@@ -249,7 +249,8 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
     found
 }
 
-/// Adds warnings about each side, and about differences between neighbouring sides that may invalidate a step.
+/// Adds warnings about each side, and about differences between neighbouring sides that may
+/// invalidate a step.
 fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let data = |at: usize| match &measured[at].side {
         Side::Results(data) => Some(&**data),
@@ -257,7 +258,7 @@ fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     };
     for at in 0..measured.len() {
         if let Some(data) = data(at) {
-            let warnings = differs::of_side(data, LETTERS[at]);
+            let warnings = differs::side_warnings(data, LETTERS[at]);
             comparison.warnings.extend(warnings);
         }
         let before = at.checked_sub(1).and_then(data);
@@ -288,8 +289,8 @@ fn series(measured: &[MeasuredSide]) -> Vec<ConfigurationOverTime<'_>> {
         let latest = found.iter().filter_map(|series| series.members().last());
         let latest: Vec<&Configuration> = latest.map(|(_, member)| member).collect();
         for configuration in &one.configurations {
-            let twin = configuration.twin(&one.configurations, &latest);
-            let at = twin.unwrap_or_else(|| {
+            let matched = configuration.find_match(&one.configurations, &latest);
+            let at = matched.unwrap_or_else(|| {
                 found.push(ConfigurationOverTime(vec![None; measured.len()]));
                 found.len() - 1
             });
@@ -310,28 +311,50 @@ impl<'a> ConfigurationOverTime<'a> {
         self.members().count()
     }
 
+    /// Pairs the first side with the last, if both have the configuration.
+    fn first_and_last(&self) -> Option<Pair> {
+        let last = self.0.len() - 1;
+        let first = self.0[0]?;
+        let latest = self.0[last]?;
+        // Take the trials from the whole series: if any side lacks histograms, the first and last
+        // must not use theirs.
+        let valid = self.trials();
+        let side = |at: usize, own: &Configuration| -> Vec<Trial> {
+            let invalid = own.trials.iter().filter(|trial| trial.is_invalid);
+            valid[at].iter().chain(invalid).cloned().collect()
+        };
+        Some(Pair {
+            sides: [side(0, first), side(last, latest)],
+            ..first.pair_with(latest)
+        })
+    }
+
     /// Returns the valid trials of each side.
     fn trials(&self) -> Vec<Vec<Trial>> {
-        let of = |member: &Option<&Configuration>| {
-            let trials = member.iter().flat_map(|it| &it.trials);
-            trials.filter(|it| !it.is_invalid).cloned().collect()
+        let valid_trials = |member: &Option<&Configuration>| {
+            let trials = member
+                .iter()
+                .flat_map(|configuration| &configuration.trials);
+            trials.filter(|trial| !trial.is_invalid).cloned().collect()
         };
-        let mut trials: Vec<Vec<Trial>> = self.0.iter().map(of).collect();
+        let mut trials: Vec<Vec<Trial>> = self.0.iter().map(valid_trials).collect();
         trial::unify_percentiles(&mut trials);
         trials
     }
 
-    /// Returns the rows of the configuration, without steps. `pair` is the index of its first and last
-    /// side in the comparison's rows.
+    /// Returns the rows of the configuration, without steps. `pair` is the index of its first and
+    /// last side in the comparison's rows.
     fn rows(&self, comparison: &Comparison, pair: Option<usize>) -> Vec<TrendRow> {
         let (_, any) = self.members().next().expect("a series has a member");
         let trials = self.trials();
         let keys = rows::keys(trials.iter().flatten());
         let row = |(op, measure): &(&str, Statistic)| {
-            let is_it = |row: &MetricRow| {
+            let is_same_row = |row: &MetricRow| {
                 pair == Some(row.pair) && row.op == *op && row.measure == *measure
             };
-            let values = trials.iter().map(|trials| Sample::of(trials, op, *measure));
+            let values = trials
+                .iter()
+                .map(|trials| Sample::from_trials(trials, op, *measure));
             TrendRow {
                 workload: any.workload.clone(),
                 system: any.system.clone(),
@@ -339,7 +362,7 @@ impl<'a> ConfigurationOverTime<'a> {
                 measure: *measure,
                 is_total: rows::is_total(op, &keys),
                 values: values.collect(),
-                change: comparison.rows.iter().position(is_it),
+                change: comparison.rows.iter().position(is_same_row),
                 steps: Vec::new(),
             }
         };

@@ -38,8 +38,8 @@ pub(super) struct TrendRow {
     pub(super) is_total: bool,
     /// The trials of each side.
     pub(super) values: Vec<Sample>,
-    /// The index in the comparison's rows of the change from the first to the last side; `None` if one
-    /// of them lacks the configuration.
+    /// The index in the comparison's rows of the change from the first to the last side; `None` if
+    /// one of them lacks the configuration.
     pub(super) change: Option<usize>,
     /// The significant changes between one side and the next, in order of time.
     pub(super) steps: Vec<Step>,
@@ -52,7 +52,8 @@ pub(super) fn step_towards<'a>(steps: &'a [Step], change: &MetricRow) -> Option<
         .find(|step| Some(step.change.verdict()) == change.verdict())
 }
 
-/// A point in a trend at which the values changed. It compares the sides since the previous step with those up to the next.
+/// A point in a trend at which the values changed. It compares the sides since the previous step
+/// with those up to the next.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
     /// The index of the first side after the step.

@@ -41,12 +41,26 @@ pub(super) struct Trial {
     pub(super) turn: Turn,
     /// Whether the trial's run is invalid.
     pub(super) is_invalid: bool,
-    /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or long waits are intended.
+    /// The trial's longest waits, from which stalls are detected; `None` if they are unknown or
+    /// long waits are intended.
     pub(super) waits: Option<Waits>,
 }
 
+impl Trial {
+    /// The index of the directory that has the trial's run.
+    pub(super) fn directory(&self) -> usize {
+        self.turn.0
+    }
+
+    /// The trial's number within its configuration.
+    pub(super) fn number(&self) -> u32 {
+        self.turn.1
+    }
+}
+
 impl Statistic {
-    /// The metric by whose rules trials are pooled and compared. A share is a quotient of two sums, so it is treated as a rate.
+    /// The metric by whose rules trials are pooled and compared. A share is a quotient of two sums,
+    /// so it is treated as a rate.
     pub(super) fn metric(self) -> Metric {
         match self {
             Statistic::OkPerS | Statistic::Arrived => Metric::OkPerS,
@@ -103,7 +117,7 @@ impl Statistic {
     }
 
     /// Returns the value in a run; `None` if the measure does not apply to the operation.
-    fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
+    fn value_in(self, run: &Run, op: &Op) -> Option<TrialValue> {
         match (self, op.as_str() == SEEN) {
             (Statistic::Arrived, true) => {
                 let row = run.row(op)?;
@@ -113,7 +127,8 @@ impl Statistic {
             (Statistic::Arrived, false) => None,
             // The rate of deliveries follows from that of sends, and elections have none.
             (Statistic::OkPerS, _) if is_apart(op.as_str()) => None,
-            // The rate of one kind follows from the share of reads, so more reads would look like slower sends.
+            // The rate of one kind follows from the share of reads, so more reads would look like
+            // slower sends.
             (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
             _ => self.metric().of(run, op),
         }
@@ -121,7 +136,7 @@ impl Statistic {
 }
 
 /// Returns the measurements of a run.
-pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
+pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
     let mut operations: Vec<&Op> = run.operations().map(|row| &row.op).collect();
     // In a sweep of reads, even a single kind is compared with all kinds of the other side.
     if operations.len() > 1 || Setting::Reads.is_unusual(run.config()) {
@@ -132,7 +147,7 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     let mut readings = Vec::new();
     for op in operations {
         for &measure in Statistic::VARIANTS {
-            readings.extend(measure.of(run, op).map(|value| Reading {
+            readings.extend(measure.value_in(run, op).map(|value| Reading {
                 op: op.to_string(),
                 measure,
                 value,
@@ -149,13 +164,13 @@ pub(super) fn of_run(run: &Run, data: &Data) -> Trial {
     }
 }
 
-/// Replaces each histogram by its percentile if a trial of any side has no histogram. So no trial is
-/// left out, and the figures of all sides are of one kind.
+/// Replaces each histogram by its percentile if a trial of any side has no histogram. So no trial
+/// is left out, and all sides are pooled in the same way.
 pub(super) fn unify_percentiles(sides: &mut [Vec<Trial>]) {
     let lacks_histogram = |reading: &Reading| {
         reading.measure.is_percentile() && !matches!(reading.value, TrialValue::Histogram(..))
     };
-    let mut readings = sides.iter().flatten().flat_map(|it| &it.readings);
+    let mut readings = sides.iter().flatten().flat_map(|trial| &trial.readings);
     if !readings.any(lacks_histogram) {
         return;
     }

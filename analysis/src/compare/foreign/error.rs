@@ -4,7 +4,7 @@ use super::tool::Tool;
 use crate::number::all_digits;
 
 /// What `compare` can read, for error messages.
-const READ: &str = "compare reads result directories, and the text output of YCSB, hey, oha and \
+const SUPPORTED_INPUTS: &str = "compare reads result directories, and the text output of YCSB, hey, oha and \
      etcd's benchmark";
 
 /// An error in a tool's output.
@@ -19,11 +19,11 @@ pub(super) struct Unreadable {
 /// Why a tool's output cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Reason {
-    #[error("it has no results in a known format: {READ}")]
+    #[error("it has no results in a known format: {SUPPORTED_INPUTS}")]
     UnknownFormat,
-    #[error("it looks like {0}, which is not supported: {READ}")]
+    #[error("it looks like {0}, which is not supported: {SUPPORTED_INPUTS}")]
     Unsupported(&'static str),
-    #[error("no supported tool prints a total time such as {0:?}: {READ}")]
+    #[error("no supported tool prints a total time such as {0:?}: {SUPPORTED_INPUTS}")]
     UnknownTotal(String),
     #[error("this is output of {found}, but the results before it are from {expected}")]
     OtherTool { found: Tool, expected: Tool },
@@ -48,8 +48,8 @@ pub(super) enum Reason {
          workload: save each workload in a file of its own"
     )]
     OtherWorkload(u64),
-    #[error("a file may have at most {most} {of}")]
-    TooMany { most: usize, of: &'static str },
+    #[error("a file may have at most {max} {items}")]
+    TooMany { max: usize, items: &'static str },
     #[error("{0:?} is not a number{hint}", hint = comma_hint(.0))]
     NoNumber(String),
     #[error("{0:?} is not a latency{hint}", hint = comma_hint(.0))]

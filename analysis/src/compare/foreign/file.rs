@@ -16,12 +16,12 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
     content.warnings.extend(summaries.warnings);
     content.runs.sort_by_key(|run| run.line);
 
-    let has_figures = |run: &ToolRun| {
+    let has_results = |run: &ToolRun| {
         run.operations
             .iter()
             .any(|op| !op.readings(true).is_empty())
     };
-    if !content.runs.iter().any(has_figures) {
+    if !content.runs.iter().any(has_results) {
         return Err(unsupported
             .map_or(Reason::UnknownFormat, Reason::Unsupported)
             .into());
@@ -47,18 +47,22 @@ pub(super) fn parse(text: &str) -> Result<Content, Unreadable> {
 fn unfinished(text: &str) -> Option<Gap> {
     const STARTS: [&str; 3] = ["Starting test.", "[OVERALL], RunTime(ms)", "Summary:"];
     const RATES: [&str; 2] = ["Throughput(ops/sec)", "Requests/sec"];
-    let mut open: Option<(&str, u64)> = None;
+    // The start marker and the line number of the run that has no rate yet.
+    let mut pending: Option<(&str, u64)> = None;
     for line in lines(text) {
         if RATES.iter().any(|rate| line.text.contains(rate)) {
-            open = None;
-        } else if let Some(start) = STARTS.into_iter().find(|it| line.text.starts_with(it)) {
-            if open.is_some_and(|(earlier, _)| earlier == start) {
+            pending = None;
+        } else if let Some(start) = STARTS
+            .into_iter()
+            .find(|start| line.text.starts_with(start))
+        {
+            if pending.is_some_and(|(earlier, _)| earlier == start) {
                 break;
             }
-            open = open.or(Some((start, line.number)));
+            pending = pending.or(Some((start, line.number)));
         }
     }
-    open.map(|(_, line)| Gap::Unfinished(line))
+    pending.map(|(_, line)| Gap::Unfinished(line))
 }
 
 #[cfg(test)]

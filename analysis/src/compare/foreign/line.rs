@@ -8,8 +8,7 @@ pub(super) struct Line<'a> {
     pub(super) number: u64,
     /// The line without surrounding white space.
     pub(super) text: &'a str,
-    /// Whether a line break ends the line.
-    pub(super) whole: bool,
+    pub(super) has_line_break: bool,
 }
 
 /// Returns the lines of a text.
@@ -19,24 +18,25 @@ pub(super) fn lines(text: &str) -> impl Iterator<Item = Line<'_>> {
         .map(|(number, line)| Line {
             number,
             text: line.trim(),
-            whole: line.ends_with('\n'),
+            has_line_break: line.ends_with('\n'),
         })
 }
 
 impl Line<'_> {
-    /// Parses the number `text` at the end of this line. Fails if the line has no line break, because digits may be
-    /// missing.
+    /// Parses the number `text` at the end of this line. Fails if the line has no line break,
+    /// because digits may be missing.
     pub(super) fn value(&self, text: &str) -> Result<f64, Unreadable> {
-        if self.whole {
+        if self.has_line_break {
             number(text, self.number)
         } else {
             Err(self.cut_off())
         }
     }
 
-    /// Stores a figure of this line in `slot`. Fails if the slot is already filled, because a run has each figure once.
-    pub(super) fn set<T>(&self, slot: &mut Option<T>, figure: T) -> Result<(), Unreadable> {
-        match slot.replace(figure) {
+    /// Stores a value of this line in `slot`. Fails if the slot is already filled, because a run
+    /// has each value once.
+    pub(super) fn set<T>(&self, slot: &mut Option<T>, value: T) -> Result<(), Unreadable> {
+        match slot.replace(value) {
             None => Ok(()),
             Some(_) => Err(Reason::Repeated.at(self.number)),
         }

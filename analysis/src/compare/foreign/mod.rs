@@ -50,7 +50,7 @@ pub(super) struct Output {
     pub(super) name: String,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    /// The warnings that report a missing figure.
+    /// The warnings that report a missing result.
     pub(super) gaps: Vec<String>,
     /// The trials, each with its name in messages. There is at least one.
     trials: Vec<(String, ToolRun)>,
@@ -70,7 +70,8 @@ impl Output {
     }
 
     fn add_file(&mut self, name: &str, content: Content) -> Result<(), Unreadable> {
-        let (before, several) = (self.trials.len(), content.runs.len() > 1);
+        let trials_before = self.trials.len();
+        let several = content.runs.len() > 1;
         for (number, run) in (1..).zip(content.runs) {
             if let Some(expected) = self.tool().filter(|tool| *tool != run.tool) {
                 let found = run.tool;
@@ -82,7 +83,7 @@ impl Output {
                 self.add_trial(name.to_owned(), run);
             }
         }
-        if self.trials.len() > before {
+        if self.trials.len() > trials_before {
             if !self.name.is_empty() {
                 self.name += ", ";
             }
@@ -96,7 +97,7 @@ impl Output {
 
     /// Adds a trial, unless it is a copy of an earlier one.
     fn add_trial(&mut self, name: String, run: ToolRun) {
-        if let Some(same) = self.name_of(&run) {
+        if let Some(same) = self.original_name(&run) {
             let warning = if same == name {
                 format!("{name} is given more than once: the duplicate is ignored")
             } else {
@@ -107,12 +108,16 @@ impl Output {
             }
             return;
         }
-        let failing = run.operations.iter().filter(|of| of.failed > 0.0);
-        // If there are several operations, each has its own warning and their total needs none.
-        let is_total = |of: &Operation| of.name.rsplit(' ').next() == Some(ALL.as_str());
-        for operation in failing.filter(|of| run.operations.len() == 1 || !is_total(of)) {
-            let (op, share) = (operation.name.clone(), operation.failed);
-            self.warn(&name, &Warning::Failures { op, share });
+        for operation in &run.operations {
+            // If there are several operations, each has its own warning and their total needs none.
+            let is_total = operation.name.rsplit(' ').next() == Some(ALL.as_str());
+            if operation.failed > 0.0 && (run.operations.len() == 1 || !is_total) {
+                let warning = Warning::Failures {
+                    op: operation.name.clone(),
+                    share: operation.failed,
+                };
+                self.warn(&name, &warning);
+            }
         }
         for warning in &run.warnings {
             self.warn(&name, warning);
@@ -125,8 +130,9 @@ impl Output {
         let all: BTreeSet<&String> = operations.map(|op| &op.name).collect();
         let mut lacking = Vec::new();
         for (name, run) in &self.trials {
-            let absent = all.iter().find(|op| run.operation(op).is_none());
-            lacking.extend(absent.map(|op| (name.clone(), Gap::Operation((*op).clone()))));
+            if let Some(absent) = all.iter().find(|op| run.operation(op).is_none()) {
+                lacking.push((name.clone(), Gap::Operation((*absent).clone())));
+            }
         }
         for (name, gap) in lacking {
             self.warn(&name, &gap.into());
@@ -146,27 +152,28 @@ impl Output {
     }
 
     /// Returns the name of the trial of which `run` is a copy.
-    fn name_of(&self, run: &ToolRun) -> Option<&str> {
-        let same = self.trials.iter().find(|(_, of)| of.text == run.text);
+    fn original_name(&self, run: &ToolRun) -> Option<&str> {
+        let same = self.trials.iter().find(|(_, other)| other.text == run.text);
         same.map(|(name, _)| name.as_str())
     }
 
     /// Whether both outputs come from the same tool.
-    pub(super) fn is_like(&self, other: &Output) -> bool {
+    pub(super) fn has_same_tool(&self, other: &Output) -> bool {
         self.tool() == other.tool()
     }
 
     /// Warns about trials that are on both sides.
     pub(super) fn shared_with(&self, other: &Output) -> Option<String> {
         let trials = self.trials.iter();
-        let on_both = trials.filter(|(_, run)| other.name_of(run).is_some());
+        let on_both = trials.filter(|(_, run)| other.original_name(run).is_some());
         let shared: Vec<&str> = on_both.map(|(name, _)| name.as_str()).collect();
-        (!shared.is_empty()).then(|| {
-            format!(
-                "both sides include the content of {}, which is compared with itself",
-                shared.join(", ")
-            )
-        })
+        if shared.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "both sides include the content of {}, which is compared with itself",
+            shared.join(", ")
+        ))
     }
 
     pub(super) fn configuration(&self) -> Configuration {

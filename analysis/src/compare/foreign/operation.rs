@@ -12,7 +12,8 @@ pub(super) struct Operation {
     pub(super) seconds: Option<f64>,
     /// The fraction that failed.
     pub(super) failed: f64,
-    /// This operation's count, for comparing the mixes of runs; 0 if other operations already include it.
+    /// This operation's count, for comparing the mixes of runs; 0 if other operations already
+    /// include it.
     pub(super) mix_count: f64,
     /// Whether the percentiles include the times of failures, as those of hey and oha do.
     pub(super) has_timed_failures: bool,
@@ -22,9 +23,9 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// Returns the measurements that are compared. Failures count as slower than all other operations, as in
-    /// Telegraft's own runs. If `is_weighted`, the rate is weighted by its run's length; otherwise its weight is one
-    /// second.
+    /// Returns the measurements that are compared. Failures count as slower than all other
+    /// operations, as in Telegraft's own runs. If `is_weighted`, the rate is weighted by its run's
+    /// length; otherwise its weight is one second.
     pub(super) fn readings(&self, is_weighted: bool) -> Vec<Reading> {
         let reading = |measure, value, step| Reading {
             op: self.name.clone(),
@@ -33,28 +34,35 @@ impl Operation {
             step,
             seconds: self.seconds,
         };
-        let weight = self.seconds.filter(|_| is_weighted).unwrap_or(1.0);
-        let throughput = self.ok_per_s.iter();
-        let throughput =
-            throughput.map(|ok| reading(Statistic::OkPerS, TrialValue::Rate(*ok, weight), 0.0));
-        // Quick failures would shorten such a median.
-        let most_failed = if self.has_timed_failures { 0.01 } else { 0.5 };
-        let latencies = [
-            (Statistic::P50, self.p50, most_failed),
+        let mut readings = Vec::new();
+        if let Some(ok_per_s) = self.ok_per_s {
+            let weight = match self.seconds {
+                Some(seconds) if is_weighted => seconds,
+                _ => 1.0,
+            };
+            readings.push(reading(
+                Statistic::OkPerS,
+                TrialValue::Rate(ok_per_s, weight),
+                0.0,
+            ));
+        }
+        // If the printed median includes the times of failures, fast failures would lower it.
+        let max_failed_for_p50 = if self.has_timed_failures { 0.01 } else { 0.5 };
+        for (measure, latency, max_failed) in [
+            (Statistic::P50, self.p50, max_failed_for_p50),
             (Statistic::P99, self.p99, 0.01),
-        ];
-        let latencies = latencies
-            .into_iter()
-            .filter_map(|(measure, latency, above)| {
-                let latency = latency?;
-                let value = if self.failed > above {
-                    TrialValue::BeyondTimeout
-                } else {
-                    TrialValue::Known(latency.us)
-                };
-                Some(reading(measure, value, latency.step_us))
-            });
-        throughput.chain(latencies).collect()
+        ] {
+            let Some(latency) = latency else {
+                continue;
+            };
+            let value = if self.failed > max_failed {
+                TrialValue::BeyondTimeout
+            } else {
+                TrialValue::Known(latency.us)
+            };
+            readings.push(reading(measure, value, latency.step_us));
+        }
+        readings
     }
 }
 
@@ -68,7 +76,7 @@ pub(super) struct PrintedLatency {
 
 impl PrintedLatency {
     /// Parses `number` in `unit`. The last digit determines the precision.
-    pub(super) fn of(number: &str, unit: &str) -> Option<PrintedLatency> {
+    pub(super) fn parse(number: &str, unit: &str) -> Option<PrintedLatency> {
         let factor = match unit {
             "ns" => 1e-3,
             "us" | "µs" => 1.0,
@@ -83,7 +91,9 @@ impl PrintedLatency {
         };
         let value: f64 = number.parse().ok()?;
         let (digits, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
-        let decimals = digits.split_once('.').map_or(0, |(_, behind)| behind.len());
+        let decimals = digits
+            .split_once('.')
+            .map_or(0, |(_, fraction)| fraction.len());
         let exponent = i32::from(exponent.parse::<i16>().ok()?) - i32::try_from(decimals).ok()?;
         (value.is_finite() && value >= 0.0).then_some(PrintedLatency {
             us: value * factor,
@@ -101,7 +111,7 @@ impl PrintedLatency {
 }
 
 /// The fraction of failures; 0 if nothing was counted.
-pub(super) fn share(failed: f64, succeeded: f64) -> f64 {
+pub(super) fn failure_ratio(failed: f64, succeeded: f64) -> f64 {
     if failed > 0.0 {
         failed / (failed + succeeded)
     } else {

@@ -5,7 +5,7 @@ use super::operation::Operation;
 use super::tool::Tool;
 use super::warning::Warning;
 
-/// The most runs in one file, which is the most trials of a suite.
+/// The limit on runs in one file. It equals the limit on a suite's trials.
 pub(super) const MAX_RUNS: usize = 1_000;
 
 /// The most by which an operation's share of all operations differs between trials of one workload.
@@ -26,7 +26,8 @@ pub(super) struct ToolRun {
     pub(super) tool: Tool,
     /// The line where the run begins.
     pub(super) line: u64,
-    /// The run's lines with figures. Two real runs never have the same lines, so equal texts reveal a copy.
+    /// The run's lines with results. Two real runs never have the same lines, so equal texts reveal
+    /// a copy.
     pub(super) text: String,
     pub(super) operations: Vec<Operation>,
     pub(super) warnings: Vec<Warning>,
@@ -43,8 +44,11 @@ impl ToolRun {
     /// Checks that this run can be another trial of the workload of `first`.
     pub(super) fn check_like(&self, first: &ToolRun) -> Result<(), Unreadable> {
         if self.tool != first.tool {
-            let (found, expected) = (self.tool, first.tool);
-            return Err(Reason::OtherTool { found, expected }.at(self.line));
+            let reason = Reason::OtherTool {
+                found: self.tool,
+                expected: first.tool,
+            };
+            return Err(reason.at(self.line));
         }
         let is_in_first = |op: &Operation| {
             first.operation(&op.name).is_some_and(|other| {
@@ -70,16 +74,17 @@ impl ToolRun {
     }
 }
 
-/// Fails if a file already has `most` items when another begins in `line`. `of` names the items in the error.
+/// Fails if a file already has `max` items when another begins in `line`. `items` names the items
+/// in the error.
 pub(super) fn check_limit(
     count: usize,
-    most: usize,
-    of: &'static str,
+    max: usize,
+    items: &'static str,
     line: u64,
 ) -> Result<(), Unreadable> {
-    if count < most {
+    if count < max {
         Ok(())
     } else {
-        Err(Reason::TooMany { most, of }.at(line))
+        Err(Reason::TooMany { max, items }.at(line))
     }
 }

@@ -32,7 +32,8 @@ pub(super) fn read(path: &Path) -> Result<String, AnalysisError> {
     let text = without_colours(&String::from_utf8_lossy(&bytes)).replace("\r\n", "\n");
     // Text that is copied from a web page has no-break spaces.
     let text = text.replace('\u{a0}', " ");
-    // Carriage returns are line ends only in a file without line feeds, because progress bars print them too.
+    // Carriage returns are line ends only in a file without line feeds, because progress bars print
+    // them too.
     Ok(if text.contains('\n') {
         text
     } else {

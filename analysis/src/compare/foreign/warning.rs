@@ -35,7 +35,7 @@ pub(super) enum Warning {
     Gap(#[from] Gap),
 }
 
-/// A figure that is missing. A check for regressions cannot pass without it.
+/// A result that is missing. A check for regressions cannot pass without it.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub(super) enum Gap {
     #[error("it has no throughput")]
@@ -47,14 +47,14 @@ pub(super) enum Gap {
     #[error("it lists only {} of its {} operations", all_digits(*listed), all_digits(stated.round()))]
     Unlisted { stated: f64, listed: f64 },
     #[error("line {0} has a metric outside any readable run")]
-    StrayFigure(u64),
+    StrayResult(u64),
     #[error("the run that begins in line {0} has no result: it crashed, or the file is truncated")]
     Unfinished(u64),
 }
 
 impl Warning {
     /// Compares the number of operations that a run states with the number that it lists.
-    pub(super) fn of_counts(stated: f64, listed: f64) -> Option<Warning> {
+    pub(super) fn for_counts(stated: f64, listed: f64) -> Option<Warning> {
         if counts_agree(stated, listed) {
             None
         } else if listed < stated {

@@ -1,4 +1,4 @@
-//! Changes in words.
+//! Puts the change of a row into words.
 
 use crate::compare::rows::{MetricRow, Untestable};
 use crate::compare::trial::Statistic;
@@ -18,22 +18,26 @@ pub(super) fn result(row: &MetricRow, letters: [&str; 2]) -> String {
         let failing: Vec<&str> = failing.map(|(_, letter)| letter).collect();
         return format!("too many failures in {}", failing.join(" and "));
     }
-    let Some(found) = row.difference.filter(|it| it.is_tested()) else {
+    let Some(difference) = row.difference.filter(|difference| difference.is_tested()) else {
         return row
             .why(letters)
             .unwrap_or(Verdict::TooFewTrials.to_string());
     };
-    match found.change() {
+    match difference.change() {
         Change::Negligible(_) => {
-            format!("same within {} %", all_digits((found.noise * 100.0).ceil()))
+            format!(
+                "same within {} %",
+                all_digits((difference.noise * 100.0).ceil())
+            )
         }
         Change::Inconclusive(range) => format!("{INCONCLUSIVE} ({})", range.as_changes()),
-        Change::Small(range) => format!("{} ({})", found.verdict(), range.as_changes()),
+        Change::Small(range) => format!("{} ({})", difference.verdict(), range.as_changes()),
         Change::Untested | Change::Significant(_) => change(row),
     }
 }
 
-/// Returns the change of a row with its interval, for example `12 % slower (6 to 18 %)`. The interval must exclude 1.
+/// Returns the change of a row with its interval, for example `12 % slower (6 to 18 %)`. The
+/// interval must exclude 1.
 fn change(row: &MetricRow) -> String {
     let Some(ratio) = row.ratio() else {
         return String::new();
@@ -54,19 +58,34 @@ fn change(row: &MetricRow) -> String {
     }
 }
 
-/// Names a row that differs, and its change: `chat: telegraft ×3, send p99 ms: 12 % higher (6 to 18 %)`.
+/// Names a row that differs, and its change:
+/// `chat: telegraft ×3, send p99 ms: 12 % higher (6 to 18 %)`.
 pub(crate) fn described(row: &MetricRow) -> String {
-    let (place, measure) = (row.configuration(), row.measure.shown());
-    format!("{place}, {} {measure}: {}", row.op, change(row))
+    format!(
+        "{}, {} {}: {}",
+        row.configuration(),
+        row.op,
+        row.measure.shown(),
+        change(row)
+    )
 }
 
 /// Returns for each measure the range that covers the intervals of all these rows.
 pub(super) fn ranges<'a>(rows: impl Iterator<Item = &'a MetricRow>) -> Vec<(Statistic, Interval)> {
     let mut ranges: Vec<(Statistic, Interval)> = Vec::new();
-    for (measure, own) in rows.filter_map(|row| Some((row.measure, row.ratio()?.interval?))) {
-        match ranges.iter_mut().find(|it| it.0 == measure) {
-            Some((_, all)) => (all.low, all.high) = (all.low.min(own.low), all.high.max(own.high)),
-            None => ranges.push((measure, own)),
+    for row in rows {
+        let Some(interval) = row.ratio().and_then(|ratio| ratio.interval) else {
+            continue;
+        };
+        match ranges
+            .iter_mut()
+            .find(|(measure, _)| *measure == row.measure)
+        {
+            Some((_, range)) => {
+                range.low = range.low.min(interval.low);
+                range.high = range.high.max(interval.high);
+            }
+            None => ranges.push((row.measure, interval)),
         }
     }
     ranges

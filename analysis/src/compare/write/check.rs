@@ -15,14 +15,15 @@ use crate::stats::Better;
 impl Comparison {
     /// Returns the sentence that matches the judgement.
     pub(super) fn sentence_of_check(&self, found: &Regressions) -> String {
-        let (limit, baseline) = (all_digits(found.limit * 100.0), &self.baseline);
+        let limit = all_digits(found.limit * 100.0);
+        let baseline = &self.baseline;
         match found.judgement() {
             Judgement::Regressed => {
                 let rank = |row: &MetricRow| (row.is_main, weight_of(row));
                 let rows = found.rows.iter().map(|at| &self.rows[*at]);
                 let worst = rows
                     .reduce(|one, other| if rank(other) > rank(one) { other } else { one })
-                    .map(|worst| self.finding(worst) + &self.place(worst) + &self.since(worst));
+                    .map(|worst| self.finding(worst) + &self.location(worst) + &self.since(worst));
                 let finding =
                     worst.unwrap_or_else(|| self.stalls_finding(&self.stalls[found.stalls[0]]));
                 let others = match found.found.len() - 1 {
@@ -56,21 +57,22 @@ impl Comparison {
         let row = &self.rows[at];
         let name = format!("{}, {}", row.configuration(), row.op);
         let is_worst = |(measure, worst): (Statistic, f64)| {
-            let interval = row.ratio().and_then(|it| it.interval);
-            measure == row.measure && interval.is_some_and(|it| [it.low, it.high].contains(&worst))
+            let interval = row.ratio().and_then(|ratio| ratio.interval);
+            measure == row.measure
+                && interval.is_some_and(|interval| [interval.low, interval.high].contains(&worst))
         };
         found.rows.contains(&at)
             || found.not_judged.iter().any(|reason| reason.contains(&name))
-            || found.judgement() == Judgement::Passed && self.possible_losses().any(is_worst)
+            || (found.judgement() == Judgement::Passed && self.possible_losses().any(is_worst))
     }
 
     /// Returns the worst ratio that the intervals allow, for each measure in which that is a loss.
     fn possible_losses(&self) -> impl Iterator<Item = (Statistic, f64)> {
-        let products = self
+        let under_test = self
             .rows
             .iter()
-            .filter(|row| row.subject == Subject::Product);
-        ranges(products)
+            .filter(|row| row.subject == Subject::UnderTest);
+        ranges(under_test)
             .into_iter()
             .filter_map(|(measure, range)| match measure.better() {
                 Better::Higher => (range.low < 1.0).then_some((measure, range.low)),
@@ -82,23 +84,33 @@ impl Comparison {
     fn possible_losses_text(&self) -> String {
         let losses = self.possible_losses().map(|(measure, worst)| {
             let how = if worst < 1.0 { "lower" } else { "higher" };
-            let (noun, percent) = (measure.noun(), percent_off(worst));
-            format!("{percent} % {how} {noun}")
+            format!("{} % {how} {}", percent_off(worst), measure.noun())
         });
-        let rises = self.stalls.iter().filter_map(|it| it.rise().interval);
-        let highs = rises.map(|it| it.high).filter(|it| *it > 0.0);
-        let most = highs.reduce(f64::max).map(|it| percent_off(1.0 + it));
-        let stalls = most.map(|most| format!("stalls in another {most} % of the trials"));
+        let largest_rise = self
+            .stalls
+            .iter()
+            .filter_map(|stalls| stalls.rise().interval)
+            .map(|interval| interval.high)
+            .filter(|high| *high > 0.0)
+            .reduce(f64::max);
+        let stalls = largest_rise.map(|rise| {
+            format!(
+                "stalls in another {} % of the trials",
+                percent_off(1.0 + rise)
+            )
+        });
         match losses.chain(stalls).collect::<Vec<_>>().as_slice() {
             [] => "The CIs rule out any slowdown".to_owned(),
             losses => format!("The CIs do not rule out {}", listed(losses, "or")),
         }
     }
 
-    /// Describes a change of `null`: `machine drift: in after, null has 40 % lower throughput in chat`.
+    /// Describes a change of `null`:
+    /// `machine drift: in after, null has 40 % lower throughput in chat`.
     pub(in crate::compare) fn machine_changed(&self, change: MachineChange<'_>) -> String {
         let row = change.row;
-        let (system, verb) = (&row.system, super::sentence::predicate(row.into(), None));
+        let system = &row.system;
+        let verb = super::sentence::predicate(row.into(), None);
         let [_, second] = &self.short;
         format!(
             "machine drift: in {second}, {system} {verb} in {}",

@@ -15,7 +15,8 @@ const SCHEMA_VERSION: u32 = 1;
 impl Comparison {
     /// Returns one JSON object in one line. Its `rows` have `ok_per_s` (operations per second),
     /// `response_p50_us` and `response_p99_us` (microseconds) of each operation on both sides,
-    /// their ratio B/A with the interval that decides, the p-value before and after correction, and the verdict.
+    /// their ratio B/A with the interval that decides, the p-value before and after correction, and
+    /// the verdict.
     pub fn json(&self) -> String {
         let (compared, setting) = match self.what {
             Compared::Sides => ("sides", None),
@@ -45,7 +46,7 @@ impl Comparison {
             "noise": self.noise,
             "sentence": self.sentence(),
             "rows": self.rows.iter().map(|row| self.row(row)).collect::<Vec<Value>>(),
-            "stalls": self.stalls.iter().map(|it| self.stalls_row(it)).collect::<Vec<Value>>(),
+            "stalls": self.stalls.iter().map(|stalls| self.stalls_row(stalls)).collect::<Vec<Value>>(),
             "regression_limit": regressions.map(|found| found.limit),
             "regressions": regressions.map(|found| {
                 let rows = found.rows.iter().map(|at| self.row(&self.rows[*at]));
@@ -73,38 +74,45 @@ impl Comparison {
             "a": side(a),
             "b": side(b),
             "ratio": row.ratio().map(estimate),
-            "ratio_confidence": row.difference.map(|it| confidence(it.tests)),
-            "ratio_from": row.difference.map(|it| json!({"a": it.figures[1], "b": it.figures[0]})),
+            "ratio_confidence": row.difference.map(|difference| confidence(difference.tests)),
+            "ratio_from": row.difference.map(|difference| {
+                let [b, a] = difference.figures;
+                json!({"a": a, "b": b})
+            }),
             "paired": row.is_paired(),
-            "p": row.difference.and_then(|it| it.p()),
-            "p_adjusted": row.difference.and_then(|it| it.adjusted_p()),
-            "noise": row.difference.map_or(self.noise, |it| it.noise),
+            "p": row.difference.and_then(|difference| difference.p()),
+            "p_adjusted": row.difference.and_then(|difference| difference.adjusted_p()),
+            "noise": row.difference.map_or(self.noise, |difference| difference.noise),
             "verdict": row.verdict().map_or("untestable", <&str>::from),
             "why": row.why(self.letters),
         })
     }
 
     fn stalls_row(&self, stalls: &Stalls) -> Value {
-        let (pair, found) = (&self.pairs[stalls.pair], stalls.difference);
-        let share = |[stalled, all]: [usize; 2]| json!({"value": stalled as f64 / all as f64, "low": null, "high": null, "trials": all});
+        let pair = &self.pairs[stalls.pair];
+        let difference = stalls.difference;
         json!({
             "workload": pair.workload,
             "system": pair.system,
             "op": "all",
             "metric": "stalled_share",
-            "a": share(stalls.sides[0]),
-            "b": share(stalls.sides[1]),
+            "a": stalled_share(stalls.sides[0]),
+            "b": stalled_share(stalls.sides[1]),
             "ratio": null,
             "ratio_from": null,
-            "noise": found.noise,
+            "noise": difference.noise,
             "why": null,
             "rise": estimate(stalls.rise()),
-            "paired": found.is_paired,
-            "p": found.p(),
-            "p_adjusted": found.adjusted_p(),
-            "verdict": <&str>::from(found.verdict()),
+            "paired": difference.is_paired,
+            "p": difference.p(),
+            "p_adjusted": difference.adjusted_p(),
+            "verdict": <&str>::from(difference.verdict()),
         })
     }
+}
+
+fn stalled_share([stalled, all]: [usize; 2]) -> Value {
+    json!({"value": stalled as f64 / all as f64, "low": null, "high": null, "trials": all})
 }
 
 fn trend(trend: &Trend) -> Value {

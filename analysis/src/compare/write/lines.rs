@@ -1,4 +1,5 @@
-//! The lines of a comparison's table, and what explains them. The terminal and the page share these.
+//! The lines of a comparison's table, and what explains them. The terminal and the page share
+//! these.
 
 use telegraft_formats::workload::SEEN;
 
@@ -15,6 +16,12 @@ use crate::report::document::Cell;
 use crate::report::wording::phrases::pluralize;
 use crate::stats::{CONFIDENCE, confidence};
 
+const POOLING_NOTE: &str =
+    "The columns pool all trials. Percentiles are compared by their geometric mean over trials.";
+const NO_HISTOGRAM_NOTE: &str =
+    "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.";
+const DELIVERY_NOTE: &str = "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.";
+
 /// One measure of one operation on all sides, of which a trend has more than two.
 pub(super) struct Line<'a> {
     pub(super) workload: &'a str,
@@ -30,14 +37,14 @@ pub(super) struct Line<'a> {
 }
 
 impl Line<'_> {
-    /// Returns the figure of a side.
+    /// Returns the cell with the pooled value of a side.
     pub(super) fn value(&self, side: usize) -> Cell {
         let sample = &self.values[side];
         if sample.beyond_timeout > 0 {
             return Cell::BeyondTimeout;
         }
-        let value = sample.estimate.map(|it| it.value);
-        Cell::number(value.map(|it| self.measure.in_shown_unit(it)))
+        let value = sample.estimate.map(|estimate| estimate.value);
+        Cell::number(value.map(|value| self.measure.in_shown_unit(value)))
     }
 }
 
@@ -45,7 +52,7 @@ impl Line<'_> {
 pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
     let seconds = sample
         .seconds
-        .map(|it| all_digits(Number::sig3(it).rounded()));
+        .map(|seconds| all_digits(Number::sig3(seconds).rounded()));
     let length = seconds.map_or(String::new(), |seconds| format!(" of {seconds} s"));
     match sample.count() {
         1 => format!("1 trial{length}"),
@@ -56,7 +63,7 @@ pub(super) fn trials(sample: &Sample, is_paired: bool) -> String {
 
 impl Comparison {
     pub(super) fn lines<'a>(&'a self) -> Vec<Line<'a>> {
-        let of_row = |(at, row): (usize, &'a MetricRow)| Line {
+        let metric_line = |(at, row): (usize, &'a MetricRow)| Line {
             workload: &row.workload,
             system: &row.system,
             op: &row.op,
@@ -66,7 +73,7 @@ impl Comparison {
             steps: &[],
             is_listed: self.is_listed(at),
         };
-        let of_trend = |row: &'a TrendRow| Line {
+        let trend_line = |row: &'a TrendRow| Line {
             workload: &row.workload,
             system: &row.system,
             op: &row.op,
@@ -79,8 +86,8 @@ impl Comparison {
                 || row.change.is_some_and(|at| self.is_listed(at)),
         };
         match &self.trend {
-            Some(trend) => trend.rows.iter().map(of_trend).collect(),
-            None => self.rows.iter().enumerate().map(of_row).collect(),
+            Some(trend) => trend.rows.iter().map(trend_line).collect(),
+            None => self.rows.iter().enumerate().map(metric_line).collect(),
         }
     }
 
@@ -122,26 +129,25 @@ impl Comparison {
 
     /// Returns the sentences below the table.
     pub(super) fn explanations(&self) -> Vec<String> {
-        let any = |is: fn(&MetricRow) -> bool| self.rows.iter().any(is);
-        let notes = [
-            (
-                any(|row| row.measure.is_percentile() && row.own_figures().is_some()),
-                "The columns pool all trials. Percentiles are compared by their geometric mean over trials.",
-            ),
-            (
-                any(|row| row.sides.iter().any(Sample::is_mean_of_percentiles)),
-                "Where a trial has no histogram, p50 and p99 are geometric means of the trials' percentiles.",
-            ),
-            (
-                any(|row| row.op == SEEN),
-                "seen: delivery latency, from a send until a member has the message; arrived: the delivery ratio.",
-            ),
-        ];
-        let mut lines = Vec::from_iter(self.confidence_note());
-        lines.extend(notes.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-        lines.extend(self.stalls.iter().map(|it| self.stalls_described(it) + "."));
+        let any_row = |predicate: fn(&MetricRow) -> bool| self.rows.iter().any(predicate);
+        let mut lines = Vec::new();
+        lines.extend(self.confidence_note());
+        if any_row(|row| row.measure.is_percentile() && row.ratio_operands().is_some()) {
+            lines.push(POOLING_NOTE.to_owned());
+        }
+        if any_row(|row| row.sides.iter().any(Sample::is_mean_of_percentiles)) {
+            lines.push(NO_HISTOGRAM_NOTE.to_owned());
+        }
+        if any_row(|row| row.op == SEEN) {
+            lines.push(DELIVERY_NOTE.to_owned());
+        }
+        for stalls in &self.stalls {
+            lines.push(self.stalls_described(stalls) + ".");
+        }
         let differs = self.differs.join("; ");
-        lines.extend((!differs.is_empty()).then(|| format!("Other differences: {differs}.")));
+        if !differs.is_empty() {
+            lines.push(format!("Other differences: {differs}."));
+        }
         lines
     }
 
@@ -159,13 +165,13 @@ impl Comparison {
         };
         let each = format!("Ranges are {} % CIs", percent(confidence(tests)));
         let has_null = tested().any(MetricRow::is_control);
-        let apart = text_if(
+        let control_note = text_if(
             has_null,
             " The main rows of the control (null) are corrected separately.",
         );
         Some(if tests > 1.0 {
             format!(
-                "{each} ({} % jointly: Bonferroni correction for {tests} comparisons).{apart}",
+                "{each} ({} % jointly: Bonferroni correction for {tests} comparisons).{control_note}",
                 percent(CONFIDENCE)
             )
         } else if tested().any(|row| row.pair > 0) {
@@ -175,16 +181,21 @@ impl Comparison {
         })
     }
 
-    /// Describes stalls: `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
+    /// Describes stalls:
+    /// `chat: telegraft ×3: 0 of 30 trials stalled in A, and 6 of 30 in B (+5 to +35 % of the trials)`.
     pub(in crate::compare) fn stalls_described(&self, stalls: &Stalls) -> String {
-        let (pair, [a, b]) = (&self.pairs[stalls.pair], self.letters);
-        let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
-        let range = stalls.rise().interval.map_or(String::new(), |it| {
-            let [low, high] = [it.low, it.high].map(|share| signed_percent(1.0 + share));
+        let pair = &self.pairs[stalls.pair];
+        let [a, b] = self.letters;
+        let [[stalled_a, trials_a], [stalled_b, trials_b]] = stalls.sides;
+        let range = stalls.rise().interval.map_or(String::new(), |interval| {
+            let [low, high] =
+                [interval.low, interval.high].map(|share| signed_percent(1.0 + share));
             format!(" ({low} to {high} % of the trials)")
         });
-        let place = name(&pair.workload, &pair.system);
-        let of_a = pluralize(of_a, "trial");
-        format!("{place}: {in_a} of {of_a} stalled in {a}, and {in_b} of {of_b} in {b}{range}")
+        let configuration = name(&pair.workload, &pair.system);
+        let trials_a = pluralize(trials_a, "trial");
+        format!(
+            "{configuration}: {stalled_a} of {trials_a} stalled in {a}, and {stalled_b} of {trials_b} in {b}{range}"
+        )
     }
 }

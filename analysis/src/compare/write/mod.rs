@@ -2,7 +2,7 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a check for regressions |
+//! | `sentence.rs`, `check.rs` | the result in one sentence, without and with a regression check |
 //! | `change.rs` | changes in words |
 //! | `lines.rs` | the lines of the table, and what explains them |
 //! | `terminal.rs` | text with 80 columns |
@@ -28,7 +28,8 @@ use crate::input::op::is_apart;
 use crate::lists::{grouped_by, text_if};
 
 impl Comparison {
-    /// Whether the terminal lists a row. It leaves out single operations that only repeat their total.
+    /// Whether the terminal lists a row. It leaves out single operations that only repeat their
+    /// total.
     fn is_listed(&self, at: usize) -> bool {
         let row = &self.rows[at];
         let is_its_total = |other: &&MetricRow| {
@@ -40,52 +41,69 @@ impl Comparison {
         row.is_total
             || is_apart(&row.op)
             || is_quoted
-            || row.differs() && row.verdict() != total().and_then(MetricRow::verdict)
+            || (row.differs() && row.verdict() != total().and_then(MetricRow::verdict))
     }
 
-    /// Returns the facts that may invalidate the comparison, beginning with a change of the machine.
+    /// Returns the facts that may invalidate the comparison, beginning with a change of the
+    /// machine.
     fn all_warnings(&self) -> Vec<String> {
         let machine = self.machine_change(&self.rows);
         let machine = machine.map(|change| self.machine_changed(change));
         machine.into_iter().chain(self.warnings.clone()).collect()
     }
 
-    /// Lists what the table does not contain, and why. Of each kind, it names at most `most_names`, and counts the rest.
-    fn left_out(&self, most_names: usize) -> Vec<String> {
+    /// Lists what the table does not contain, and why. Of each kind, it names at most `max_names`,
+    /// and counts the rest.
+    fn left_out(&self, max_names: usize) -> Vec<String> {
         let mut lines = Vec::new();
-        for of_side in self.unpaired.chunk_by(|one, other| one.side == other.side) {
+        for unpaired in self.unpaired.chunk_by(|one, other| one.side == other.side) {
             let why = match self.what {
-                Compared::Sides | Compared::Trend => format!("only in {}", of_side[0].side),
+                Compared::Sides | Compared::Trend => format!("only in {}", unpaired[0].side),
                 Compared::Setting(setting) => {
                     let setting = setting.name();
                     format!("no other configuration differs in {setting} alone")
                 }
                 Compared::Halves => "no valid odd and even trials".to_owned(),
             };
-            let names = of_side.iter().map(|one| one.configuration.clone());
-            let mut names: Vec<String> = names.take(most_names).collect();
-            if of_side.len() > most_names {
-                names.push(format!("and {} more", of_side.len() - most_names));
+            let names = unpaired.iter().map(|one| one.configuration.clone());
+            let mut names: Vec<String> = names.take(max_names).collect();
+            if unpaired.len() > max_names {
+                names.push(format!("and {} more", unpaired.len() - max_names));
             }
             lines.push(format!("{why}: {}", names.join("; ")));
         }
-        let inside = self.what.has_one_source();
-        let of = |side: &str| text_if(!inside, format!(" ({side})"));
-        let mut add = |mut alike: Vec<String>| {
-            if let more @ 1.. = alike.len().saturating_sub(most_names) {
-                alike.truncate(most_names);
-                alike.push(format!("and {more} more, which --out FILE.md lists"));
-            }
-            lines.append(&mut alike);
-        };
-        for alike in grouped_by(&self.invalid, |&it| (it.side, it.verdict.as_str())) {
-            let line = |it: &Invalid| format!("{}{} is excluded: {}", it.run, of(it.side), it.why);
-            add(alike.into_iter().map(line).collect());
+        let has_one_source = self.what.has_one_source();
+        let side_suffix = |side: &str| text_if(!has_one_source, format!(" ({side})"));
+        for alike in grouped_by(&self.invalid, |&invalid| {
+            (invalid.side, invalid.verdict.as_str())
+        }) {
+            let line = |invalid: &Invalid| {
+                format!(
+                    "{}{} is excluded: {}",
+                    invalid.run,
+                    side_suffix(invalid.side),
+                    invalid.why
+                )
+            };
+            lines.extend(truncated(alike.into_iter().map(line).collect(), max_names));
         }
-        for alike in grouped_by(&self.problems, |&(side, it)| (side, file_kind(it))) {
-            let line = |(side, it): &(&str, Problem)| format!("{it}{}", of(side));
-            add(alike.into_iter().map(line).collect());
+        for alike in grouped_by(&self.problems, |&(side, problem)| {
+            (side, file_kind(problem))
+        }) {
+            let line =
+                |(side, problem): &(&str, Problem)| format!("{problem}{}", side_suffix(side));
+            lines.extend(truncated(alike.into_iter().map(line).collect(), max_names));
         }
         lines
     }
+}
+
+/// Keeps the first `max` lines, and adds a line that counts the others.
+fn truncated(mut lines: Vec<String>, max: usize) -> Vec<String> {
+    if lines.len() > max {
+        let more = lines.len() - max;
+        lines.truncate(max);
+        lines.push(format!("and {more} more, which --out FILE.md lists"));
+    }
+    lines
 }

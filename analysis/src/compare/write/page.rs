@@ -19,7 +19,7 @@ use crate::{AnalysisError, io_failure};
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// Smaller p-values are shown as less than this.
-const LEAST_P: f64 = 0.0001;
+const MIN_SHOWN_P: f64 = 0.0001;
 
 impl Comparison {
     /// Returns the comparison as a Markdown page, without the plot of a trend.
@@ -27,8 +27,8 @@ impl Comparison {
         self.page(None)
     }
 
-    /// Writes the comparison as a Markdown page. The plot of a trend is written next to it, with the
-    /// same name and the ending `.svg`. Returns the paths of all files.
+    /// Writes the comparison as a Markdown page. The plot of a trend is written next to it, with
+    /// the same name and the ending `.svg`. Returns the paths of all files.
     ///
     /// # Errors
     /// If a file cannot be written, or the plot would replace a file that is not a plot.
@@ -37,20 +37,20 @@ impl Comparison {
         let is_file = path.is_file() || !path.exists();
         let mut written = vec![path.to_owned()];
         let mut figure = None;
-        if let Some(plot) = self.plot().filter(|_| is_file) {
-            let beside = plot_path(path);
-            if beside.exists() && !is_plot(&beside) {
-                return Err(AnalysisError::Foreign { path: beside });
+        if is_file && let Some(plot) = self.plot() {
+            let svg_path = plot_path(path);
+            if svg_path.exists() && !is_plot(&svg_path) {
+                return Err(AnalysisError::Foreign { path: svg_path });
             }
-            fs::write(&beside, &plot.svg).map_err(io_failure("write", &beside))?;
-            let name = beside.file_stem().unwrap_or_default().to_string_lossy();
+            fs::write(&svg_path, &plot.svg).map_err(io_failure("write", &svg_path))?;
+            let name = svg_path.file_stem().unwrap_or_default().to_string_lossy();
             figure = Some(Figure {
                 name: utf8_percent_encode(&name, ESCAPED).to_string(),
                 caption: Text::plain(&plot.caption),
                 notes: Text::default(),
                 ..Figure::from_plot(plot, "")
             });
-            written.push(beside);
+            written.push(svg_path);
         }
         fs::write(path, self.page(figure)).map_err(io_failure("write", path))?;
         Ok(written)
@@ -64,9 +64,14 @@ impl Comparison {
         lead.figures(figure);
         lead.list(texts(self.legend()));
         let warnings = self.all_warnings().into_iter();
-        lead.warnings(texts(warnings.map(|it| format!("{MARK} {it}")).collect()));
-        lead.blocks
-            .extend((!self.is_empty()).then(|| Block::Table(self.table())));
+        lead.warnings(texts(
+            warnings
+                .map(|warning| format!("{MARK} {warning}"))
+                .collect(),
+        ));
+        if !self.is_empty() {
+            lead.blocks.push(Block::Table(self.table()));
+        }
         let title = match self.what {
             Compared::Sides => "Comparison with the baseline".to_owned(),
             Compared::Trend => "Trend over several measurements".to_owned(),
@@ -95,12 +100,13 @@ impl Comparison {
 
     /// Builds the table of all rows.
     fn table(&self) -> Table {
-        // The columns get no keys, because with keys the table would leave out single operations, as a report does.
-        let text = |head| Column::text("", head);
+        // The columns get no keys, because with keys the table would leave out single operations,
+        // as a report does.
+        let text = |header| Column::text("", header);
         let mut columns = ["workload", "system", "op", "metric", "trials"]
             .map(text)
             .to_vec();
-        let number = |head| Column::number("", head, "");
+        let number = |header| Column::number("", header, "");
         columns.extend(self.all_letters().into_iter().map(number));
         columns.extend(["Δ (%)", "CI", "p"].map(number));
         columns.extend(["verdict", "change points", "Δ from"].map(text));
@@ -120,43 +126,57 @@ impl Comparison {
         table.without_empty_columns()
     }
 
+    fn verdict_text(&self, row: &MetricRow) -> Option<String> {
+        if let Some(reason) = row.why(self.letters) {
+            return Some(reason);
+        }
+        if row
+            .difference
+            .is_some_and(|difference| difference.is_inconclusive())
+        {
+            return Some(super::change::INCONCLUSIVE.to_owned());
+        }
+        row.verdict().map(|verdict| verdict.to_string())
+    }
+
     fn cells(&self, line: &Line<'_>) -> Vec<Cell> {
-        let mut counts: Vec<String> = line.values.iter().map(|it| trials(it, false)).collect();
+        let mut counts: Vec<String> = line
+            .values
+            .iter()
+            .map(|sample| trials(sample, false))
+            .collect();
         if counts.iter().all(|count| *count == counts[0]) {
             counts.truncate(1);
         }
-        let (measure, counts) = (line.measure.shown(), counts.join(", "));
+        let measure = line.measure.shown();
+        let counts = counts.join(", ");
         let names = [line.workload, line.system, line.op, measure, &counts];
         let mut cells = names.map(Cell::text).to_vec();
         cells.extend((0..line.values.len()).map(|side| line.value(side)));
-        let found = line.change.and_then(|row| row.difference);
+        let difference = line.change.and_then(|row| row.difference);
         let letters = self.all_letters();
-        let verdict = |row: &MetricRow| {
-            let is_inconclusive = row.difference.is_some_and(|it| it.is_inconclusive());
-            row.why(self.letters)
-                .or(is_inconclusive.then(|| super::change::INCONCLUSIVE.to_owned()))
-                .or(row.verdict().map(|it| it.to_string()))
-        };
-        let steps = line.steps.iter().map(|it| {
-            let change = signed_percent(it.change.ratio.value);
-            format!("{change} % at {}", letters[it.at])
+        let steps = line.steps.iter().map(|step| {
+            let change = signed_percent(step.change.ratio.value);
+            format!("{change} % at {}", letters[step.at])
         });
         let results = [
-            found.map(|it| signed_percent(it.ratio.value)),
-            found.and_then(|it| Some(it.ratio.interval?.as_changes())),
-            found.and_then(|it| it.adjusted_p()).map(p_value),
-            line.change.and_then(verdict),
+            difference.map(|difference| signed_percent(difference.ratio.value)),
+            difference.and_then(|difference| Some(difference.ratio.interval?.as_changes())),
+            difference
+                .and_then(|difference| difference.adjusted_p())
+                .map(p_value),
+            line.change.and_then(|row| self.verdict_text(row)),
             steps.reduce(|earlier, step| format!("{earlier}, {step}")),
-            line.change.and_then(MetricRow::own_figures),
+            line.change.and_then(MetricRow::ratio_operands),
         ];
-        cells.extend(results.map(|it| it.map_or(Cell::Unknown, Cell::Text)));
+        cells.extend(results.map(|text| text.map_or(Cell::Unknown, Cell::Text)));
         cells
     }
 }
 
 fn p_value(p: f64) -> String {
-    if p < LEAST_P {
-        return format!("<{LEAST_P}");
+    if p < MIN_SHOWN_P {
+        return format!("<{MIN_SHOWN_P}");
     }
     let decimals = if p < 0.01 { 4 } else { 3 };
     all_digits(Number { value: p, decimals }.apart_from(ALPHA).rounded())

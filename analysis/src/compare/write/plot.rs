@@ -11,8 +11,8 @@ use crate::plots::trend::{self, Measurement, Series};
 use crate::report::wording::cells::heading;
 
 impl Comparison {
-    /// Draws the trend of each configuration, those with the largest changes first. Returns `None` if
-    /// there are only two sides.
+    /// Draws the trend of each configuration, those with the largest changes first. Returns `None`
+    /// if there are only two sides.
     pub(super) fn plot(&self) -> Option<Plot> {
         let trend = self.trend.as_ref()?;
         let same = |one: &TrendRow, other: &TrendRow| {
@@ -20,9 +20,9 @@ impl Comparison {
         };
         let configurations = trend.rows.chunk_by(same);
         let mut series: Vec<Series> = configurations
-            .map(|rows| of_configuration(trend, rows))
+            .map(|rows| configuration_series(trend, rows))
             .collect();
-        series.sort_by(|one, other| largest(other).total_cmp(&largest(one)));
+        series.sort_by(|one, other| largest_change(other).total_cmp(&largest_change(one)));
         let measurement = |side: &crate::compare::trend_rows::TrendSide| Measurement {
             name: side.short.clone(),
             letter: side.letter.to_owned(),
@@ -35,7 +35,7 @@ impl Comparison {
     }
 }
 
-fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
+fn configuration_series(trend: &Trend, rows: &[TrendRow]) -> Series {
     let changes = |measure| {
         let row = rows
             .iter()
@@ -53,13 +53,15 @@ fn of_configuration(trend: &Trend, rows: &[TrendRow]) -> Series {
 fn changes(samples: &[Sample]) -> Vec<Option<DrawnEstimate>> {
     let change = |(at, sample): (usize, &Sample)| {
         let mut ratio = sample.divided_by(&samples[0])?;
-        ratio.interval = ratio.interval.filter(|_| at > 0);
-        Some(ratio.converted(|it| (it - 1.0) * 100.0).into())
+        if at == 0 {
+            ratio.interval = None;
+        }
+        Some(ratio.converted(|ratio| (ratio - 1.0) * 100.0).into())
     };
     samples.iter().enumerate().map(change).collect()
 }
 
-fn largest(series: &Series) -> f64 {
+fn largest_change(series: &Series) -> f64 {
     let changes = series.throughput_percent.iter().chain(&series.p99_percent);
     let sizes = changes.flatten().map(|change| change.value.abs());
     sizes.fold(0.0, f64::max)

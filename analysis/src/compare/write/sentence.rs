@@ -9,19 +9,20 @@ use crate::compare::comparison::{Compared, Comparison};
 use crate::compare::pairs::{Names, Subject};
 use crate::compare::rows::MetricRow;
 use crate::compare::stalls::Stalls;
-use crate::compare::trend_rows::{Trend, TrendRow, step_towards};
+use crate::compare::trend_rows::{TrendRow, step_towards};
 use crate::compare::trial::Statistic;
 use crate::input::op::is_apart;
 use crate::lists::{listed, text_if};
 use crate::number::{TIMES, percent_off, times};
 use crate::stats::{Estimate, MIN_TRIALS, Verdict};
 
-/// Most readers ask for throughput first. So a latency is named instead only if it changed more than
-/// this many times as much.
+/// Most readers ask for throughput first. So a latency is named instead only if it changed more
+/// than this many times as much.
 const THROUGHPUT_WEIGHT: f64 = 2.0;
 
-/// A row without a difference is uncertain if its interval allows this factor. In a common range it would hide the others.
-const UNCERTAIN: f64 = 2.0;
+/// A row without a significant difference is uncertain if its interval includes this factor. It is
+/// listed separately, because it would dominate a range over all rows.
+const UNCERTAIN_FACTOR: f64 = 2.0;
 
 /// The rows of one configuration.
 struct ConfigurationRows<'a> {
@@ -43,11 +44,14 @@ enum State {
 }
 
 impl Comparison {
-    /// Returns the result in one sentence, and a second one if rows are uncertain. It names the largest difference, the largest one in the
-    /// other direction, and how many other configurations differ. After
-    /// [`Comparison::find_regressions`], it states the judgement instead.
+    /// Returns the result in one sentence, and a second one if rows are uncertain. It names the
+    /// largest difference, the largest one in the other direction, and how many other
+    /// configurations differ. After [`Comparison::find_regressions`], it states the judgement
+    /// instead.
     pub fn sentence(&self) -> String {
-        if let Some(found) = self.regressions.as_ref().filter(|_| !self.is_empty()) {
+        if let Some(found) = &self.regressions
+            && !self.is_empty()
+        {
             return self.sentence_of_check(found);
         }
         let no_pairs = || self.is_empty().then(|| self.why_no_pairs());
@@ -61,11 +65,12 @@ impl Comparison {
         if groups.iter().all(|group| group.state() == State::Unknown) {
             return self.too_few_trials_text();
         }
-        let heaviest = |verdict| {
+        let largest = |verdict| {
             let rows = groups.iter().filter_map(|group| group.largest_row(verdict));
             rows.max_by(|one, other| weight_of(one).total_cmp(&weight_of(other)))
         };
-        let (faster, slower) = (heaviest(Verdict::Faster), heaviest(Verdict::Slower));
+        let faster = largest(Verdict::Faster);
+        let slower = largest(Verdict::Slower);
         let (first, second) = match (faster, slower) {
             (Some(faster), Some(slower)) if weight_of(slower) > weight_of(faster) => {
                 (Some(slower), Some(faster))
@@ -75,11 +80,16 @@ impl Comparison {
         };
         let failing = groups.iter().find_map(ConfigurationRows::failing);
         let mut text = match (first, failing) {
-            (Some(row), _) => self.finding(row) + &self.place(row) + &self.since(row),
+            (Some(row), _) => self.finding(row) + &self.location(row) + &self.since(row),
             (None, Some(failing)) => {
                 format!("Only {}{}", self.one_side_fails(failing), self.step_text())
             }
-            (None, None) if self.stalls.iter().any(|it| it.difference.is_significant()) => {
+            (None, None)
+                if self
+                    .stalls
+                    .iter()
+                    .any(|stalls| stalls.difference.is_significant()) =>
+            {
                 let range = range(groups.iter());
                 let start = if is_inconclusive(groups.iter()) {
                     "The stall frequency differs, and the rest is inconclusive"
@@ -98,7 +108,7 @@ impl Comparison {
                 self.finding(second)
             };
             if first.pair != second.pair {
-                text += &self.place(second);
+                text += &self.location(second);
             }
         }
         if let (Some(_), Some(failing)) = (first, failing) {
@@ -112,32 +122,41 @@ impl Comparison {
         let others: Vec<&ConfigurationRows<'_>> = match first.or(failing) {
             Some(_) => others.collect(),
             // The sentence already speaks of all configurations without a difference.
-            None => others.filter(|g| g.state() == State::Unknown).collect(),
+            None => others
+                .filter(|group| group.state() == State::Unknown)
+                .collect(),
         };
         text += &self.others(&others);
-        if let Some(stalls) = self.stalls.iter().find(|it| it.difference.is_significant()) {
+        if let Some(stalls) = self
+            .stalls
+            .iter()
+            .find(|stalls| stalls.difference.is_significant())
+        {
             text += &format!("; {}", self.stalls_finding(stalls));
         }
-        let names_product = first.is_some_and(|row| row.subject == Subject::Product);
-        if names_product && self.machine_change(&self.rows).is_some() {
+        let names_system_under_test = first.is_some_and(|row| row.subject == Subject::UnderTest);
+        if names_system_under_test && self.machine_change(&self.rows).is_some() {
             text += "; the control (null) changed too, so this may be machine drift";
         }
         text + "." + &uncertain_text(&groups)
     }
 
-    /// Names the uncertain rows that the sentence counts, from the widest interval. A check has its own limit instead.
+    /// Names the uncertain rows that the sentence counts, from the widest interval. A check has its
+    /// own limit instead.
     pub(super) fn uncertain_rows(&self) -> Vec<String> {
+        if self.regressions.is_some() {
+            return Vec::new();
+        }
         let groups = self.groups();
         let (mut rows, _) = by_certainty(&groups);
-        rows.retain(|_| self.regressions.is_none());
         rows.sort_by(|one, other| largest_factor(other).total_cmp(&largest_factor(one)));
         rows.iter()
             .map(|row| row.configuration() + &intervals(&[row]))
             .collect()
     }
 
-    /// Returns the rows of each configuration. `null` says something only about the machine, so it is left out unless
-    /// there is nothing else.
+    /// Returns the rows of each configuration. `null` says something only about the machine, so it
+    /// is left out unless there is nothing else.
     fn groups(&self) -> Vec<ConfigurationRows<'_>> {
         let only_null = self.rows.iter().all(|row| row.subject == Subject::Null);
         let mut rows: Vec<&MetricRow> = self.rows.iter().collect();
@@ -156,7 +175,9 @@ impl Comparison {
                 format!("{a} and {b} have no configuration in common{advice}")
             }
             Compared::Setting(Setting::Part) => "no part repeats a configuration".to_owned(),
-            Compared::Setting(it) => format!("no two configurations differ in {} alone", it.name()),
+            Compared::Setting(setting) => {
+                format!("no two configurations differ in {} alone", setting.name())
+            }
             Compared::Halves => {
                 "no configuration has both a valid odd and a valid even trial".to_owned()
             }
@@ -165,12 +186,12 @@ impl Comparison {
 
     /// Says that nothing could be tested, and what to do.
     fn too_few_trials_text(&self) -> String {
-        let few = |side: usize| {
+        let has_too_few = |side: usize| {
             let counts = self.rows.iter().map(|row| row.sides[side].count());
             counts.max().is_some_and(|most| most < MIN_TRIALS)
         };
         let [a, b] = &self.short;
-        let who = match (self.what, few(0), few(1)) {
+        let subject = match (self.what, has_too_few(0), has_too_few(1)) {
             (_, false, false) => {
                 return "Nothing could be tested: the last column of the table says why."
                     .to_owned();
@@ -181,7 +202,7 @@ impl Comparison {
             _ => "These results have".to_owned(),
         };
         format!(
-            "{who} too few trials for a significance test: {}.",
+            "{subject} too few trials for a significance test: {}.",
             self.advice()
         )
     }
@@ -207,7 +228,7 @@ impl Comparison {
         }
         let alarms: Vec<&MetricRow> = self.rows.iter().filter(|row| row.differs()).collect();
         let changes = alarms.iter().filter_map(|row| row.ratio());
-        let largest = changes.fold(0.0, |most, it| (it.value - 1.0).abs().max(most));
+        let largest = changes.fold(0.0, |most, ratio| (ratio.value - 1.0).abs().max(most));
         let rows = counted(tested, "row");
         if alarms.is_empty() {
             format!(
@@ -225,7 +246,8 @@ impl Comparison {
         }
     }
 
-    /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`, where `after` is a side.
+    /// Returns a clause such as `after has too many failures to measure p50 send latency in chat`,
+    /// where `after` is a side.
     fn one_side_fails(&self, (row, side): (&MetricRow, usize)) -> String {
         let whose = match self.what {
             Compared::Setting(_) => self.letters[side],
@@ -234,7 +256,7 @@ impl Comparison {
         format!(
             "{whose} has too many failures to measure {}{}",
             metric(row.into()),
-            self.place(row)
+            self.location(row)
         )
     }
 
@@ -250,28 +272,28 @@ impl Comparison {
         }
     }
 
-    /// Returns a clause about the largest step within a trend whose first and last side do not differ.
+    /// Returns a clause about the largest step within a trend whose first and last side do not
+    /// differ.
     fn step_text(&self) -> String {
-        let steps = self.trend.iter().flat_map(|trend| {
-            let rows = trend.rows.iter();
-            let rows = rows.filter(|row| row.is_total || is_apart(&row.op));
-            rows.filter_map(move |row| {
-                // The clause names only the two sides next to the step, so compute the ratio from these two alone.
-                let after = row.steps.first()?.at;
-                let before = row.values[..after]
-                    .iter()
-                    .rposition(|side| side.estimate.is_some())?;
-                let ratio = row.values[after].divided_by(&row.values[before])?;
-                Some((row, [before, after].map(|at| &trend.sides[at]), ratio))
-            })
-        });
-        let largest = steps.max_by(|(a, _, of_a), (b, _, of_b)| {
-            weight(a.measure, *of_a).total_cmp(&weight(b.measure, *of_b))
-        });
-        let Some((row, [before, after], ratio)) = largest else {
+        let Some(trend) = &self.trend else {
             return String::new();
         };
-        let names = Names::of_sides(&before.short, &after.short);
+        let largest = trend
+            .rows
+            .iter()
+            .filter(|row| row.is_total || is_apart(&row.op))
+            .filter_map(first_step)
+            .max_by(|one, other| one.weight().total_cmp(&other.weight()));
+        let Some(NeighbourStep {
+            row,
+            before,
+            after,
+            ratio,
+        }) = largest
+        else {
+            return String::new();
+        };
+        let names = Names::for_sides(&trend.sides[before].short, &trend.sides[after].short);
         let changed = Changed {
             op: &row.op,
             is_total: row.is_total,
@@ -286,37 +308,44 @@ impl Comparison {
         )
     }
 
-    /// Describes a row's change: `after has 5 % higher throughput than before`, with the names of the sides.
+    /// Describes a row's change: `after has 5 % higher throughput than before`, with the names of
+    /// the sides.
     pub(super) fn finding(&self, row: &MetricRow) -> String {
         let [a, b] = &self.short;
-        let names = row.names.clone().unwrap_or_else(|| Names::of_sides(a, b));
+        let names = row.names.clone().unwrap_or_else(|| Names::for_sides(a, b));
         format!("{} {}", names.subject, predicate(row.into(), Some(&names)))
     }
 
-    /// Describes a change in stalls: `after stalls in 6 of 30 trials in chat (before: 0 of 30)`, with the names of the sides.
+    /// Describes a change in stalls: `after stalls in 6 of 30 trials in chat (before: 0 of 30)`,
+    /// with the names of the sides.
     pub(super) fn stalls_finding(&self, stalls: &Stalls) -> String {
         let pair = &self.pairs[stalls.pair];
-        let [[in_a, of_a], [in_b, of_b]] = stalls.sides;
+        let [[stalled_a, trials_a], [stalled_b, trials_b]] = stalls.sides;
         let [a, b] = &self.short;
-        let names = pair.names.clone().unwrap_or_else(|| Names::of_sides(a, b));
-        let (subject, other) = (names.subject, names.other);
-        let condition = format!(" {}", names.condition);
-        let place = match pair.names {
+        let names = pair.names.clone().unwrap_or_else(|| Names::for_sides(a, b));
+        let Names {
+            subject,
+            condition,
+            other,
+        } = names;
+        let condition = format!(" {condition}");
+        let location = match pair.names {
             Some(_) => format!(" in {}", pair.workload),
             None => within(self.name_of(&pair.workload, &pair.system)),
         };
         let condition = condition.trim_end();
         format!(
-            "{subject} stalls in {in_b} of {of_b} trials{condition}{place} ({other}: {in_a} of {of_a})"
+            "{subject} stalls in {stalled_b} of {trials_b} trials{condition}{location} ({other}: {stalled_a} of {trials_a})"
         )
     }
 
     /// Returns where a row was measured, for the end of a clause: ` in chat (telegraft ×3)`.
-    pub(super) fn place(&self, row: &MetricRow) -> String {
+    pub(super) fn location(&self, row: &MetricRow) -> String {
         within(self.name(row))
     }
 
-    /// Returns the name of a row's configuration. Sentences that name the sides by their settings have the system already.
+    /// Returns the name of a row's configuration. Sentences that name the sides by their settings
+    /// have the system already.
     fn name(&self, row: &MetricRow) -> Option<String> {
         match &row.names {
             Some(_) => Some(row.workload.clone()),
@@ -324,7 +353,8 @@ impl Comparison {
         }
     }
 
-    /// Returns the workload, and the system if there are several: `chat (telegraft ×3)`. Other tools have no workloads.
+    /// Returns the workload, and the system if there are several: `chat (telegraft ×3)`. Other
+    /// tools have no workloads.
     fn name_of(&self, workload: &str, system: &str) -> Option<String> {
         match (self.foreign, self.several_systems()) {
             (true, _) => None,
@@ -335,25 +365,31 @@ impl Comparison {
 
     /// Names the first side of a trend at which the row's change is seen.
     pub(super) fn since(&self, row: &MetricRow) -> String {
-        let of_row = |trend: &Trend| {
-            let is_it = |one: &&TrendRow| {
-                let change = one.change.map(|at| &self.rows[at]);
-                change.is_some_and(|change| std::ptr::eq(change, row))
-            };
-            let step = step_towards(&trend.rows.iter().find(is_it)?.steps, row)?;
-            Some(format!(", since {}", trend.sides[step.at].short))
-        };
-        self.trend.as_ref().and_then(of_row).unwrap_or_default()
+        match self.first_changed_side(row) {
+            Some(side) => format!(", since {side}"),
+            None => String::new(),
+        }
+    }
+
+    fn first_changed_side(&self, row: &MetricRow) -> Option<&str> {
+        let trend = self.trend.as_ref()?;
+        let trend_row = trend.rows.iter().find(|trend_row| {
+            trend_row
+                .change
+                .is_some_and(|at| std::ptr::eq(&self.rows[at], row))
+        })?;
+        let step = step_towards(&trend_row.steps, row)?;
+        Some(trend.sides[step.at].short.as_str())
     }
 
     /// Sums up the configurations that the sentence has not named, for example `; faster in 2 other
     /// workloads and no significant difference in 3`.
     fn others(&self, others: &[&ConfigurationRows<'_>]) -> String {
-        let inside = matches!(self.what, Compared::Setting(_));
-        if let ([only], false) = (others, inside) {
+        let is_by_setting = matches!(self.what, Compared::Setting(_));
+        if !is_by_setting && let [only] = others {
             return format!("; {}", self.other(only));
         }
-        let noun = if inside {
+        let noun = if is_by_setting {
             "comparison"
         } else if self.several_systems() {
             "configuration"
@@ -375,8 +411,8 @@ impl Comparison {
             if count == 0 {
                 continue;
             }
-            let is_open = state == State::NoDifferenceSeen && is_inconclusive(groups.clone());
-            let how = if is_open { INCONCLUSIVE } else { how };
+            let inconclusive = state == State::NoDifferenceSeen && is_inconclusive(groups.clone());
+            let how = if inconclusive { INCONCLUSIVE } else { how };
             let mut part = match parts[..] {
                 [] => format!("{how} in {}", counted(count, &format!("other {noun}"))),
                 _ => format!("{how} in {count}"),
@@ -395,7 +431,7 @@ impl Comparison {
     /// Describes the only configuration that the sentence has not named.
     fn other(&self, group: &ConfigurationRows<'_>) -> String {
         let row = group.rows[0];
-        let place = self.place(row);
+        let location = self.location(row);
         let name = self.name(row).unwrap_or_else(|| row.workload.clone());
         match group.state() {
             State::NoDifferenceSeen if is_inconclusive([group].into_iter()) => {
@@ -403,7 +439,7 @@ impl Comparison {
             }
             State::NoDifferenceSeen => {
                 format!(
-                    "no significant difference{place}{}",
+                    "no significant difference{location}{}",
                     range([group].into_iter())
                 )
             }
@@ -424,7 +460,8 @@ impl Comparison {
 }
 
 impl<'a> ConfigurationRows<'a> {
-    /// Returns the row with the largest difference of this kind. Rows over all operations come first.
+    /// Returns the row with the largest difference of this kind. Rows over all operations come
+    /// first.
     fn largest_row(&self, verdict: Verdict) -> Option<&'a MetricRow> {
         let rows = self.rows.iter().copied();
         rows.filter(|row| row.verdict() == Some(verdict))
@@ -434,14 +471,18 @@ impl<'a> ConfigurationRows<'a> {
             })
     }
 
-    /// Returns the first row whose percentile is unknown on exactly one side because of failures, and that side's index.
+    /// Returns the first row whose percentile is unknown on exactly one side because of failures,
+    /// and that side's index.
     fn failing(&self) -> Option<(&'a MetricRow, usize)> {
-        let failing_side =
-            |row: &&'a MetricRow| match row.sides.each_ref().map(|it| it.beyond_timeout > 0) {
-                [true, false] if row.sides[1].count() > 0 => Some((*row, 0)),
-                [false, true] if row.sides[0].count() > 0 => Some((*row, 1)),
-                _ => None,
-            };
+        let failing_side = |row: &&'a MetricRow| match row
+            .sides
+            .each_ref()
+            .map(|sample| sample.beyond_timeout > 0)
+        {
+            [true, false] if row.sides[1].count() > 0 => Some((*row, 0)),
+            [false, true] if row.sides[0].count() > 0 => Some((*row, 1)),
+            _ => None,
+        };
         self.rows.iter().find_map(failing_side)
     }
 
@@ -460,6 +501,36 @@ impl<'a> ConfigurationRows<'a> {
     }
 }
 
+/// A step of a trend, between the sides with the indexes `before` and `after`.
+struct NeighbourStep<'a> {
+    row: &'a TrendRow,
+    before: usize,
+    after: usize,
+    ratio: Estimate,
+}
+
+impl NeighbourStep<'_> {
+    fn weight(&self) -> f64 {
+        weight(self.row.measure, self.ratio)
+    }
+}
+
+/// Returns a row's first step. The sentence names only the two sides next to the step, so the ratio
+/// comes from these two alone.
+fn first_step(row: &TrendRow) -> Option<NeighbourStep<'_>> {
+    let after = row.steps.first()?.at;
+    let before = row.values[..after]
+        .iter()
+        .rposition(|side| side.estimate.is_some())?;
+    let ratio = row.values[after].divided_by(&row.values[before])?;
+    Some(NeighbourStep {
+        row,
+        before,
+        after,
+        ratio,
+    })
+}
+
 fn within(name: Option<String>) -> String {
     name.map_or(String::new(), |name| format!(" in {name}"))
 }
@@ -474,28 +545,33 @@ fn main_rows<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> Vec
     rows.collect()
 }
 
-/// Whether a row that sums up these configurations has too wide an interval to say that they do not differ.
+/// Whether a row that sums up these configurations has too wide an interval to say that they do not
+/// differ.
 fn is_inconclusive<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> bool {
     let mut rows = main_rows(groups).into_iter();
-    rows.any(|row| row.difference.is_some_and(|it| it.is_inconclusive()))
+    rows.any(|row| {
+        row.difference
+            .is_some_and(|difference| difference.is_inconclusive())
+    })
 }
 
 /// Returns the largest factor, in either direction, that the interval of a row allows.
 fn largest_factor(row: &MetricRow) -> f64 {
-    let interval = row.ratio().and_then(|it| it.interval);
-    interval.map_or(1.0, |it| it.high.max(it.low.recip()))
+    let interval = row.ratio().and_then(|ratio| ratio.interval);
+    interval.map_or(1.0, |interval| interval.high.max(interval.low.recip()))
 }
 
 fn is_uncertain(row: &&MetricRow) -> bool {
-    largest_factor(row) >= UNCERTAIN
+    largest_factor(row) >= UNCERTAIN_FACTOR
 }
 
 /// Gives the range of the rows' intervals for each measure: ` (throughput −9 to +10 %)`.
 fn intervals(rows: &[&MetricRow]) -> String {
-    let each = ranges(rows.iter().copied()).into_iter();
-    let each = each.map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()));
-    let all = each.reduce(|one, other| format!("{one}, {other}"));
-    all.map_or(String::new(), |all| format!(" ({all})"))
+    let parts: Vec<String> = ranges(rows.iter().copied())
+        .into_iter()
+        .map(|(measure, range)| format!("{} {}", measure.noun(), range.as_changes()))
+        .collect();
+    text_if(!parts.is_empty(), format!(" ({})", parts.join(", ")))
 }
 
 /// Gives the intervals of configurations without a difference, unless [`uncertain_text`] does.
@@ -507,13 +583,14 @@ fn range<'a>(groups: impl Iterator<Item = &'a ConfigurationRows<'a>>) -> String 
     intervals(&rows)
 }
 
-/// Returns the main rows of the configurations without a difference: the uncertain ones, and the others.
+/// Returns the main rows of the configurations without a difference: the uncertain ones, and the
+/// others.
 fn by_certainty<'a>(
     groups: &'a [ConfigurationRows<'a>],
 ) -> (Vec<&'a MetricRow>, Vec<&'a MetricRow>) {
     let groups = groups
         .iter()
-        .filter(|it| it.state() == State::NoDifferenceSeen);
+        .filter(|group| group.state() == State::NoDifferenceSeen);
     main_rows(groups).into_iter().partition(is_uncertain)
 }
 
@@ -523,19 +600,21 @@ fn uncertain_text(groups: &[ConfigurationRows<'_>]) -> String {
     if uncertain.is_empty() {
         return String::new();
     }
-    let others = match intervals(&others) {
-        none if none.is_empty() => none,
-        range => format!("; the other CIs are narrower{range}"),
-    };
+    let range = intervals(&others);
+    let others = text_if(
+        !range.is_empty(),
+        format!("; the other CIs are narrower{range}"),
+    );
     let rows = counted(uncertain.len(), "row");
-    format!(" In {rows}, the CI includes a {UNCERTAIN}× difference{others}.")
+    format!(" In {rows}, the CI includes a {UNCERTAIN_FACTOR}× difference{others}.")
 }
 
 pub(super) fn weight_of(row: &MetricRow) -> f64 {
     row.ratio().map_or(0.0, |ratio| weight(row.measure, ratio))
 }
 
-/// Returns how much a measure changed in either direction, weighted for choosing the row that the sentence names.
+/// Returns how much a measure changed in either direction, weighted for choosing the row that the
+/// sentence names.
 fn weight(measure: Statistic, ratio: Estimate) -> f64 {
     let change = ratio.value.ln().abs();
     match measure {
@@ -565,8 +644,9 @@ impl<'a> From<&'a MetricRow> for Changed<'a> {
     }
 }
 
-/// Returns the predicate of the sentence, for example `has 10 % higher p50 send latency than before`. Without
-/// `names`, the part with `than` is left out.
+/// Returns the predicate of the sentence, for example
+/// `has 10 % higher p50 send latency than before`. Without `names`, the part with `than` is left
+/// out.
 pub(super) fn predicate(changed: Changed<'_>, names: Option<&Names>) -> String {
     let than = match names {
         Some(names) if names.condition.is_empty() => format!(" than {}", names.other),

@@ -11,13 +11,13 @@ use crate::report::document::text::{WIDTH, shortened, wrap};
 use crate::report::document::{Cell, Column, MARK, Table, Text};
 
 /// The most characters of an operation's name. Longer names are cut.
-const LONGEST_OP: usize = 12;
+const MAX_OP_CHARS: usize = 12;
 
-/// The most names and problems of one kind among what is not in the table.
-const MOST_NAMES: usize = 4;
+/// The most entries of one kind in the list of excluded configurations, runs and files.
+const MAX_NAMES: usize = 4;
 
 /// The most recent sides of a trend that the table tries to fit into the terminal.
-const MOST_SIDES_SHOWN: usize = 12;
+const MAX_SIDES_SHOWN: usize = 12;
 
 /// The placeholder for the sides that do not fit into the terminal.
 const LEFT_OUT: &str = "…";
@@ -26,19 +26,17 @@ impl Comparison {
     /// Returns the comparison for a terminal with 80 columns, without colours: the result in one
     /// sentence, a table, and what readers should know about it.
     ///
-    /// Of a workload with several operations, the table has the rows of all operations together, and
-    /// those of single operations that differ while their total does not.
+    /// Of a workload with several operations, the table has the rows of all operations together,
+    /// and those of single operations that differ while their total does not.
     pub fn terminal(&self) -> String {
         let mut text = wrap(&self.sentence(), "");
-        let uncertain = self.uncertain_rows();
-        text.extend(
-            uncertain
-                .iter()
-                .flat_map(|it| wrap(&format!("- {it}"), "  ")),
-        );
+        for row in self.uncertain_rows() {
+            text.extend(wrap(&format!("- {row}"), "  "));
+        }
         text.push(String::new());
         if !self.is_empty() {
-            let (lines, mut explanations) = (self.lines(), self.explanations());
+            let lines = self.lines();
+            let mut explanations = self.explanations();
             if lines.iter().any(|line| !line.is_listed) {
                 let why = match self.regressions {
                     Some(_) => "the regression check cites them, or if they",
@@ -49,13 +47,13 @@ impl Comparison {
                      their total does not; --out FILE.md has all rows."
                 ));
             }
-            text.extend(self.legend().iter().flat_map(|it| wrap(it, "   ")));
+            text.extend(self.legend().iter().flat_map(|line| wrap(line, "   ")));
             text.push(String::new());
             text.extend(self.widest_table(&lines));
             text.push(String::new());
-            text.extend(explanations.iter().flat_map(|it| wrap(it, "")));
+            text.extend(explanations.iter().flat_map(|line| wrap(line, "")));
         }
-        let left_out = self.left_out(MOST_NAMES);
+        let left_out = self.left_out(MAX_NAMES);
         for (sign, notes) in [(MARK, self.all_warnings()), ("-", left_out)] {
             let wrapped = |note: &String| wrap(&format!("{sign} {note}"), "  ");
             text.extend(notes.iter().flat_map(wrapped));
@@ -63,17 +61,18 @@ impl Comparison {
         text.join("\n") + "\n"
     }
 
-    /// Returns the table with the first side, and with as many of the latest sides as there is room for.
+    /// Returns the table with the first side, and with as many of the latest sides as there is room
+    /// for.
     fn widest_table(&self, lines: &[Line<'_>]) -> Vec<String> {
         let sides = self.all_letters().len();
-        let mut from = sides.saturating_sub(MOST_SIDES_SHOWN).max(1);
+        let mut from = sides.saturating_sub(MAX_SIDES_SHOWN).max(1);
         loop {
-            let gap = (from > 1).then_some(None);
-            let shown = [Some(0)]
-                .into_iter()
-                .chain(gap)
-                .chain((from..sides).map(Some));
-            let table = self.table_with(lines, &shown.collect::<Vec<_>>());
+            let mut shown = vec![Some(0)];
+            if from > 1 {
+                shown.push(None);
+            }
+            shown.extend((from..sides).map(Some));
+            let table = self.table_with(lines, &shown);
             from += 1;
             if from == sides || table.iter().all(|line| line.chars().count() <= WIDTH) {
                 return table;
@@ -81,50 +80,54 @@ impl Comparison {
         }
     }
 
-    /// Returns the table with these sides. Each configuration has a heading across all columns.
+    /// Returns the table with these sides, where `None` stands for omitted ones. Each configuration
+    /// has a heading across all columns.
     fn table_with(&self, lines: &[Line<'_>], shown: &[Option<usize>]) -> Vec<String> {
         let letters = self.all_letters();
-        let (text, number) = (Column::text("", ""), Column::number("", "", ""));
+        let text = Column::text("", "");
+        let number = Column::number("", "", "");
         let columns = [vec![text; 2], vec![number; shown.len()], vec![text]].concat();
         let mut table = Table::new("", Text::default(), &columns);
-        // Column heads must be static texts, so the first row holds the real heads.
+        // Column headers must be static texts, so the first row holds the real headers.
         let [a, b] = self.letters;
-        let mut heads = vec![Cell::text(""); 2];
-        let head = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));
-        heads.extend(shown.iter().map(head));
-        heads.push(Cell::Text(format!("{b} compared with {a}")));
-        table.row(heads);
+        let mut headers = vec![Cell::text(""); 2];
+        let header = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));
+        headers.extend(shown.iter().map(header));
+        headers.push(Cell::Text(format!("{b} compared with {a}")));
+        table.row(headers);
         let mut headings = Vec::new();
-        let pair = |line: &Line<'_>| {
-            line.change
-                .filter(|_| self.trend.is_none())
-                .map(|it| it.pair)
+        let pair = |line: &Line<'_>| match line.change {
+            Some(row) if self.trend.is_none() => Some(row.pair),
+            _ => None,
         };
         let is_same = |one: &Line<'_>, other: &Line<'_>| {
             (one.workload, one.system, pair(one)) == (other.workload, other.system, pair(other))
         };
         for lines in lines.chunk_by(is_same) {
             headings.push((table.rows.len() + 1, heading(lines)));
-            let mut above = "";
+            let mut previous_op = "";
             for line in lines.iter().filter(|line| line.is_listed) {
-                let op = if line.op == above { "" } else { line.op };
-                above = line.op;
+                let op = if line.op == previous_op { "" } else { line.op };
+                previous_op = line.op;
                 let mut cells = vec![
-                    Cell::Text(format!("  {}", shortened(op, LONGEST_OP))),
+                    Cell::Text(format!("  {}", shortened(op, MAX_OP_CHARS))),
                     Cell::text(line.measure.shown()),
                 ];
-                let values = shown.iter().map(|at| at.map(|at| line.value(at)));
-                cells.extend(values.map(|it| it.unwrap_or(Cell::text(LEFT_OUT))));
+                cells.extend(shown.iter().map(|side| match side {
+                    Some(side) => line.value(*side),
+                    None => Cell::text(LEFT_OUT),
+                }));
                 cells.push(Cell::Text(self.outcome(line)));
                 table.row(cells);
-                if let Some(figures) = line.change.and_then(MetricRow::own_figures) {
+                if let Some(operands) = line.change.and_then(MetricRow::ratio_operands) {
                     let mut cells = vec![Cell::text(""); columns.len() - 1];
-                    cells.push(Cell::Text(format!("  {figures}")));
+                    cells.push(Cell::Text(format!("  {operands}")));
                     table.row(cells);
                 }
             }
         }
         let mut text = table.unwrapped_lines();
+        // Replace the empty header line by the first row.
         text[0] = text.remove(2);
         for (at, heading) in headings.into_iter().rev() {
             text.splice(at..at, wrap(&heading, ""));
@@ -132,7 +135,8 @@ impl Comparison {
         text
     }
 
-    /// Returns the last cell of a line: `12 % slower (6 to 18 %) since C`, or `same within 2 %, step at B`.
+    /// Returns the last cell of a line: `12 % slower (6 to 18 %) since C`, or
+    /// `same within 2 %, step at B`.
     fn outcome(&self, line: &Line<'_>) -> String {
         let Some(change) = line.change else {
             let ends = [line.values.first(), line.values.last()];
@@ -141,7 +145,8 @@ impl Comparison {
             let missing: Vec<&str> = missing.map(|(_, letter)| letter).collect();
             return format!("not in {}", missing.join(" and "));
         };
-        let (text, letters) = (result(change, self.letters), self.all_letters());
+        let text = result(change, self.letters);
+        let letters = self.all_letters();
         match (step_towards(line.steps, change), line.steps.first()) {
             (Some(step), _) => format!("{text} since {}", letters[step.at]),
             (None, Some(step)) => format!("{text}, step at {}", letters[step.at]),
@@ -150,19 +155,26 @@ impl Comparison {
     }
 }
 
-/// Names the configuration of these lines, and its trials: `chat: telegraft ×3 (5 trials of 10 s each)`.
+/// Names the configuration of these lines, and its trials:
+/// `chat: telegraft ×3 (5 trials of 10 s each)`.
 fn heading(lines: &[Line<'_>]) -> String {
-    let fullest = |side: usize| {
-        let samples = lines.iter().map(|it| &it.values[side]);
-        samples.max_by_key(|it| it.count())
+    let largest_sample = |side: usize| {
+        let samples = lines.iter().map(|line| &line.values[side]);
+        samples.max_by_key(|sample| sample.count())
     };
-    let mut sides: Vec<&Sample> = (0..lines[0].values.len()).filter_map(fullest).collect();
+    let mut sides: Vec<&Sample> = (0..lines[0].values.len())
+        .filter_map(largest_sample)
+        .collect();
     if sides.len() > 2 {
         sides.retain(|side| side.count() > 0);
     }
     let mut differences = lines.iter().filter_map(|line| line.change?.difference);
-    let is_paired = differences
-        .any(|it| it.is_paired && sides.iter().all(|side| side.count() == it.ratio.trials));
+    let is_paired = differences.any(|difference| {
+        difference.is_paired
+            && sides
+                .iter()
+                .all(|side| side.count() == difference.ratio.trials)
+    });
     let mut texts: Vec<String> = sides.iter().map(|side| trials(side, is_paired)).collect();
     texts.dedup();
     let each = text_if(texts.len() == 1 && !is_paired, " each");

@@ -3,10 +3,10 @@
 //! All print lines such as `Requests/sec: 812.3` and `99% in 0.0251 secs`. A run of `benchmark`
 //! may print several summaries, each after a title that names its operation.
 
-mod figures;
 mod outcome;
+mod printed;
 
-use figures::{ToolSummary, is_figure};
+use printed::{ToolSummary, looks_like_result};
 
 use super::error::Unreadable;
 use super::line::Line;
@@ -36,22 +36,23 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
             check_limit(summaries.len(), MAX_RUNS, "summaries", line.number)?;
             summaries.push(ToolSummary::new(name, line.number));
         }
-        let taken = match summaries.last_mut() {
-            Some(summary) => summary.take(&line)?,
+        let is_known = match summaries.last_mut() {
+            Some(summary) => summary.read_line(&line)?,
             None => false,
         };
-        if !taken && is_figure(line.text) {
+        if !is_known && looks_like_result(line.text) {
             stray.get_or_insert(line.number);
         }
     }
 
     let mut content = Content::default();
-    let stray = stray.map(|line| Gap::StrayFigure(line).into());
+    let stray = stray.map(|line| Gap::StrayResult(line).into());
     content.warnings.extend(stray);
-    for summary in summaries.into_iter().filter(ToolSummary::has_figures) {
+    for summary in summaries.into_iter().filter(ToolSummary::has_results) {
         let name = summary.name;
-        let part = outcome::of(summary)?;
-        // A summary continues the current run, unless that run already has this operation or is from another tool.
+        let part = outcome::to_run(summary)?;
+        // A summary continues the current run, unless that run already has this operation or is
+        // from another tool.
         match content.runs.last_mut() {
             Some(run) if run.tool == part.tool && run.operation(name).is_none() => run.append(part),
             _ => content.runs.push(part),

@@ -1,8 +1,8 @@
-//! Derives the rate of successes and the share of failures from a summary's figures.
+//! Derives the throughput and the failure ratio from a summary's printed values.
 
-use super::figures::{Responses, ToolSummary, time};
+use super::printed::{Responses, ToolSummary, parse_time};
 use crate::compare::foreign::error::{Reason, Unreadable};
-use crate::compare::foreign::operation::{Operation, PrintedLatency, share};
+use crate::compare::foreign::operation::{Operation, PrintedLatency, failure_ratio};
 use crate::compare::foreign::run::ToolRun;
 use crate::compare::foreign::tool::Tool;
 use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
@@ -23,7 +23,7 @@ struct ToolOutcome {
 }
 
 /// Returns a run with the summary's operation.
-pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
+pub(super) fn to_run(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
     let (tool, total) = tool_and_time(&summary)?;
     let outcome = match (tool, summary.responses) {
         (Tool::EtcdBenchmark, _) => etcd_outcome(&summary, total),
@@ -31,7 +31,7 @@ pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
         (_, None) => return Err(Reason::NoStatusCodes(tool).at(summary.line)),
     };
     let name = summary.name.to_owned();
-    let mut warnings = Vec::from_iter(outcome.warning);
+    let mut warnings: Vec<Warning> = outcome.warning.into_iter().collect();
     if outcome.ok_per_s.is_none() {
         warnings.push(Gap::Throughput.into());
     }
@@ -53,7 +53,9 @@ pub(super) fn of(summary: ToolSummary) -> Result<ToolRun, Unreadable> {
             seconds: total.map(|total| total.us / US_PER_S),
             failed: outcome.failed,
             mix_count: summary.title_count.unwrap_or(0.0),
-            has_timed_failures: summary.responses.is_some_and(|it| it.failed > 0.0),
+            has_timed_failures: summary
+                .responses
+                .is_some_and(|responses| responses.failed > 0.0),
             p50: summary.p50,
             p99: summary.p99,
         }],
@@ -77,29 +79,32 @@ fn tool_and_time(summary: &ToolSummary) -> Result<(Tool, Option<PrintedLatency>)
     let Some((text, line)) = total else {
         return Ok((tool, None));
     };
-    match time(text) {
+    match parse_time(text) {
         Some(time) if tool == Tool::Oha || text.contains("secs") => Ok((tool, Some(time))),
         _ => Err(Reason::UnknownTotal(text.clone()).at(*line)),
     }
 }
 
-/// Derives the outcome of etcd's `benchmark`. Its printed rate counts only successful operations. If there are none, it
-/// prints only the errors.
+/// Derives the outcome of etcd's `benchmark`. Its printed rate counts only successful operations.
+/// If there are none, it prints only the errors.
 fn etcd_outcome(summary: &ToolSummary, total: Option<PrintedLatency>) -> ToolOutcome {
     let all_failed = !summary.has_heading && summary.errors > 0.0;
-    let ok_per_s = summary.requests_per_s.or(all_failed.then_some(0.0));
+    let ok_per_s = match summary.requests_per_s {
+        None if all_failed => Some(0.0),
+        printed => printed,
+    };
     let succeeded = ok_per_s.unwrap_or(0.0) * total.map_or(0.0, |total| total.us / US_PER_S);
     let listed = (succeeded + summary.errors).round();
     let stated = summary.title_count;
     ToolOutcome {
         ok_per_s,
-        failed: share(summary.errors, succeeded),
-        warning: stated.and_then(|stated| Warning::of_counts(stated, listed)),
+        failed: failure_ratio(summary.errors, succeeded),
+        warning: stated.and_then(|stated| Warning::for_counts(stated, listed)),
     }
 }
 
-/// Derives the outcome of hey or oha. Their printed rate counts responses of every status, and errors. Versions of hey
-/// before December 2017 leave the errors out.
+/// Derives the outcome of hey or oha. Their printed rate counts responses of every status, and
+/// errors. Versions of hey before December 2017 leave the errors out.
 fn http_outcome(
     summary: &ToolSummary,
     tool: Tool,
@@ -115,7 +120,7 @@ fn http_outcome(
             ok_per_s: seconds
                 .filter(|seconds| *seconds > 0.0)
                 .map(|seconds| responses.succeeded / seconds),
-            failed: share(responses.failed + summary.errors, responses.succeeded),
+            failed: failure_ratio(responses.failed + summary.errors, responses.succeeded),
             warning: None,
         });
     };
@@ -129,6 +134,7 @@ fn http_outcome(
         listed
     };
     let with_errors = answered + unanswered;
+    // For hey, take the count that is closer to the stated one, because old versions omit errors.
     let requests = if tool == Tool::Hey && stated - answered < with_errors - stated {
         answered
     } else {
@@ -138,10 +144,10 @@ fn http_outcome(
         let listed = listed + unanswered;
         return Err(Reason::WrongCount { stated, listed }.at(summary.line));
     }
-    let succeeded = answered * (1.0 - share(responses.failed, responses.succeeded));
+    let succeeded = answered * (1.0 - failure_ratio(responses.failed, responses.succeeded));
     Ok(ToolOutcome {
         ok_per_s: Some(rate * succeeded / requests.max(1.0)),
-        failed: share(answered - succeeded + summary.errors, succeeded),
+        failed: failure_ratio(answered - succeeded + summary.errors, succeeded),
         warning: (tool == Tool::Hey && answered > HEY_KEEPS)
             .then_some(Warning::FirstMillion(answered)),
     })
@@ -152,7 +158,8 @@ fn check_success_rate(summary: &ToolSummary, responses: f64) -> Result<(), Unrea
     let Some(stated) = summary.success_rate else {
         return Ok(());
     };
-    let explains = |errors| (1.0 - share(errors, responses) - stated).abs() <= SUCCESS_RATE_STEP;
+    let explains =
+        |errors| (1.0 - failure_ratio(errors, responses) - stated).abs() <= SUCCESS_RATE_STEP;
     // Early versions count abandoned requests as errors.
     if explains(summary.errors) || explains(summary.errors + summary.abandoned) {
         Ok(())

@@ -1,4 +1,4 @@
-//! Sample outputs of the tools, and what is parsed from them.
+//! Tests the parsers with sample outputs of the tools.
 
 mod summary;
 mod ycsb;
@@ -16,6 +16,12 @@ fn read(text: &str) -> (Tool, Values) {
     let runs = parse(text).unwrap().runs;
     assert_eq!(runs.len(), 1);
     (runs[0].tool, values(&runs[0]))
+}
+
+/// Returns the values of a file with one run.
+fn read_values(text: &str) -> Values {
+    let (_, values) = read(text);
+    values
 }
 
 /// Returns the values of each run.
@@ -44,7 +50,7 @@ fn warnings(text: &str) -> String {
     all.map(ToString::to_string).collect::<Vec<_>>().join("\n")
 }
 
-fn of(
+fn entry(
     op: &str,
     measure: Statistic,
     value: impl Into<Option<f64>>,
@@ -63,21 +69,22 @@ fn refused(text: &str) -> (Option<u64>, String) {
 #[test]
 fn cut_off_output_is_never_misread() {
     for text in [ycsb::YCSB, summary::ETCD, summary::HEY, summary::OHA] {
-        let whole = read(text).1;
+        let whole = read_values(text);
         for at in 0..text.len() {
             let cut = &text[..at];
             if parse(cut).is_err() {
                 continue;
             }
-            let found = read(cut).1;
+            let found = read_values(cut);
             for (op, measure, value) in &found {
-                let same = |other: &(String, Statistic, Option<f64>)| {
-                    let near = match (*value, other.2) {
-                        (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
-                        (value, other) => value == other,
+                let same =
+                    |(other_op, other_measure, other_value): &(String, Statistic, Option<f64>)| {
+                        let near = match (*value, *other_value) {
+                            (Some(value), Some(other)) => (value / other - 1.0).abs() < 0.01,
+                            (value, other) => value == other,
+                        };
+                        op == other_op && measure == other_measure && near
                     };
-                    (op, measure) == (&other.0, &other.1) && near
-                };
                 assert!(whole.iter().any(same), "{op} {measure:?} {value:?}: {cut}");
             }
             let lacks_p99 = |value| !found.contains(value) && value.1 == Statistic::P99;
@@ -91,7 +98,7 @@ fn cut_off_output_is_never_misread() {
 
 #[test]
 fn rejects_malformed_numbers_with_their_line() {
-    for (text, line, why) in [
+    for (text, line, message) in [
         (
             "x\n[OVERALL], Throughput(ops/sec), fast\n",
             2,
@@ -117,7 +124,7 @@ fn rejects_malformed_numbers_with_their_line() {
     ] {
         let (found, reason) = refused(text);
         assert_eq!(found, Some(line), "{text}: {reason}");
-        assert!(reason.contains(why), "{text}: {reason}");
+        assert!(reason.contains(message), "{text}: {reason}");
     }
 }
 
@@ -144,12 +151,12 @@ fn unsupported_output_is_named() {
         ("{\"summary\": {\"successRate\": 1.0}}\n", "oha's JSON"),
         ("Hello", "it has no results in a known format"),
     ] {
-        let (line, why) = refused(text);
+        let (line, message) = refused(text);
         assert_eq!(line, None);
-        assert!(why.contains(expected), "{why}");
+        assert!(message.contains(expected), "{message}");
         assert!(
-            why.ends_with("YCSB, hey, oha and etcd's benchmark"),
-            "{why}"
+            message.ends_with("YCSB, hey, oha and etcd's benchmark"),
+            "{message}"
         );
     }
     let found = warnings(&format!("{wrk}{}", summary::HEY));
@@ -161,8 +168,8 @@ fn unsupported_output_is_named() {
         found.contains("the output of wrk, which is left out"),
         "{found}"
     );
-    let (_, why) = refused(&format!("{}{wrk}", summary::HEY));
-    assert!(why.contains("appears twice"), "{why}");
+    let (_, message) = refused(&format!("{}{wrk}", summary::HEY));
+    assert!(message.contains("appears twice"), "{message}");
 }
 
 #[test]
@@ -179,8 +186,8 @@ fn a_file_has_the_runs_of_one_tool() {
             "of oha, but the results before it are from hey",
         ),
     ] {
-        let (_, why) = refused(&format!("{first}{second}"));
-        assert!(why.contains(expected), "{why}");
+        let (_, message) = refused(&format!("{first}{second}"));
+        assert!(message.contains(expected), "{message}");
     }
 }
 
@@ -188,7 +195,7 @@ fn a_file_has_the_runs_of_one_tool() {
 fn the_number_of_runs_in_a_file_is_limited() {
     for text in [ycsb::YCSB, summary::HEY] {
         assert_eq!(trials(&text.repeat(1_000)).len(), 1_000);
-        let (_, why) = refused(&text.repeat(1_001));
-        assert!(why.contains("at most 1000"), "{why}");
+        let (_, message) = refused(&text.repeat(1_001));
+        assert!(message.contains("at most 1000"), "{message}");
     }
 }

@@ -1,4 +1,4 @@
-//! The summaries of etcd's `benchmark`, hey and oha.
+//! Tests the parser for the summaries of etcd's `benchmark`, hey and oha.
 
 use super::*;
 
@@ -22,19 +22,19 @@ Latency distribution:
 #[test]
 fn parses_etcd_benchmark() {
     let expected = [
-        of("all", Statistic::OkPerS, 8100.45),
-        of("all", Statistic::P50, 4_400.0),
-        of("all", Statistic::P99, 25_100.0),
+        entry("all", Statistic::OkPerS, 8100.45),
+        entry("all", Statistic::P50, 4_400.0),
+        entry("all", Statistic::P99, 25_100.0),
     ];
     assert_eq!(read(ETCD), (Tool::EtcdBenchmark, expected.to_vec()));
     let in_ms = ETCD
         .replace("0.0044 secs.", "4.400 ms.")
         .replace("0.0251 secs.", "25.100 ms.");
-    assert_eq!(read(&in_ms).1, expected);
+    assert_eq!(read_values(&in_ms), expected);
     // 16,201 operations succeeded and 200 failed.
     let failed = format!("{ETCD}\nError distribution:\n  [150]\ttimed out\n  [50]\tno leader\n");
-    assert_eq!(read(&failed).1[2], of("all", Statistic::P99, None));
-    assert_eq!(read(&failed).1[1], expected[1]);
+    assert_eq!(read_values(&failed)[2], entry("all", Statistic::P99, None));
+    assert_eq!(read_values(&failed)[1], expected[1]);
 }
 
 #[test]
@@ -47,26 +47,28 @@ fn each_summary_of_a_run_is_an_operation() {
          Total Write Ops: 8000\nDetails:{write}\n"
     );
     assert_eq!(
-        read(&text).1,
+        read_values(&text),
         [
-            of("read", Statistic::OkPerS, 8100.45),
-            of("read", Statistic::P50, 4_400.0),
-            of("read", Statistic::P99, 25_100.0),
-            of("write", Statistic::OkPerS, 4_000.0),
-            of("write", Statistic::P50, 4_400.0),
-            of("write", Statistic::P99, 79_000.0),
+            entry("read", Statistic::OkPerS, 8100.45),
+            entry("read", Statistic::P50, 4_400.0),
+            entry("read", Statistic::P99, 25_100.0),
+            entry("write", Statistic::OkPerS, 4_000.0),
+            entry("write", Statistic::P50, 4_400.0),
+            entry("write", Statistic::P99, 79_000.0),
         ]
     );
     // There is no summary if no operation succeeded.
     let failed = "Total Read Ops: 50\nDetails:\nError distribution:\n  [50]\ttimed out\n";
-    let found = read(&format!(
+    let found = read_values(&format!(
         "{failed}\nTotal Write Ops: 8000\nDetails:{write}\n"
-    ))
-    .1;
-    assert_eq!(found[0], of("read", Statistic::OkPerS, 0.0));
-    assert_eq!(found[1], of("write", Statistic::OkPerS, 4_000.0));
+    ));
+    assert_eq!(found[0], entry("read", Statistic::OkPerS, 0.0));
+    assert_eq!(found[1], entry("write", Statistic::OkPerS, 4_000.0));
     for text in [&text, ETCD] {
-        assert_eq!(trials(&text.repeat(2)), [read(text).1, read(text).1]);
+        assert_eq!(
+            trials(&text.repeat(2)),
+            [read_values(text), read_values(text)]
+        );
     }
     assert_eq!(warnings(&text), "");
     let errors_cut_off = text.replace("Ops: 8000", "Ops: 9000");
@@ -100,10 +102,10 @@ Error distribution:
 #[test]
 fn parses_hey() {
     let expected = [
-        of("all", Statistic::OkPerS, 400.0),
+        entry("all", Statistic::OkPerS, 400.0),
         // The printed median includes the refusals.
-        of("all", Statistic::P50, None),
-        of("all", Statistic::P99, None),
+        entry("all", Statistic::P50, None),
+        entry("all", Statistic::P99, None),
     ];
     // Early versions leave errors out of the rate, and end times with a full stop.
     let early = HEY
@@ -141,7 +143,10 @@ fn hey_lists_only_its_first_million_responses() {
         (text(40_000, all_ok), 40_000.0),
         (text(40_000, some_fail), 27_000.0),
     ] {
-        assert_eq!(read(&text).1[0], of("all", Statistic::OkPerS, ok_per_s));
+        assert_eq!(
+            read_values(&text)[0],
+            entry("all", Statistic::OkPerS, ok_per_s)
+        );
         assert!(warnings(&text).contains("only the first million"));
     }
     assert_eq!(warnings(&text(10_000, all_ok)), "");
@@ -174,9 +179,9 @@ Error distribution:
 #[test]
 fn parses_oha() {
     let expected = [
-        of("all", Statistic::OkPerS, 500.0),
-        of("all", Statistic::P50, 4_400.0),
-        of("all", Statistic::P99, 25_100.0),
+        entry("all", Statistic::OkPerS, 500.0),
+        entry("all", Statistic::P50, 4_400.0),
+        entry("all", Statistic::P99, 25_100.0),
     ];
     let breakdown = OHA.replace(
         "Status",
@@ -187,7 +192,7 @@ fn parses_oha() {
         .replace("100.00%", "1.0000")
         .replace("Response time distribution", "Latency distribution")
         .replace(".00% in", "% in");
-    // Requests that were open at the end are neither successes nor failures.
+    // Requests that were in flight at the end are neither successes nor failures.
     for text in [OHA, &breakdown, &early] {
         assert_eq!(read(text), (Tool::Oha, expected.to_vec()));
         assert_eq!(warnings(text), "");
@@ -202,8 +207,8 @@ fn parses_oha() {
         ("2.5000 10 min", 1_500e6),
         ("2.5000 hr", 9_000e6),
     ] {
-        let found = read(&OHA.replace("25.1000 ms", printed)).1;
-        assert_eq!(found[2], of("all", Statistic::P99, us), "{printed}");
+        let found = read_values(&OHA.replace("25.1000 ms", printed));
+        assert_eq!(found[2], entry("all", Statistic::P99, us), "{printed}");
     }
 }
 
@@ -211,14 +216,17 @@ fn parses_oha() {
 fn errors_of_oha_are_failures() {
     let errors = OHA.replace("aborted due to deadline", "timeout");
     assert!(refused(&errors).1.contains("success rate"));
-    let found = read(&errors.replace("100.00%", "95.24%")).1;
-    assert_eq!(found[0], of("all", Statistic::OkPerS, 500.0));
-    assert_eq!(found[2], of("all", Statistic::P99, None));
+    let found = read_values(&errors.replace("100.00%", "95.24%"));
+    assert_eq!(found[0], entry("all", Statistic::OkPerS, 500.0));
+    assert_eq!(found[2], entry("all", Statistic::P99, None));
     let all_failed = errors
         .replace("100.00%", "0.00%")
         .replace("  [200] 1000 responses\n", "")
         .replace("[50]", "[1050]")
         .replace("4.4000", "NaN")
         .replace("25.1000", "NaN");
-    assert_eq!(read(&all_failed).1, [of("all", Statistic::OkPerS, 0.0)]);
+    assert_eq!(
+        read_values(&all_failed),
+        [entry("all", Statistic::OkPerS, 0.0)]
+    );
 }

@@ -1,4 +1,4 @@
-//! The output of YCSB.
+//! Tests the parser for the output of YCSB.
 
 use super::*;
 
@@ -21,14 +21,14 @@ pub(super) const YCSB: &str = "\
 #[test]
 fn parses_ycsb() {
     let expected = [
-        of("read", Statistic::P99, 2500.0),
-        of("update", Statistic::P50, 812.0),
-        of("all", Statistic::OkPerS, 98.91),
+        entry("read", Statistic::P99, 2500.0),
+        entry("update", Statistic::P50, 812.0),
+        entry("all", Statistic::OkPerS, 98.91),
     ];
     assert_eq!(read(YCSB), (Tool::Ycsb, expected.to_vec()));
     // The output may follow a shell prompt, and lack the last line break.
     let pasted = format!("me@host:~$ bin/ycsb run basic\nYCSB Client 0.17.0\n{YCSB}");
-    assert_eq!(read(pasted.trim_end()).1, expected);
+    assert_eq!(read_values(pasted.trim_end()), expected);
 }
 
 #[test]
@@ -42,10 +42,10 @@ fn ycsb_failures_do_not_count_as_successes() {
                 [READ-FAILED], Operations, 100000\n\
                 [READ-FAILED], 99thPercentileLatency(us), 40\n";
     assert_eq!(
-        read(text).1,
+        read_values(text),
         [
-            of("read", Statistic::P99, None),
-            of("all", Statistic::OkPerS, 0.0)
+            entry("read", Statistic::P99, None),
+            entry("all", Statistic::OkPerS, 0.0)
         ]
     );
     // In early versions, statuses are numbers, and latencies include failures. One percent of the
@@ -59,18 +59,21 @@ fn ycsb_failures_do_not_count_as_successes() {
         )
     };
     assert_eq!(
-        read(&text(10)).1,
+        read_values(&text(10)),
         [
-            of("read", Statistic::P99, 90.0),
-            of("all", Statistic::OkPerS, 990.0)
+            entry("read", Statistic::P99, 90.0),
+            entry("all", Statistic::OkPerS, 990.0)
         ]
     );
-    assert_eq!(read(&text(11)).1[0], of("read", Statistic::P99, None));
+    assert_eq!(
+        read_values(&text(11))[0],
+        entry("read", Statistic::P99, None)
+    );
     // With latencies by status.
     let text = "[OVERALL], Throughput(ops/sec), 100\n\
                 [READ], Operations, 75\n[READ], Return=OK, 75\n[READ], Return=NOT_FOUND, 25\n\
                 [READ-NOT_FOUND], Operations, 25\n[READ-NOT_FOUND], 99thPercentileLatency(us), 9\n";
-    assert_eq!(read(text).1, [of("all", Statistic::OkPerS, 75.0)]);
+    assert_eq!(read_values(text), [entry("all", Statistic::OkPerS, 75.0)]);
 }
 
 /// In early versions, percentiles are in milliseconds. With the old histogram they still are, even
@@ -78,7 +81,7 @@ fn ycsb_failures_do_not_count_as_successes() {
 #[test]
 fn parses_the_units_of_ycsb() {
     let text = "[READ], 95thPercentileLatency(ms), 4\n[READ], 99thPercentileLatency(ms), 7\n";
-    assert_eq!(read(text).1, [of("read", Statistic::P99, 7_000.0)]);
+    assert_eq!(read_values(text), [entry("read", Statistic::P99, 7_000.0)]);
     let step = |text: &str| parse(text).unwrap().runs[0].operations[0].readings(true)[0].step;
     let in_us = "[READ], 99thPercentileLatency(us), 7000\n";
     let in_buckets = format!("[READ], LatencyVariance(us), 1.2E10\n{in_us}");
@@ -95,13 +98,13 @@ fn load_and_run_phases_in_one_file_are_separate() {
     let load = "[OVERALL], RunTime(ms), 900\n[OVERALL], Throughput(ops/sec), 5000\n\
                 [INSERT], Operations, 4500\n[INSERT], 99thPercentileLatency(us), 300\n";
     let expected = [
-        of("load insert", Statistic::P99, 300.0),
-        of("load all", Statistic::OkPerS, 5000.0),
-        of("read", Statistic::P99, 2500.0),
-        of("update", Statistic::P50, 812.0),
-        of("all", Statistic::OkPerS, 98.91),
+        entry("load insert", Statistic::P99, 300.0),
+        entry("load all", Statistic::OkPerS, 5000.0),
+        entry("read", Statistic::P99, 2500.0),
+        entry("update", Statistic::P50, 812.0),
+        entry("all", Statistic::OkPerS, 98.91),
     ];
-    assert_eq!(read(&format!("{load}{YCSB}")).1, expected);
+    assert_eq!(read_values(&format!("{load}{YCSB}")), expected);
     assert_eq!(
         trials(&format!("{load}{YCSB}").repeat(3)),
         [expected.clone(), expected.clone(), expected.clone()]
@@ -112,7 +115,7 @@ fn load_and_run_phases_in_one_file_are_separate() {
     assert!(warnings(&text).contains("so they are left out"));
     assert_eq!(
         trials(&load.repeat(2))[1][0],
-        of("insert", Statistic::P99, 300.0)
+        entry("insert", Statistic::P99, 300.0)
     );
 }
 
@@ -170,10 +173,10 @@ fn a_read_modify_write_is_one_operation_and_fails_with_its_parts() {
         (run(1000, 400), None, 0.0),
     ] {
         let expected = [
-            of("read-modify-write", Statistic::P99, p99),
-            of("all", Statistic::OkPerS, ok_per_s),
+            entry("read-modify-write", Statistic::P99, p99),
+            entry("all", Statistic::OkPerS, ok_per_s),
         ];
-        assert_eq!(read(&text).1[2..], expected, "{text}");
+        assert_eq!(read_values(&text)[2..], expected, "{text}");
         assert_eq!(warnings(&text), "");
     }
 }
@@ -188,12 +191,12 @@ fn sections_that_repeat_operations_do_not_count_again() {
         + &timed("Intended-CLEANUP", 4, 1)
         + &timed("USED_MEM_MB", 10, 300);
     let expected = [
-        of("scan", Statistic::P99, None),
-        of("scan-latency-per-record", Statistic::P99, None),
-        of("intended-scan", Statistic::P99, None),
-        of("all", Statistic::OkPerS, 500.0),
+        entry("scan", Statistic::P99, None),
+        entry("scan-latency-per-record", Statistic::P99, None),
+        entry("intended-scan", Statistic::P99, None),
+        entry("all", Statistic::OkPerS, 500.0),
     ];
-    assert_eq!(read(&text).1, expected);
+    assert_eq!(read_values(&text), expected);
     assert_eq!(warnings(&text), "");
 }
 
@@ -205,16 +208,19 @@ fn reads_with_wrong_values_have_failed() {
         + "[VERIFY], Return=OK, 700\n[VERIFY], Return=ERROR, 100\n\
            [VERIFY], Return=UNEXPECTED_STATE, 200\n";
     let expected = [
-        of("read", Statistic::P99, None),
-        of("all", Statistic::OkPerS, 700.0),
+        entry("read", Statistic::P99, None),
+        entry("all", Statistic::OkPerS, 700.0),
     ];
-    assert_eq!(read(&text).1, expected);
+    assert_eq!(read_values(&text), expected);
 }
 
 #[test]
 fn the_throughput_of_a_load_has_no_retries() {
     let text = overall(1000) + &request("INSERT", 1000, 500, 90);
-    assert_eq!(read(&text).1[1], of("all", Statistic::OkPerS, 1000.0));
+    assert_eq!(
+        read_values(&text)[1],
+        entry("all", Statistic::OkPerS, 1000.0)
+    );
     assert_eq!(warnings(&text), "");
 }
 
@@ -229,19 +235,19 @@ fn every_measurement_type_is_read_or_has_a_warning() {
     };
     let text = overall(1000) + &raw("READ") + "[READ], Return=OK, 1000\n";
     let expected = [
-        of("read", Statistic::P50, 40.0),
-        of("read", Statistic::P99, 95.0),
+        entry("read", Statistic::P50, 40.0),
+        entry("read", Statistic::P99, 95.0),
     ];
-    assert_eq!(read(&text).1[..2], expected);
+    assert_eq!(read_values(&text)[..2], expected);
 
     let hdr = overall(1000) + &request("HdrREAD", 995, 5, 90);
     let expected = [
-        of("read", Statistic::P99, 90.0),
-        of("all", Statistic::OkPerS, 995.0),
+        entry("read", Statistic::P99, 90.0),
+        entry("all", Statistic::OkPerS, 995.0),
     ];
     for second in [raw("RawREAD"), timed("BucketREAD", 995, 0)] {
         let text = hdr.clone() + &second + &timed("HdrCLEANUP", 1, 9);
-        assert_eq!(read(&text).1, expected);
+        assert_eq!(read_values(&text), expected);
         assert_eq!(warnings(&text), "");
     }
 

@@ -12,8 +12,8 @@ use super::line::Line;
 use super::run::{Content, MAX_RUNS, check_limit};
 use super::warning::{Gap, Warning};
 
-/// Substrings that mark the lines of YCSB's output whose figures are compared.
-const FIGURES: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return="];
+/// Substrings that mark the lines of YCSB's output whose values are compared.
+const RESULT_MARKERS: [&str; 3] = ["Throughput(ops/sec)", "PercentileLatency(", "Return="];
 
 /// Returns the runs; there are none if YCSB did not write the text.
 pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content, Unreadable> {
@@ -21,7 +21,10 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
     let mut stray = None;
     for line in lines {
         let Some((section, name, value)) = fields(line.text) else {
-            if FIGURES.iter().any(|figure| line.text.contains(figure)) {
+            if RESULT_MARKERS
+                .iter()
+                .any(|marker| line.text.contains(marker))
+            {
                 stray.get_or_insert(line.number);
             }
             continue;
@@ -34,17 +37,17 @@ pub(super) fn parse<'a>(lines: impl Iterator<Item = Line<'a>>) -> Result<Content
             phases.push(YcsbPhase::new(line.number));
         }
         let phase = phases.last_mut().expect("one was just begun");
-        phase.take(section, name, value, &line)?;
+        phase.read_line(section, name, value, &line)?;
     }
-    phases.retain(YcsbPhase::has_figures);
+    phases.retain(YcsbPhase::has_results);
     let mut content = trials(phases);
-    let stray = stray.map(|line| Gap::StrayFigure(line).into());
+    let stray = stray.map(|line| Gap::StrayResult(line).into());
     content.warnings.extend(stray);
     Ok(content)
 }
 
-/// Turns each run phase into a trial, together with its load phase if every run has one. If there are no run phases,
-/// the load phases are the trials.
+/// Turns each run phase into a trial, together with its load phase if every run has one. If there
+/// are no run phases, the load phases are the trials.
 fn trials(phases: Vec<YcsbPhase<'_>>) -> Content {
     let (loads, runs): (Vec<_>, Vec<_>) = phases.into_iter().partition(YcsbPhase::only_inserts);
     let mut content = Content::default();

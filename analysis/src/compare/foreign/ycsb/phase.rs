@@ -14,7 +14,7 @@
 use super::section::YcsbSection;
 use crate::compare::foreign::error::Unreadable;
 use crate::compare::foreign::line::Line;
-use crate::compare::foreign::operation::{Operation, share};
+use crate::compare::foreign::operation::{Operation, failure_ratio};
 use crate::compare::foreign::run::{ToolRun, check_limit};
 use crate::compare::foreign::tool::Tool;
 use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
@@ -29,7 +29,7 @@ const INTENDED: &str = "Intended-";
 
 /// Sections about the client's own work. Those after `VERIFY` come from `measurement.trackjvm`, and
 /// print memory and threads as if they were latencies.
-const OF_CLIENT: [&str; 7] = [
+const CLIENT_SECTIONS: [&str; 7] = [
     "CLEANUP",
     VERIFY,
     "THREAD_COUNT",
@@ -63,7 +63,7 @@ struct Counts {
 
 impl Counts {
     fn failed_share(self) -> f64 {
-        share(self.failed, self.all - self.failed)
+        failure_ratio(self.failed, self.all - self.failed)
     }
 }
 
@@ -85,7 +85,7 @@ impl<'a> YcsbPhase<'a> {
         section == OVERALL && (repeats || self.sections.iter().any(YcsbSection::is_measured))
     }
 
-    pub(super) fn take(
+    pub(super) fn read_line(
         &mut self,
         section: &'a str,
         name: &'a str,
@@ -101,19 +101,19 @@ impl<'a> YcsbPhase<'a> {
             _ => {
                 let section = section.strip_prefix("Hdr").unwrap_or(section);
                 let count = self.sections.len();
-                let at = self.sections.iter().position(|of| of.name == section);
+                let at = self.sections.iter().position(|other| other.name == section);
                 if at.is_none() {
                     check_limit(count, MAX_SECTIONS, "sections in a run", line.number)?;
                     self.sections.push(YcsbSection::new(section));
                 }
-                self.sections[at.unwrap_or(count)].take(name, value, line)?;
+                self.sections[at.unwrap_or(count)].read_line(name, value, line)?;
             }
         }
         Ok(())
     }
 
-    /// Whether a `Bucket…` or `Raw…` section repeats an earlier `Hdr…` section. The earlier one is at least as precise,
-    /// and has the statuses.
+    /// Whether a `Bucket…` or `Raw…` section repeats an earlier `Hdr…` section. The earlier one is
+    /// at least as precise, and has the statuses.
     fn repeats_hdr(&self, section: &str) -> bool {
         let name = section
             .strip_prefix("Bucket")
@@ -121,7 +121,7 @@ impl<'a> YcsbPhase<'a> {
         name.is_some_and(|name| self.section(name).is_some())
     }
 
-    pub(super) fn has_figures(&self) -> bool {
+    pub(super) fn has_results(&self) -> bool {
         self.ops_per_s.is_some() || self.compared().next().is_some()
     }
 
@@ -138,10 +138,13 @@ impl<'a> YcsbPhase<'a> {
     fn compared(&self) -> impl Iterator<Item = &YcsbSection<'a>> {
         self.sections.iter().filter(|section| {
             let name = without_intended(section.name);
-            let of_failures = name.rsplit_once('-').is_some_and(|(op, status)| {
-                status == "FAILED" || self.section(op).is_some_and(|of| of.has_status(status))
+            let is_failure_section = name.rsplit_once('-').is_some_and(|(op, status)| {
+                status == "FAILED"
+                    || self
+                        .section(op)
+                        .is_some_and(|other| other.has_status(status))
             });
-            section.is_measured() && !OF_CLIENT.contains(&name) && !of_failures
+            section.is_measured() && !CLIENT_SECTIONS.contains(&name) && !is_failure_section
         })
     }
 
@@ -151,22 +154,23 @@ impl<'a> YcsbPhase<'a> {
         let has_statuses = self.compared().any(YcsbSection::has_statuses);
         self.compared().filter(move |section| {
             let repeats = section.name.starts_with(INTENDED) || section.name == READ_MODIFY_WRITE;
-            section.has_statuses() || !has_statuses && !repeats
+            section.has_statuses() || (!has_statuses && !repeats)
         })
     }
 
     /// Returns the counts of a kind of request.
     fn counts(&self, name: &str) -> Counts {
-        let operations = |name: &str| self.section(name).and_then(|of| of.operations);
+        let operations = |name: &str| self.section(name).and_then(|other| other.operations);
         let [succeeded, failed] = match self.section(name) {
-            Some(section) if section.has_statuses() => {
-                [true, false].map(|succeeded| section.with_status(succeeded))
-            }
+            Some(section) if section.has_statuses() => [section.successes(), section.failures()],
             _ => [name, &format!("{name}-FAILED")].map(|name| operations(name).unwrap_or(0.0)),
         };
-        // `VERIFY` counts the reads with wrong values, and the failed reads too, so take the larger count of failures.
-        let checks = self.section(VERIFY).filter(|_| name == READ);
-        let wrong = checks.map_or(0.0, |checks| checks.with_status(false));
+        // `VERIFY` counts the reads with wrong values, and the failed reads too, so take the larger
+        // count of failures.
+        let wrong = match self.section(VERIFY) {
+            Some(checks) if name == READ => checks.failures(),
+            _ => 0.0,
+        };
         let all = succeeded + failed;
         let failed = failed.max(wrong).min(all);
         Counts { all, failed }
@@ -188,7 +192,7 @@ impl<'a> YcsbPhase<'a> {
     /// Returns the counts of the operations that the throughput covers: a read-modify-write is one.
     fn total(&self) -> Counts {
         let is_part = |name| [READ, UPDATE].contains(&name);
-        let is_request = self.requests().any(|of| of.name == READ_MODIFY_WRITE);
+        let is_request = self.requests().any(|other| other.name == READ_MODIFY_WRITE);
         let composites = if is_request {
             Counts::default()
         } else {
@@ -214,35 +218,45 @@ impl<'a> YcsbPhase<'a> {
         let total = self.total();
         let seconds = self.runtime_ms.map(|ms| ms / 1_000.0);
         let requests: Vec<&str> = self.requests().map(|section| section.name).collect();
-        let (mut operations, mut warnings) = (Vec::new(), Vec::new());
+        let mut operations = Vec::new();
+        let mut warnings = Vec::new();
         for section in self.compared() {
             let failed = match without_intended(section.name) {
                 name if requests.contains(&name) => self.counts(name).failed_share(),
                 READ_MODIFY_WRITE => self.composites_failed_share(),
-                // For other sections without statuses, the requests behind them are unknown, so use the overall share.
+                // For other sections without statuses, the requests behind them are unknown, so use
+                // the overall share.
                 _ => total.failed_share(),
             };
             let name = format!("{prefix}{}", section.name.to_lowercase());
             let [p50, p99] = section.percentiles();
             if p99.is_none() {
-                let (op, hint) = (name.clone(), section.p99_hint());
-                warnings.push(Gap::P99 { op, hint }.into());
+                let gap = Gap::P99 {
+                    op: name.clone(),
+                    hint: section.p99_hint(),
+                };
+                warnings.push(gap.into());
             }
             let in_mix = prefix.is_empty() && requests.contains(&section.name);
-            let counts = in_mix.then(|| self.counts(section.name));
+            let mix_count = if in_mix {
+                self.counts(section.name).all
+            } else {
+                0.0
+            };
             operations.push(Operation {
                 name,
                 ok_per_s: None,
                 seconds,
                 failed,
                 has_timed_failures: false,
-                mix_count: counts.unwrap_or_default().all,
+                mix_count,
                 p50,
                 p99,
             });
         }
         let name = format!("{prefix}{ALL}");
-        // YCSB prints the run time first, so output without it is a deliberate extract, and gets no warning.
+        // YCSB prints the run time first, so output without it is a deliberate extract, and gets no
+        // warning.
         if operations.is_empty() && self.runtime_ms.is_some() {
             let op = name.clone();
             warnings.push(Gap::P99 { op, hint: "" }.into());
@@ -285,7 +299,7 @@ impl<'a> YcsbPhase<'a> {
         if self.only_inserts() && counts_agree(stated, succeeded) && stated < total.all - 0.5 {
             return (Some(ops_per_s), None);
         }
-        (without_failures, Warning::of_counts(stated, total.all))
+        (without_failures, Warning::for_counts(stated, total.all))
     }
 }
 

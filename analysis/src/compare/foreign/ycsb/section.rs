@@ -1,4 +1,4 @@
-//! Collects the figures of one section, such as `[READ]`, for every `measurementtype`.
+//! Collects the values of one section, such as `[READ]`, for every `measurementtype`.
 
 use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::line::{Line, number};
@@ -7,10 +7,9 @@ use crate::compare::foreign::operation::PrintedLatency;
 /// The statuses of successful operations; early versions have numbers.
 const SUCCEEDED: [&str; 3] = ["OK", "BATCHED_OK", "0"];
 
-/// One millisecond in microseconds.
-const MS: f64 = 1_000.0;
+const US_PER_MS: f64 = 1_000.0;
 
-/// The figures of one section.
+/// The values of one section.
 #[derive(Default)]
 pub(super) struct YcsbSection<'a> {
     pub(super) name: &'a str,
@@ -32,7 +31,7 @@ impl<'a> YcsbSection<'a> {
         }
     }
 
-    pub(super) fn take(
+    pub(super) fn read_line(
         &mut self,
         name: &'a str,
         value: &str,
@@ -49,7 +48,7 @@ impl<'a> YcsbSection<'a> {
             }
             self.statuses.push((status, number(value, line.number)?));
             // Without a line break, the file may be cut off. It is complete if the counts add up.
-            if !line.whole && !self.counts_add_up() {
+            if !line.has_line_break && !self.counts_add_up() {
                 return Err(line.cut_off());
             }
         } else if let Some((percent, unit)) = percentile(name) {
@@ -58,13 +57,13 @@ impl<'a> YcsbSection<'a> {
                 99.0 => &mut self.p99,
                 _ => return Ok(()),
             };
-            if !line.whole {
+            if !line.has_line_break {
                 return Err(line.cut_off());
             }
             let unreadable = || Reason::NoLatency(format!("{value} {unit}")).at(line.number);
             line.set(
                 slot,
-                PrintedLatency::of(value, unit).ok_or_else(unreadable)?,
+                PrintedLatency::parse(value, unit).ok_or_else(unreadable)?,
             )?;
         }
         Ok(())
@@ -83,8 +82,15 @@ impl<'a> YcsbSection<'a> {
         self.statuses.iter().any(|(known, _)| *known == status)
     }
 
-    /// Returns how many operations have a status of success, or of failure.
-    pub(super) fn with_status(&self, succeeded: bool) -> f64 {
+    pub(super) fn successes(&self) -> f64 {
+        self.count_by_outcome(true)
+    }
+
+    pub(super) fn failures(&self) -> f64 {
+        self.count_by_outcome(false)
+    }
+
+    fn count_by_outcome(&self, succeeded: bool) -> f64 {
         let statuses = self.statuses.iter();
         let statuses = statuses.filter(|(status, _)| SUCCEEDED.contains(status) == succeeded);
         statuses.map(|(_, count)| count).sum()
@@ -92,7 +98,7 @@ impl<'a> YcsbSection<'a> {
 
     /// Returns the p50 and the p99.
     pub(super) fn percentiles(&self) -> [Option<PrintedLatency>; 2] {
-        let step_us = if self.in_ms { MS } else { 0.0 };
+        let step_us = if self.in_ms { US_PER_MS } else { 0.0 };
         [self.p50, self.p99].map(|latency| latency.map(|latency| latency.in_steps_of(step_us)))
     }
 
@@ -107,8 +113,8 @@ impl<'a> YcsbSection<'a> {
 
     /// Whether the statuses count as many operations as there are latencies.
     fn counts_add_up(&self) -> bool {
-        let succeeded = self.with_status(true);
-        let all = succeeded + self.with_status(false);
+        let succeeded = self.successes();
+        let all = succeeded + self.failures();
         self.operations
             .is_none_or(|operations| operations == succeeded || operations == all)
     }

@@ -1,10 +1,11 @@
-//! Collects the figures of one summary as they are printed.
+//! Parses the lines of one summary into its printed values.
 
 use crate::compare::foreign::error::{Reason, Unreadable};
 use crate::compare::foreign::line::{Line, number};
 use crate::compare::foreign::operation::PrintedLatency;
 
-/// HTTP statuses from this one on are failures. It is an `f64` because [`number`] parses statuses as such.
+/// HTTP statuses from this one on are failures. It is an `f64` because [`number`] parses statuses
+/// as such.
 const FIRST_FAILED_STATUS: f64 = 400.0;
 
 /// oha's error for the requests that it abandons when its time (`-z`) is over.
@@ -12,14 +13,14 @@ const DEADLINE: &str = "aborted due to deadline";
 
 const RATE: &str = "Requests/sec:";
 
-/// The figures from one summary that a load tool has printed.
+/// The values from one summary that a load tool has printed.
 #[derive(Default)]
 pub(super) struct ToolSummary {
     /// The name of the operation that the summary is about, or `all`.
     pub(super) name: &'static str,
     /// The line where the summary begins.
     pub(super) line: u64,
-    /// The lines with figures.
+    /// The lines with results.
     pub(super) text: String,
     /// Whether the line `Summary:` was read.
     pub(super) has_heading: bool,
@@ -38,7 +39,7 @@ pub(super) struct ToolSummary {
     pub(super) responses: Option<Responses>,
     /// The number of requests without a response, except for those that were `abandoned`.
     pub(super) errors: f64,
-    /// The number of requests that were open when oha's time was over.
+    /// The number of requests that were in flight when oha's time was over.
     pub(super) abandoned: f64,
     section: SummarySection,
 }
@@ -64,16 +65,16 @@ enum SummarySection {
 }
 
 /// Whether a line seems to hold a rate, a percentile or a count of responses.
-pub(super) fn is_figure(line: &str) -> bool {
+pub(super) fn looks_like_result(line: &str) -> bool {
     let is_percentile = line.contains("% in ") && line.trim_end_matches('.').ends_with(" secs");
     let is_count = line.contains(']') && line.ends_with(" responses");
     line.contains(RATE) || is_percentile || is_count
 }
 
 /// Parses a time with its unit, such as `0.0251 secs.`
-pub(super) fn time(text: &str) -> Option<PrintedLatency> {
+pub(super) fn parse_time(text: &str) -> Option<PrintedLatency> {
     let (number, unit) = text.trim_end_matches('.').split_once(char::is_whitespace)?;
-    PrintedLatency::of(number, unit.trim())
+    PrintedLatency::parse(number, unit.trim())
 }
 
 impl ToolSummary {
@@ -86,29 +87,29 @@ impl ToolSummary {
     }
 
     /// Whether the summary holds results. A title may come without any.
-    pub(super) fn has_figures(&self) -> bool {
+    pub(super) fn has_results(&self) -> bool {
         self.requests_per_s.is_some()
             || self.p99.is_some()
             || self.responses.is_some()
             || self.errors > 0.0
     }
 
-    /// Reads a line. Returns whether it holds a figure of this summary.
-    pub(super) fn take(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
-        let taken = if let Some((count, rest)) = bracketed(line.text) {
-            self.take_count(count, rest, line)?
+    /// Reads a line. Returns whether it belongs to this summary.
+    pub(super) fn read_line(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
+        let is_known = if let Some((count, rest)) = bracketed(line.text) {
+            self.read_count(count, rest, line)?
         } else if let Some((label, value)) = line.text.split_once(':') {
-            self.take_labelled(label, value.trim(), line)?
+            self.read_labelled(label, value.trim(), line)?
         } else {
-            self.take_percentile(line)?
+            self.read_percentile(line)?
         };
-        if taken {
+        if is_known {
             self.text.extend(line.text.split_whitespace());
         }
-        Ok(taken)
+        Ok(is_known)
     }
 
-    fn take_labelled(
+    fn read_labelled(
         &mut self,
         label: &str,
         value: &str,
@@ -139,7 +140,8 @@ impl ToolSummary {
                 self.section = SummarySection::Responses;
             }
             "Error distribution" => self.section = SummarySection::Errors,
-            // These figures are not compared. They only help to tell a different run from a copy of the same output.
+            // These values are not compared. They only help to tell a different run from a copy of
+            // the same output.
             "Slowest" | "Fastest" | "Average" => {}
             _ => return Ok(false),
         }
@@ -147,33 +149,38 @@ impl ToolSummary {
     }
 
     /// Reads a line such as `[200] 35 responses`, or `[12] connection refused`.
-    fn take_count(&mut self, first: &str, rest: &str, line: &Line<'_>) -> Result<bool, Unreadable> {
-        let first = number(first, line.number)?;
+    fn read_count(
+        &mut self,
+        in_brackets: &str,
+        rest: &str,
+        line: &Line<'_>,
+    ) -> Result<bool, Unreadable> {
+        let in_brackets = number(in_brackets, line.number)?;
         match (self.section, &mut self.responses) {
             (SummarySection::Responses, Some(responses)) => {
                 let count = match rest.strip_suffix("responses") {
                     Some(count) => number(count, line.number)?,
-                    None if line.whole => return Ok(false),
+                    None if line.has_line_break => return Ok(false),
                     None => return Err(line.cut_off()),
                 };
-                if first < FIRST_FAILED_STATUS {
+                if in_brackets < FIRST_FAILED_STATUS {
                     responses.succeeded += count;
                 } else {
                     responses.failed += count;
                 }
             }
-            (SummarySection::Errors, _) if rest == DEADLINE => self.abandoned += first,
-            (SummarySection::Errors, _) if !line.whole && DEADLINE.starts_with(rest) => {
+            (SummarySection::Errors, _) if rest == DEADLINE => self.abandoned += in_brackets,
+            (SummarySection::Errors, _) if !line.has_line_break && DEADLINE.starts_with(rest) => {
                 return Err(line.cut_off());
             }
-            (SummarySection::Errors, _) => self.errors += first,
+            (SummarySection::Errors, _) => self.errors += in_brackets,
             _ => return Ok(false),
         }
         Ok(true)
     }
 
     /// Reads a line such as `99% in 0.0251 secs`.
-    fn take_percentile(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
+    fn read_percentile(&mut self, line: &Line<'_>) -> Result<bool, Unreadable> {
         let Some((percent, rest)) = line.text.split_once('%') else {
             return Ok(false);
         };
@@ -186,7 +193,8 @@ impl ToolSummary {
         };
         let latency = latency.trim();
         // oha prints NaN if there was no response.
-        if self.section == SummarySection::Breakdown || self.is_oha && latency.starts_with("NaN") {
+        if self.section == SummarySection::Breakdown || (self.is_oha && latency.starts_with("NaN"))
+        {
             return Ok(true);
         }
         let slot = match percent {
@@ -195,7 +203,7 @@ impl ToolSummary {
             _ => return Ok(true),
         };
         let unreadable = || Reason::NoLatency(latency.to_owned()).at(line.number);
-        line.set(slot, time(latency).ok_or_else(unreadable)?)?;
+        line.set(slot, parse_time(latency).ok_or_else(unreadable)?)?;
         Ok(true)
     }
 }
