@@ -12,10 +12,12 @@ pub const CONFIDENCE: f64 = 0.95;
 /// be too wide to say anything.
 pub const MIN_TRIALS: usize = 3;
 
-/// If an interval of ratios reaches from below 1 to above this, the digits of its upper end say nothing.
+/// If an interval of ratios reaches from below 1 to above this, the digits of its upper end say
+/// nothing.
 const VAGUE: f64 = 101.0;
 
-/// An interval of ratios is wide if it allows a larger change than this fraction, in either direction.
+/// An interval of ratios is wide if it allows a larger change than this fraction, in either
+/// direction.
 const WIDE: f64 = 0.1;
 
 /// A range of values; both ends belong to it.
@@ -28,12 +30,14 @@ pub struct Interval {
 }
 
 impl Interval {
-    /// Whether an interval of ratios allows a change that readers care about. No text may then say that there is none.
+    /// Whether an interval of ratios allows a change that readers care about. No text may then say
+    /// that there is none.
     pub(crate) fn is_wide(self) -> bool {
         self.low < 1.0 - WIDE || self.high > 1.0 + WIDE
     }
 
-    /// Whether an interval of ratios allows no larger change than the fraction `noise`, whichever side is the numerator.
+    /// Whether an interval of ratios allows no larger change than the fraction `noise`, whichever
+    /// side is the numerator.
     pub(crate) fn is_within(self, noise: f64) -> bool {
         self.high <= 1.0 + noise && self.low >= 1.0 / (1.0 + noise)
     }
@@ -60,10 +64,10 @@ pub struct Estimate {
 }
 
 impl Estimate {
-    /// Converts the value and its interval by a function that only rises, or only falls.
+    /// Converts the value and its interval with a monotonic function.
     pub(crate) fn converted(self, convert: impl Fn(f64) -> f64) -> Estimate {
-        let interval = self.interval.map(|it| {
-            let mut ends = [it.low, it.high].map(&convert);
+        let interval = self.interval.map(|interval| {
+            let mut ends = [interval.low, interval.high].map(&convert);
             ends.sort_by(f64::total_cmp);
             let [low, high] = ends;
             Interval { low, high }
@@ -98,8 +102,9 @@ pub fn typical(trials: &[f64]) -> Option<Estimate> {
 ///
 /// Source: Jain 1991, §13.4.2, applied to logarithms.
 pub fn ratio(numerator: &[f64], denominator: &[f64]) -> Option<Estimate> {
-    let [of, to] = [numerator, denominator].map(Sample::geometric_mean);
-    Some(of?.divided_by(&to?, false).estimate(1.0))
+    let numerator = Sample::geometric_mean(numerator)?;
+    let denominator = Sample::geometric_mean(denominator)?;
+    Some(numerator.divided_by(&denominator, false).estimate(1.0))
 }
 
 #[cfg(test)]
@@ -160,12 +165,13 @@ mod tests {
         assert_eq!(ratio(&three, &three[..2]).unwrap().interval, None);
         assert_eq!(ratio(&three[..2], &three).unwrap().interval, None);
         assert_eq!(ratio(&three[..1], &three[..1]).unwrap().value, 1.0);
-        let there = ratio(&[2.0, 2.1, 2.3], &three).unwrap();
+        let forward = ratio(&[2.0, 2.1, 2.3], &three).unwrap();
         let back = ratio(&three, &[2.0, 2.1, 2.3]).unwrap();
-        let (there_i, back_i) = (there.interval.unwrap(), back.interval.unwrap());
-        assert!((there.value * back.value - 1.0).abs() < 1e-14);
-        assert!((there_i.low * back_i.high - 1.0).abs() < 1e-14);
-        assert!(there_i.low < there.value && there.value < there_i.high);
+        let forward_ci = forward.interval.unwrap();
+        let back_ci = back.interval.unwrap();
+        assert!((forward.value * back.value - 1.0).abs() < 1e-14);
+        assert!((forward_ci.low * back_ci.high - 1.0).abs() < 1e-14);
+        assert!(forward_ci.low < forward.value && forward.value < forward_ci.high);
     }
 
     #[test]

@@ -1,17 +1,21 @@
-//! Student's t on the logarithm of a figure. Every interval and every test comes from here.
+//! Applies Student's t to the logarithm of a value. Every confidence interval and every test comes
+//! from here.
 
 use super::estimate::{CONFIDENCE, Estimate, Interval, MIN_TRIALS};
 use super::paired::Paired;
 use super::student;
 
-/// The error of the gap between a pooled and a typical percentile is this multiple of the gap, divided by √n. The gap grows with
-/// the trials' variance, whose relative error is √(2 / (n − 1)). `simulation_tests.rs` measures the coverage that results.
+/// The *gap* is the log ratio of a pooled percentile to the geometric mean of the trials'
+/// percentiles. Its error is this multiple of the gap, divided by √n. The gap grows with the
+/// trials' variance, whose relative error is √(2 / (n − 1)). `simulation_tests.rs` measures the
+/// resulting coverage.
 const GAP_WEIGHT: f64 = 2.0;
 
-/// A wider gap comes from a stall that the pooled percentile already shows, so it raises the upper end no further.
+/// A wider gap comes from a stall that the pooled percentile already shows, so it raises the upper
+/// end no further.
 const GAP_OF_STALL: f64 = std::f64::consts::LN_2;
 
-/// A positive figure or ratio whose logarithm is a mean over trials, with the error of that mean.
+/// A positive value or ratio whose logarithm is a mean over trials, with the error of that mean.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogMean {
     value: f64,
@@ -29,15 +33,21 @@ impl LogMean {
         LogMean {
             value,
             trials: deviations.len(),
-            variance: deviations.iter().map(|it| it * it).sum::<f64>() / count / df,
+            variance: deviations
+                .iter()
+                .map(|deviation| deviation * deviation)
+                .sum::<f64>()
+                / count
+                / df,
             df,
         }
     }
 
-    /// Divides by a figure from other trials. The degrees of freedom are Satterthwaite's (Biometrics Bulletin 2(6), 1946).
+    /// Divides by a value from independent trials. The degrees of freedom are Satterthwaite's
+    /// (Biometrics Bulletin 2(6), 1946).
     pub(crate) fn divided_by(self, other: LogMean) -> LogMean {
         let variance = self.variance + other.variance;
-        let term = |it: LogMean| (it.variance / variance).powi(2) / it.df;
+        let term = |mean: LogMean| (mean.variance / variance).powi(2) / mean.df;
         LogMean {
             value: self.value / other.value,
             trials: self.trials.min(other.trials),
@@ -50,8 +60,8 @@ impl LogMean {
         }
     }
 
-    /// Returns the value with its interval, as one of so many `tests`. The intervals of all tests hold together with
-    /// [`CONFIDENCE`] (Bonferroni).
+    /// Returns the value with its interval, Bonferroni-corrected for the number of `tests`: all
+    /// their intervals hold jointly with [`CONFIDENCE`].
     pub(crate) fn estimate(self, tests: f64) -> Estimate {
         let interval = || {
             let t = student::quantile(f64::midpoint(1.0, confidence(tests)), self.df);
@@ -68,10 +78,11 @@ impl LogMean {
         }
     }
 
-    /// Returns the interval of a percentile of all trials' operations together. `self` is the typical trial's percentile.
+    /// Returns the interval of a percentile of all trials' operations together. `self` is the
+    /// geometric mean of the trials' percentiles.
     ///
-    /// The more the trials differ, the further the slow ones lift the `pooled` percentile above the typical one. A sample
-    /// estimates this gap poorly, so the gap adds to the error of the typical trial.
+    /// The more the trials differ, the further the slow ones lift the `pooled` percentile above
+    /// that mean. A sample estimates this gap poorly, so the gap adds to the error of the mean.
     pub(crate) fn interval_of_pooled(self, pooled: f64) -> Option<Interval> {
         if self.trials < MIN_TRIALS {
             return None;
@@ -102,7 +113,8 @@ impl LogMean {
         self.df
     }
 
-    /// Returns the two-sided p-value of the claim that the value is not 1; `None` for a single trial.
+    /// Returns the two-sided p-value of the claim that the value is not 1; `None` for a single
+    /// trial.
     pub(crate) fn p(self) -> Option<f64> {
         (self.trials > 1).then(|| student::two_sided(self.t(), self.df))
     }
@@ -115,7 +127,7 @@ impl LogMean {
     }
 }
 
-/// Returns the confidence of each interval among so many `tests`.
+/// Returns the confidence level of each interval after a Bonferroni correction for `tests` tests.
 pub(crate) fn confidence(tests: f64) -> f64 {
     1.0 - (1.0 - CONFIDENCE) / tests
 }

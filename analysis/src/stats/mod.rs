@@ -1,18 +1,22 @@
 //! Statistics behind the claims of reports and comparisons.
 //!
 //! The unit is the trial. The thousands of operations in a run are not independent observations,
-//! because they share a cluster, its elections and its disk. No figure rejects a trial as an outlier.
+//! because they share a cluster, its elections and its disk. No estimate rejects a trial as an
+//! outlier.
 //!
 //! Reports and comparisons pool their trials:
 //!
 //! - [`rate`]: all operations divided by all seconds, with a 95 % confidence interval;
-//! - [`rate_ratio`], [`paired_rate_ratio`]: the quotient of two such rates, and a test for a difference;
+//! - [`rate_ratio`], [`paired_rate_ratio`]: the quotient of two such rates, and a test for a
+//!   difference;
 //! - [`judge`]: the verdict that readers see.
 //!
-//! Every interval is Student's, on one number for each trial (`sample.rs`, `log_mean.rs`). A comparison of many rows widens
-//! its intervals by Bonferroni's rule. [`holm`] is for programs that need only p-values.
+//! Every interval is Student's, on one number for each trial (`sample.rs`, `log_mean.rs`). A
+//! comparison of many rows widens its intervals by Bonferroni's rule. [`holm`] is for programs that
+//! need only p-values.
 //!
-//! Numbers that cannot be added up, such as the percentiles of trials, get tests on their logarithms:
+//! Numbers that cannot be added up, such as the percentiles of trials, get tests on their
+//! logarithms:
 //!
 //! - [`typical`]: the geometric mean over trials, with its interval;
 //! - [`ratio`], [`welch`]: the ratio of two such means, and the test for a difference;

@@ -22,7 +22,9 @@ pub struct Paired {
 /// Source: Jain, The Art of Computer Systems Performance Analysis, 1991, §13.4.1, applied to
 /// logarithms.
 pub fn paired(pairs: &[(f64, f64)]) -> Option<Paired> {
-    let ratio = |(of, to): &(f64, f64)| (*to > 0.0).then(|| of / to);
+    let ratio = |(numerator, denominator): &(f64, f64)| {
+        (*denominator > 0.0).then(|| numerator / denominator)
+    };
     let ratios: Vec<f64> = pairs.iter().map(ratio).collect::<Option<_>>()?;
     Some(Sample::geometric_mean(&ratios)?.mean().tested())
 }
@@ -33,9 +35,12 @@ mod tests {
 
     #[test]
     fn the_test_matches_a_calculation_by_hand() {
-        // The logarithms 1, 2 and 3 give t = 2√3. With two degrees of freedom, p = 1 − t / √(t² + 2).
+        // The logarithms 1, 2 and 3 give t = 2√3. With two degrees of freedom, p = 1 − t / √(t² +
+        // 2).
         let pairs = [(1.0, 5.0), (2.0, 0.1), (3.0, 70.0)];
-        let found = paired(&pairs.map(|(log, to)| (f64::exp(log) * to, to))).unwrap();
+        let found =
+            paired(&pairs.map(|(log, denominator)| (f64::exp(log) * denominator, denominator)))
+                .unwrap();
         assert!((found.ratio.value.ln() - 2.0).abs() < 1e-12, "{found:?}");
         let expected = 1.0 - (12.0_f64 / 14.0).sqrt();
         assert!((found.p.unwrap() - expected).abs() < 1e-12, "{found:?}");

@@ -1,10 +1,10 @@
-//! One figure from all trials, and what each trial adds to its error.
+//! Pools trials into one value, and computes what each trial adds to its error.
 
 use super::estimate::Estimate;
 use super::log_mean::LogMean;
 use super::paired::Paired;
 
-/// A positive figure that several trials give together.
+/// A positive value that is estimated from several trials.
 ///
 /// The error of its logarithm is about the mean of one number for each trial, the trial's
 /// *influence*. So rates, percentiles and their ratios all get their intervals from Student's t on
@@ -12,29 +12,33 @@ use super::paired::Paired;
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Sample {
     value: f64,
-    /// They add up to 0.
+    /// One influence for each trial. They add up to 0.
     influences: Vec<f64>,
 }
 
 impl Sample {
-    /// Divides the sum of the trials' amounts by the sum of their seconds. Returns `None` unless all
-    /// are finite and not negative, and both sums are positive.
+    /// Divides the sum of the trials' amounts by the sum of their seconds. Returns `None` unless
+    /// all are finite and not negative, and both sums are positive.
     pub(crate) fn rate(trials: &[(f64, f64)]) -> Option<Sample> {
         let value = pooled(trials).filter(|rate| *rate > 0.0)?;
         let mean_amount = mean(trials.iter().map(|(amount, _)| *amount));
-        let influence = |(amount, seconds): &(f64, f64)| {
-            // Rounding errors must not give equal rates an interval.
-            let is_equal = amount / seconds == trials[0].0 / trials[0].1;
-            (is_equal, (amount - value * seconds) / mean_amount)
-        };
-        let (equal, mut influences): (Vec<bool>, Vec<f64>) = trials.iter().map(influence).unzip();
-        if !equal.contains(&false) {
+        let mut influences: Vec<f64> = trials
+            .iter()
+            .map(|(amount, seconds)| (amount - value * seconds) / mean_amount)
+            .collect();
+        // Rounding errors must not give equal rates an interval.
+        let (first_amount, first_seconds) = trials[0];
+        let first_rate = first_amount / first_seconds;
+        if trials
+            .iter()
+            .all(|(amount, seconds)| amount / seconds == first_rate)
+        {
             influences.fill(0.0);
         }
         Some(Sample { value, influences })
     }
 
-    /// Takes the geometric mean, for figures that cannot be added up. Returns `None` if there are no
+    /// Takes the geometric mean, for values that cannot be added up. Returns `None` if there are no
     /// trials, or if one is not a positive finite number.
     pub(crate) fn geometric_mean(trials: &[f64]) -> Option<Sample> {
         let first = *trials.first()?;
@@ -58,18 +62,19 @@ impl Sample {
         LogMean::new(self.value, &self.influences)
     }
 
-    /// Returns the figure with its interval.
+    /// Returns the value with its confidence interval.
     pub(crate) fn estimate(&self) -> Estimate {
         self.mean().estimate(1.0)
     }
 
-    /// Divides by another figure. If `is_paired`, trials with the same index ran side by side, so that a slow moment of the
-    /// machine cancels out. Otherwise the interval is Welch's.
+    /// Divides by another sample. If `is_paired`, trials with the same index ran side by side, so
+    /// that a slow moment of the machine cancels out. Otherwise the interval is Welch's.
     pub(crate) fn divided_by(&self, other: &Sample, is_paired: bool) -> LogMean {
         if !is_paired {
             return self.mean().divided_by(other.mean());
         }
-        let (own, others) = (&self.influences, &other.influences);
+        let own = &self.influences;
+        let others = &other.influences;
         assert_eq!(own.len(), others.len(), "each trial has a partner");
         let differences = own.iter().zip(others).map(|(own, other)| own - other);
         LogMean::new(self.value / other.value, &differences.collect::<Vec<_>>())
@@ -82,11 +87,17 @@ fn mean(values: impl ExactSizeIterator<Item = f64>) -> f64 {
 }
 
 fn pooled(trials: &[(f64, f64)]) -> Option<f64> {
-    let is_amount = |value: f64| value >= 0.0 && value.is_finite();
-    let is_sound = trials.iter().all(|it| is_amount(it.0) && is_amount(it.1));
+    let is_valid = |value: f64| value >= 0.0 && value.is_finite();
+    if !trials
+        .iter()
+        .all(|&(amount, seconds)| is_valid(amount) && is_valid(seconds))
+    {
+        return None;
+    }
     let amount: f64 = trials.iter().map(|(amount, _)| amount).sum();
     let seconds: f64 = trials.iter().map(|(_, seconds)| seconds).sum();
-    Some(amount / seconds).filter(|rate| is_sound && seconds > 0.0 && rate.is_finite())
+    let rate = amount / seconds;
+    (seconds > 0.0 && rate.is_finite()).then_some(rate)
 }
 
 /// Returns all operations of `trials` divided by all their seconds. Each trial is its operations
@@ -94,29 +105,37 @@ fn pooled(trials: &[(f64, f64)]) -> Option<f64> {
 ///
 /// Returns `None` if there are no seconds, or if a number is negative or not finite.
 pub fn rate(trials: &[(f64, f64)]) -> Option<Estimate> {
-    let nothing = || Estimate {
-        value: 0.0,
-        interval: None,
-        trials: trials.len(),
-    };
     pooled(trials)?;
-    Some(Sample::rate(trials).map_or_else(nothing, |sample| sample.estimate()))
+    Some(match Sample::rate(trials) {
+        Some(sample) => sample.estimate(),
+        // The trials are valid, so their rate is 0.
+        None => Estimate {
+            value: 0.0,
+            interval: None,
+            trials: trials.len(),
+        },
+    })
 }
 
 /// Returns the quotient of two [`rate`]s whose trials were measured independently.
 ///
 /// Returns `None` if a rate is unknown or 0.
 pub fn rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
-    let (of, to) = (Sample::rate(numerator)?, Sample::rate(denominator)?);
-    Some(of.divided_by(&to, false).tested())
+    let numerator = Sample::rate(numerator)?;
+    let denominator = Sample::rate(denominator)?;
+    Some(numerator.divided_by(&denominator, false).tested())
 }
 
 /// Like [`rate_ratio`], for trials of which those with the same index ran side by side.
 ///
 /// Also returns `None` if the numbers of trials differ.
 pub fn paired_rate_ratio(numerator: &[(f64, f64)], denominator: &[(f64, f64)]) -> Option<Paired> {
-    let (of, to) = (Sample::rate(numerator)?, Sample::rate(denominator)?);
-    (numerator.len() == denominator.len()).then(|| of.divided_by(&to, true).tested())
+    if numerator.len() != denominator.len() {
+        return None;
+    }
+    let numerator = Sample::rate(numerator)?;
+    let denominator = Sample::rate(denominator)?;
+    Some(numerator.divided_by(&denominator, true).tested())
 }
 
 #[cfg(test)]
@@ -134,7 +153,8 @@ mod tests {
 
     #[test]
     fn a_rate_of_nothing_is_zero_and_has_no_ratio() {
-        let (nothing, some) = ([(0.0, 1.0); 3], [(5.0, 1.0); 3]);
+        let nothing = [(0.0, 1.0); 3];
+        let some = [(5.0, 1.0); 3];
         let found = rate(&nothing).unwrap();
         assert_eq!((found.value, found.interval), (0.0, None));
         assert_eq!(rate_ratio(&some, &nothing), None);

@@ -74,22 +74,16 @@ const SHAPES: [(&str, Draw); 6] = [
 
 /// The percentage of 2,000 intervals over `n` trials that cover the true geometric mean.
 fn coverage(draw: Draw, n: usize) -> f64 {
-    const CASES: u32 = 2_000;
     let mut random = Random(SEED);
     // So many draws give the true mean to far more digits than an interval has.
     let many = 1_000_000;
     let logs: f64 = (0..many).map(|_| draw(&mut random).ln()).sum();
     let truth = (logs / f64::from(many)).exp();
-    let covers = |random: &mut Random| {
-        let interval = typical(&random.sample(n, draw)).unwrap().interval.unwrap();
-        interval.low <= truth && truth <= interval.high
-    };
-    let covered = (0..CASES).filter(|_| covers(&mut random)).count();
-    100.0 * f64::from(u32::try_from(covered).unwrap()) / f64::from(CASES)
+    percent_covering(truth, || typical(&random.sample(n, draw)).unwrap())
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn intervals_cover_the_true_value_as_often_as_claimed() {
     eprintln!("seed {SEED}: 2,000 intervals of 95 % each, and how many % cover the truth");
     for (name, draw) in SHAPES {
@@ -104,20 +98,25 @@ fn intervals_cover_the_true_value_as_often_as_claimed() {
     }
 }
 
-/// The percentage of 2,000 estimates whose interval holds `truth`.
-fn holding(truth: f64, mut estimate: impl FnMut() -> Estimate) -> f64 {
-    let holds = |_: &u32| {
+/// The percentage of 2,000 estimates whose interval covers `truth`.
+fn percent_covering(truth: f64, mut estimate: impl FnMut() -> Estimate) -> f64 {
+    let mut covered = 0_u32;
+    for _ in 0..2_000 {
         let interval = estimate().interval.unwrap();
-        interval.low <= truth && truth <= interval.high
-    };
-    f64::from(u32::try_from((0..2_000).filter(holds).count()).unwrap()) / 20.0
+        if interval.low <= truth && truth <= interval.high {
+            covered += 1;
+        }
+    }
+    100.0 * f64::from(covered) / 2_000.0
 }
 
-/// Trials of 0.35 s of two configurations in turn, of which the first is 0.65 times as fast. The machine's speed drifts
-/// by `drift` from turn to turn. One trial in 20 stalls for most of its time.
-fn stalling_turns(random: &mut Random, turns: usize, drift: f64) -> [Vec<(f64, f64)>; 2] {
-    let (mut machine, mut trials) = (1.0, [Vec::new(), Vec::new()]);
-    for _ in 0..turns {
+/// Interleaved trials of 0.35 s of two configurations, of which the first is 0.65 times as fast.
+/// The machine's speed drifts by `drift` from round to round. One trial in 20 stalls for most of
+/// its time.
+fn interleaved_trials(random: &mut Random, rounds: usize, drift: f64) -> [Vec<(f64, f64)>; 2] {
+    let mut machine = 1.0;
+    let mut trials = [Vec::new(), Vec::new()];
+    for _ in 0..rounds {
         machine *= random.log_normal(drift);
         for (own, per_s) in trials.iter_mut().zip([13_000.0, 20_000.0]) {
             let stalls = random.uniform() < 0.05;
@@ -133,36 +132,39 @@ fn stalling_turns(random: &mut Random, turns: usize, drift: f64) -> [Vec<(f64, f
 
 #[test]
 fn intervals_of_ratios_hold_the_truth_despite_drift_and_stalls() {
-    for turns in [5, 10, 20] {
+    for rounds in [5, 10, 20] {
         let mut random = Random(SEED + 3);
-        let percent = holding(0.65, || {
-            let [of, to] = stalling_turns(&mut random, turns, 0.05);
-            paired_rate_ratio(&of, &to).unwrap().ratio
+        let percent = percent_covering(0.65, || {
+            let [slower, faster] = interleaved_trials(&mut random, rounds, 0.05);
+            paired_rate_ratio(&slower, &faster).unwrap().ratio
         });
         eprintln!(
-            "seed {}: {percent} % of ratios from {turns} pairs",
+            "seed {}: {percent} % of ratios from {rounds} pairs",
             SEED + 3
         );
-        assert!((92.0..=99.0).contains(&percent), "{percent} % of {turns}");
+        assert!((92.0..=99.0).contains(&percent), "{percent} % of {rounds}");
     }
 }
 
-/// A third of these samples has no stall, and cannot know of one. So the intervals hold the rate less often than a ratio.
+/// A third of these samples contain no stall, so their intervals cannot allow for one. Coverage is
+/// therefore lower for a rate than for a ratio.
 #[test]
 fn intervals_of_rates_mostly_hold_the_truth_despite_stalls() {
     let truth = 20_000.0 * (0.95 + 0.05 * 0.1) * 0.005_f64.exp();
     let mut random = Random(SEED + 4);
-    let percent = holding(truth, || {
-        rate(&stalling_turns(&mut random, 20, 0.0)[1]).unwrap()
+    let percent = percent_covering(truth, || {
+        rate(&interleaved_trials(&mut random, 20, 0.0)[1]).unwrap()
     });
     eprintln!("seed {}: {percent} % of rates from 20 trials", SEED + 4);
     assert!((80.0..=99.0).contains(&percent), "{percent} %");
 }
 
-/// Trials of 1,000 operations, whose speeds have the deviation `spread`. If `has_stalls`, one in 20 has a stall that holds 100 more.
+/// Trials of 1,000 operations, whose medians have the deviation `spread`. If `has_stalls`, one in
+/// 20 has a stall that adds 100 slow operations.
 fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Vec<Responses> {
     let trial = |nth: usize| {
-        let (mut histogram, median) = (latency_histogram(), 60.0 * random.log_normal(spread));
+        let mut histogram = latency_histogram();
+        let median = 60.0 * random.log_normal(spread);
         for _ in 0..1_000 {
             histogram
                 .record((median * random.log_normal(0.3)) as u64)
@@ -180,62 +182,64 @@ fn trials_of_responses(random: &mut Random, spread: f64, has_stalls: bool) -> Ve
 }
 
 /// The percentage of intervals from `n` of the trials that hold the percentile of `all`.
-fn holding_percentile(random: &mut Random, all: &[Responses], metric: Metric, n: usize) -> f64 {
+fn percentile_coverage(random: &mut Random, all: &[Responses], metric: Metric, n: usize) -> f64 {
     let per_mille = if metric == Metric::P50 { 500 } else { 990 };
     let LatencyUs::Known(truth) = Responses::together(all).at(per_mille) else {
         panic!("no operation missed");
     };
-    let of_trial = |it: &Responses| TrialValue::of_histogram(Arc::new(it.clone()), per_mille);
-    let trials: Vec<TrialValue> = all.iter().map(of_trial).collect();
-    holding(truth as f64, || {
-        let drawn = Vec::from_iter((0..n).map(|_| &trials[random.below(trials.len())]));
+    let to_value =
+        |responses: &Responses| TrialValue::of_histogram(Arc::new(responses.clone()), per_mille);
+    let trials: Vec<TrialValue> = all.iter().map(to_value).collect();
+    percent_covering(truth as f64, || {
+        let drawn: Vec<&TrialValue> = (0..n)
+            .map(|_| &trials[random.below(trials.len())])
+            .collect();
         metric.pool(&drawn).known().unwrap()
     })
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn intervals_of_rate_median_and_p99_hold_the_truth_when_trials_differ() {
     let mut random = Random(SEED + 6);
     for spread in [0.05_f64, 0.2, 0.4] {
         let all = trials_of_responses(&mut random, spread, false);
         for n in [3, 10, 18] {
-            let of_rate = holding((spread * spread / 2.0).exp(), || {
-                rate(&Vec::from_iter(
-                    (0..n).map(|_| (random.log_normal(spread), 1.0)),
-                ))
-                .unwrap()
+            let rate_coverage = percent_covering((spread * spread / 2.0).exp(), || {
+                let trials: Vec<(f64, f64)> =
+                    (0..n).map(|_| (random.log_normal(spread), 1.0)).collect();
+                rate(&trials).unwrap()
             });
-            let [median, p99] =
-                [Metric::P50, Metric::P99].map(|it| holding_percentile(&mut random, &all, it, n));
+            let [median, p99] = [Metric::P50, Metric::P99]
+                .map(|metric| percentile_coverage(&mut random, &all, metric, n));
             let found = format!(
-                "seed {}, spread {spread}, {n} trials: rate {of_rate} %, median {median} %, p99 {p99} %",
+                "seed {}, spread {spread}, {n} trials: rate {rate_coverage} %, median {median} %, p99 {p99} %",
                 SEED + 6
             );
             eprintln!("{found}");
-            assert!(of_rate.min(median).min(p99) >= 90.0, "{found}");
+            assert!(rate_coverage.min(median).min(p99) >= 90.0, "{found}");
         }
     }
 }
 
-/// A sample without a stall has too low a p99, and cannot know it.
+/// A sample without a stall underestimates the p99, and its interval cannot allow for that.
 #[test]
 fn intervals_of_percentiles_mostly_hold_the_truth_despite_stalls() {
     let mut random = Random(SEED + 5);
     let all = trials_of_responses(&mut random, 0.1, true);
-    for (metric, n, least) in [
+    for (metric, n, min_percent) in [
         (Metric::P50, 3, 92.0),
         (Metric::P50, 20, 92.0),
         (Metric::P99, 3, 78.0),
         (Metric::P99, 20, 65.0),
     ] {
-        let percent = holding_percentile(&mut random, &all, metric, n);
+        let percent = percentile_coverage(&mut random, &all, metric, n);
         let found = format!(
             "seed {}: {percent} % for the {metric:?} from {n} trials",
             SEED + 5
         );
         eprintln!("{found}");
-        assert!(percent >= least, "{found}");
+        assert!(percent >= min_percent, "{found}");
     }
 }
 
@@ -247,7 +251,8 @@ fn equal_configurations_rarely_differ() {
         let mut alarms = 0;
         for _ in 0..400 {
             let mut draw = || random.sample(n, |random| 5_000.0 * random.log_normal(SPREAD));
-            let (a, b) = (draw(), draw());
+            let a = draw();
+            let b = draw();
             alarms += u32::from(welch(&a, &b).unwrap().p < 0.05);
         }
         eprintln!("seed {}: {alarms} false alarms in 400, n = {n}", SEED + 1);
@@ -280,7 +285,8 @@ fn table(random: &mut Random, n: usize) -> Vec<Verdict> {
 fn a_change_of_5_percent_is_found_among_40_rows() {
     const TABLES: usize = 200;
     for (n, at_least) in [(5, 176), (6, 192), (7, 198)] {
-        let (mut found, mut with_alarm) = (0, 0);
+        let mut found = 0;
+        let mut with_alarm = 0;
         for at in 0..TABLES {
             let mut random = Random(SEED + 2 + u64::try_from(at).unwrap());
             let mut verdicts = table(&mut random, n);

@@ -76,7 +76,8 @@ fn distance(outer: f64, inner: f64, df: f64) -> f64 {
         }
     };
     // exp(±709) is about the range of f64; roots beyond it are not found.
-    let (mut low, mut high) = (-709.0_f64, 709.0_f64);
+    let mut low = -709.0_f64;
+    let mut high = 709.0_f64;
     let mut u = 0.0_f64;
     for _ in 0..200 {
         let t = u.exp();
@@ -143,9 +144,10 @@ impl Tails {
         let r = t / df.sqrt();
         let square = r * r;
         // x and 1 − x, both without subtraction.
-        let (x, rest) = (1.0 / (1.0 + square), 1.0 / (1.0 + 1.0 / square));
+        let x = 1.0 / (1.0 + square);
+        let complement = 1.0 / (1.0 + 1.0 / square);
         // x^a √(1 − x) / B(a, ½)
-        let front = (a * ln_x(r)).exp() * rest.sqrt() * gamma_ratio(a) / PI.sqrt();
+        let front = (a * ln_x(r)).exp() * complement.sqrt() * gamma_ratio(a) / PI.sqrt();
         // The fraction converges fast on this side of the beta distribution's mean.
         if x < (a + 1.0) / (a + 2.5) {
             let outer = front / a * fraction(x, a, 0.5);
@@ -154,7 +156,7 @@ impl Tails {
                 inner: 1.0 - outer,
             }
         } else {
-            let inner = front / 0.5 * fraction(rest, 0.5, a);
+            let inner = front / 0.5 * fraction(complement, 0.5, a);
             Tails {
                 outer: 1.0 - inner,
                 inner,
@@ -167,17 +169,19 @@ impl Tails {
 fn fraction(x: f64, a: f64, b: f64) -> f64 {
     /// Replaces a denominator of 0.
     const TINY: f64 = 1e-300;
-    let held = |value: f64| if value.abs() < TINY { TINY } else { value };
+    let nonzero = |value: f64| if value.abs() < TINY { TINY } else { value };
     // `value` is the denominator of 1 / (1 + d₁ / (1 + d₂ / …)), up to the current term.
-    let (mut value, mut c, mut d) = (1.0, 1.0, 0.0);
+    let mut value = 1.0;
+    let mut c = 1.0;
+    let mut d = 0.0;
     for n in 1..=MAX_TERMS {
         let m = f64::from(n / 2);
         let coefficient = match n % 2 {
             0 => m * (b - m) * x / ((a + 2.0 * m - 1.0) * (a + 2.0 * m)),
             _ => -(a + m) * (a + b + m) * x / ((a + 2.0 * m) * (a + 2.0 * m + 1.0)),
         };
-        d = 1.0 / held(1.0 + coefficient * d);
-        c = held(1.0 + coefficient / c);
+        d = 1.0 / nonzero(1.0 + coefficient * d);
+        c = nonzero(1.0 + coefficient / c);
         let factor = c * d;
         value *= factor;
         if (factor - 1.0).abs() < 1e-16 {
@@ -190,17 +194,17 @@ fn fraction(x: f64, a: f64, b: f64) -> f64 {
 /// Γ(a + ½) / Γ(a), which is √π / B(a, ½). The series is the difference between those of ln Γ(a +
 /// ½) and ln Γ(a) (DLMF 5.11.8), so that their common part does not cancel. Small arguments are
 /// first increased with Γ(a + 1) = a Γ(a).
-fn gamma_ratio(a: f64) -> f64 {
+fn gamma_ratio(mut a: f64) -> f64 {
     /// From here on, the first omitted term is below 1e-16.
     const LARGE: f64 = 16.0;
-    let (mut a, mut shift) = (a, 1.0);
+    let mut shift = 1.0;
     while a < LARGE {
         shift *= a / (a + 0.5);
         a += 1.0;
     }
-    let one = 1.0 / a;
-    let square = one * one;
-    let series = one
+    let inverse = 1.0 / a;
+    let square = inverse * inverse;
+    let series = inverse
         * (-1.0 / 8.0
             + square
                 * (1.0 / 192.0
@@ -213,7 +217,7 @@ fn gamma_ratio(a: f64) -> f64 {
 mod tests {
     use super::*;
 
-    fn close(found: f64, expected: f64, relative: f64) {
+    fn assert_close(found: f64, expected: f64, relative: f64) {
         let error = (found / expected - 1.0).abs();
         assert!(
             error < relative,
@@ -227,15 +231,15 @@ mod tests {
     fn tails_match_closed_forms() {
         for exponent in -60..=300 {
             let t = 10_f64.powf(f64::from(exponent) / 10.0);
-            close(two_sided(t, 1.0), 2.0 / PI * (1.0 / t).atan(), 1e-13);
+            assert_close(two_sided(t, 1.0), 2.0 / PI * (1.0 / t).atan(), 1e-13);
             // 1 − t / √(2 + t²), without cancellation.
             let root = (2.0 + t * t).sqrt();
-            close(two_sided(t, 2.0), 2.0 / (root * (root + t)), 1e-13);
+            assert_close(two_sided(t, 2.0), 2.0 / (root * (root + t)), 1e-13);
         }
         for t in [0.1_f64, 0.5, 1.0, 2.0, 5.0] {
             let sin = t / (4.0 + t * t).sqrt();
             let inner = sin * (1.0 + (1.0 - sin * sin) / 2.0);
-            close(two_sided(t, 4.0), 1.0 - inner, 1e-12);
+            assert_close(two_sided(t, 4.0), 1.0 - inner, 1e-12);
         }
     }
 
@@ -246,7 +250,7 @@ mod tests {
         let z: f64 = 1.959_963_984_540_054;
         let phi = (-z * z / 2.0).exp() / (2.0 * PI).sqrt();
         let correction = phi * (z.powi(3) + z) / 2.0 / 1e6;
-        close(two_sided(z, 1e6), 0.05 + correction, 1e-10);
+        assert_close(two_sided(z, 1e6), 0.05 + correction, 1e-10);
     }
 
     #[test]
@@ -264,7 +268,7 @@ mod tests {
             let found = quantile(0.975, df);
             assert!((found - t).abs() < 0.0005, "{df}: {found} and {t}");
         }
-        close(quantile(0.75, 1.0), 1.0, 1e-14);
+        assert_close(quantile(0.75, 1.0), 1.0, 1e-14);
     }
 
     #[test]
@@ -273,12 +277,12 @@ mod tests {
             for p in [1e-300, 1e-100, 1e-12, 0.001, 0.025, 0.3, 0.49] {
                 let t = quantile(p, df);
                 if t.is_finite() && t.abs() < 1e300 {
-                    close(cdf(t, df), p, 1e-11);
-                    close(survival(-t, df), p, 1e-11);
+                    assert_close(cdf(t, df), p, 1e-11);
+                    assert_close(survival(-t, df), p, 1e-11);
                 }
             }
             for p in [0.5, 0.6, 0.975, 0.999_999] {
-                close(cdf(quantile(p, df), df), p, 1e-12);
+                assert_close(cdf(quantile(p, df), df), p, 1e-12);
             }
             assert_eq!(quantile(0.5, df), 0.0);
             // Both probabilities are exact, and so is 1 minus either.

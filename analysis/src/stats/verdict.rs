@@ -93,32 +93,41 @@ mod tests {
     fn more_is_faster_for_throughput_and_slower_for_latency() {
         let more = estimate(1.03, 1.05, 1.07);
         let less = estimate(0.93, 0.95, 0.97);
-        let of = |ratio, better| judge(ratio, Some(0.01), better, NOISE);
-        assert_eq!(of(&more, Better::Higher), Verdict::Faster);
-        assert_eq!(of(&less, Better::Higher), Verdict::Slower);
-        assert_eq!(of(&more, Better::Lower), Verdict::Slower);
-        assert_eq!(of(&less, Better::Lower), Verdict::Faster);
+        let verdict = |ratio, better| judge(ratio, Some(0.01), better, NOISE);
+        assert_eq!(verdict(&more, Better::Higher), Verdict::Faster);
+        assert_eq!(verdict(&less, Better::Higher), Verdict::Slower);
+        assert_eq!(verdict(&more, Better::Lower), Verdict::Slower);
+        assert_eq!(verdict(&less, Better::Lower), Verdict::Faster);
     }
 
     #[test]
     fn differences_are_significant_below_alpha_only() {
         let more = estimate(1.03, 1.05, 1.07);
-        let of = |p| judge(&more, Some(p), Better::Higher, NOISE);
-        assert_eq!(of(0.0499), Verdict::Faster);
-        assert_eq!(of(0.05), Verdict::NoDifferenceSeen);
-        assert_eq!(of(f64::NAN), Verdict::NoDifferenceSeen);
+        let verdict = |p| judge(&more, Some(p), Better::Higher, NOISE);
+        assert_eq!(verdict(0.0499), Verdict::Faster);
+        assert_eq!(verdict(0.05), Verdict::NoDifferenceSeen);
+        assert_eq!(verdict(f64::NAN), Verdict::NoDifferenceSeen);
     }
 
     #[test]
     fn the_whole_interval_must_lie_within_noise() {
-        let of = |ratio, noise| judge(&ratio, Some(0.001), Better::Higher, noise);
-        assert_eq!(of(estimate(1.005, 1.01, 1.015), 0.02), Verdict::WithinNoise);
-        assert_eq!(of(estimate(1.005, 1.01, 1.015), 0.01), Verdict::Faster);
-        assert_eq!(of(estimate(1.005, 1.015, 1.025), 0.02), Verdict::Faster);
+        let verdict = |ratio, noise| judge(&ratio, Some(0.001), Better::Higher, noise);
+        assert_eq!(
+            verdict(estimate(1.005, 1.01, 1.015), 0.02),
+            Verdict::WithinNoise
+        );
+        assert_eq!(verdict(estimate(1.005, 1.01, 1.015), 0.01), Verdict::Faster);
+        assert_eq!(
+            verdict(estimate(1.005, 1.015, 1.025), 0.02),
+            Verdict::Faster
+        );
         // 1 / 1.02 is 0.98039: the threshold is symmetric.
-        assert_eq!(of(estimate(0.981, 0.99, 0.995), 0.02), Verdict::WithinNoise);
-        assert_eq!(of(estimate(0.980, 0.99, 0.995), 0.02), Verdict::Slower);
-        assert_eq!(of(estimate(1.0, 1.0, 1.0), 0.0), Verdict::WithinNoise);
+        assert_eq!(
+            verdict(estimate(0.981, 0.99, 0.995), 0.02),
+            Verdict::WithinNoise
+        );
+        assert_eq!(verdict(estimate(0.980, 0.99, 0.995), 0.02), Verdict::Slower);
+        assert_eq!(verdict(estimate(1.0, 1.0, 1.0), 0.0), Verdict::WithinNoise);
         let unseen = judge(&estimate(0.99, 1.0, 1.01), Some(1.0), Better::Lower, 0.02);
         assert_eq!(unseen, Verdict::WithinNoise);
     }
