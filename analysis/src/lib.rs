@@ -17,8 +17,8 @@
 //!
 //! Other programs can call these functions. The examples are in `analysis/examples/`.
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an
+//! item exposes. Other hidden items may change.
 //!
 //! | function | result | example |
 //! |---|---|---|
@@ -51,8 +51,8 @@ use telegraft_formats::results::{Problem, ResultsError};
 
 /// Why there is no report.
 ///
-/// A missing or bad file is not a reason, because the report lists what it lacks. The exception is a
-/// `runs.csv` that is not empty but has no readable run.
+/// A missing or bad file is not a reason, because the report lists what it lacks. The exception is
+/// a `runs.csv` that is not empty but has no readable run.
 #[derive(Debug, thiserror::Error)]
 pub enum AnalysisError {
     /// The directory does not exist, has no results, or cannot be written to.

@@ -1,4 +1,4 @@
-//! Lists without repetitions, in groups, and as text. The items keep their order.
+//! Helpers that deduplicate, group and join lists. The items keep their order.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -16,7 +16,8 @@ pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<
     found
 }
 
-/// Groups the items that have equal keys. The groups are in the order of their first items, and none is empty.
+/// Groups the items that have equal keys. The groups are in the order of their first items, and
+/// none is empty.
 pub(crate) fn grouped_by<T, K: Eq + Hash>(
     items: impl IntoIterator<Item = T>,
     key: impl Fn(&T) -> K,
@@ -48,22 +49,24 @@ pub(crate) fn grouped_by_fit<T>(
     groups
 }
 
-/// Splits items into the fewest parts of similar size with at most `most` items.
-pub(crate) fn evenly<T>(items: &[T], most: usize) -> impl Iterator<Item = &[T]> {
-    let parts = items.len().div_ceil(most).max(1);
+/// Splits items into the fewest parts of similar size with at most `max_len` items.
+pub(crate) fn evenly<T>(items: &[T], max_len: usize) -> impl Iterator<Item = &[T]> {
+    let parts = items.len().div_ceil(max_len).max(1);
     items.chunks(items.len().div_ceil(parts).max(1))
 }
 
-/// For example `a, b and c`.
-pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>, and: &str) -> String {
-    match &Vec::from_iter(items.into_iter().map(|it| it.to_string()))[..] {
+/// Joins the items as in `a, b and c`.
+pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>, conjunction: &str) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    match items.as_slice() {
         [] => String::new(),
         [one] => one.clone(),
-        [head @ .., last] => format!("{} {and} {last}", head.join(", ")),
+        [head @ .., last] => format!("{} {conjunction} {last}", head.join(", ")),
     }
 }
 
-/// Returns `1.20 to 3.40`, or one number if the least and the greatest value read the same. `None` without values.
+/// Returns `1.20 to 3.40`, or one number if the least and the greatest value read the same. `None`
+/// without values.
 pub(crate) fn span(
     values: impl IntoIterator<Item = f64>,
     digits: fn(f64) -> String,
@@ -88,5 +91,6 @@ pub(crate) fn text_if(is_wanted: bool, text: impl Into<String>) -> String {
 
 /// Joins the parts that are not empty.
 pub(crate) fn join_filled(parts: impl IntoIterator<Item = String>, separator: &str) -> String {
-    Vec::from_iter(parts.into_iter().filter(|it| !it.is_empty())).join(separator)
+    let filled: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+    filled.join(separator)
 }

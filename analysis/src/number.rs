@@ -1,14 +1,14 @@
-//! Numbers as text, without meaningless digits.
+//! Formats numbers for reports and comparisons, rounded to their significant digits.
 
 use std::fmt;
 
 pub(crate) use telegraft_formats::workload::with_commas as group;
 
-/// The significant digits of a measurement, wherever it stands.
+/// The significant digits of a measurement, in all tables and sentences.
 const DIGITS: i32 = 3;
 
-/// The most digits that a number gets to tell it from another. The rest would be errors of the arithmetic.
-const MOST_ADDED_DIGITS: i32 = 4;
+/// The most digits that [`Number::apart_from`] adds. Further digits would be floating-point error.
+const MAX_ADDED_DIGITS: i32 = 4;
 
 /// From this ratio on, "1.5 times" is easier to understand than "50 % more".
 pub(crate) const TIMES: f64 = 1.5;
@@ -48,12 +48,14 @@ impl Number {
         number
     }
 
-    /// Adds the digits that the number needs in order not to read as `other`. So an interval that excludes "no difference"
-    /// shows it.
+    /// Adds decimals until the rounded number differs from `other`. Otherwise a CI that excludes 1
+    /// could be printed as if it ended at 1.
     pub(crate) fn apart_from(self, other: f64) -> Self {
-        let more = self.decimals..=self.decimals + MOST_ADDED_DIGITS;
+        let more = self.decimals..=self.decimals + MAX_ADDED_DIGITS;
         let mut longer = more.map(|decimals| Number { decimals, ..self });
-        longer.find(|it| it.rounded() != other).unwrap_or(self)
+        longer
+            .find(|number| number.rounded() != other)
+            .unwrap_or(self)
     }
 
     /// Returns the value that readers see.
@@ -121,7 +123,7 @@ pub(crate) fn rounded_seconds(seconds: f64) -> String {
 
 /// Rounds to tenths, or from 10 on to a whole number.
 fn tenths_or_whole(value: f64) -> Number {
-    let decimals = i32::from(value.abs() < 9.95);
+    let decimals = if value.abs() < 9.95 { 1 } else { 0 };
     Number { value, decimals }
 }
 
@@ -130,13 +132,14 @@ pub(crate) fn times(ratio: f64) -> String {
     all_digits(tenths_or_whole(ratio).apart_from(1.0).rounded())
 }
 
-/// Returns by how many percent a ratio differs from 1, without a sign: `4.8`, `12`. Rounding gives neither 0 nor 100.
+/// Returns by how many percent a ratio differs from 1, without a sign: `4.8`, `12`. Rounding gives
+/// neither 0 nor 100.
 pub(crate) fn percent_off(ratio: f64) -> String {
     let percent = tenths_or_whole((ratio - 1.0).abs() * 100.0);
     all_digits(percent.apart_from(0.0).apart_from(100.0).rounded())
 }
 
-/// Returns the same with its sign: `+4.8`, `−12`.
+/// Returns [`percent_off`] with its sign: `+4.8`, `−12`.
 pub(crate) fn signed_percent(ratio: f64) -> String {
     match percent_off(ratio) {
         zero if zero == "0" => zero,
@@ -145,7 +148,8 @@ pub(crate) fn signed_percent(ratio: f64) -> String {
     }
 }
 
-/// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a larger one, and for multiples.
+/// Describes a ratio: `32 % fewer`, `2.1 times as many`. The words are for a smaller value, a
+/// larger one, and for multiples.
 pub(crate) fn change_in_words(ratio: f64, [less, more, much]: [&str; 3]) -> String {
     match ratio {
         TIMES.. => format!("{} times as {much}", times(ratio)),
@@ -168,7 +172,8 @@ pub(crate) fn count(value: u64) -> String {
 pub(crate) fn spread(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
     let mut values: Vec<f64> = values.into_iter().collect();
     values.sort_by(f64::total_cmp);
-    let (min, max) = (*values.first()?, *values.last()?);
+    let min = *values.first()?;
+    let max = *values.last()?;
     let middle = values.len() / 2;
     let median = if values.len().is_multiple_of(2) {
         f64::midpoint(values[middle - 1], values[middle])
@@ -241,10 +246,11 @@ mod tests {
 
     #[test]
     fn the_median_of_an_even_number_of_values_is_between_two_of_them() {
-        let of = |values: &[f64]| spread(values.iter().copied()).map(|s| (s.median, s.min, s.max));
-        assert_eq!(of(&[]), None);
-        assert_eq!(of(&[3.0]), Some((3.0, 3.0, 3.0)));
-        assert_eq!(of(&[9.0, 1.0, 2.0]), Some((2.0, 1.0, 9.0)));
-        assert_eq!(of(&[4.0, 1.0, 2.0, 9.0]), Some((3.0, 1.0, 9.0)));
+        let summary =
+            |values: &[f64]| spread(values.iter().copied()).map(|s| (s.median, s.min, s.max));
+        assert_eq!(summary(&[]), None);
+        assert_eq!(summary(&[3.0]), Some((3.0, 3.0, 3.0)));
+        assert_eq!(summary(&[9.0, 1.0, 2.0]), Some((2.0, 1.0, 9.0)));
+        assert_eq!(summary(&[4.0, 1.0, 2.0, 9.0]), Some((3.0, 1.0, 9.0)));
     }
 }

@@ -20,7 +20,7 @@ pub(super) struct Distribution {
     buckets: BTreeMap<u64, Bucket>,
     count: u64,
     /// The precision of the merged histograms.
-    shape: Precision,
+    precision: Precision,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -38,35 +38,37 @@ struct Precision {
 
 impl Distribution {
     /// Creates the distribution of any histogram.
-    pub(super) fn of(histogram: &Histogram<u64>) -> Distribution {
-        let steps = histogram.iter_recorded().map(|step| {
+    pub(super) fn from_histogram(histogram: &Histogram<u64>) -> Distribution {
+        let mut distribution = Distribution::empty_like(histogram);
+        for step in histogram.iter_recorded() {
             let value = step.value_iterated_to();
             let middle = histogram.median_equivalent(value);
             let highest = histogram.highest_equivalent(value);
-            (highest, middle, step.count_at_value())
-        });
-        Distribution::collect(steps, Precision::of(histogram))
+            distribution.add_to_bucket(highest, middle, step.count_at_value());
+        }
+        distribution
     }
 
     /// Creates the distribution of latencies that the load generator recorded, from the highest
     /// value and the count of each bucket.
-    pub(super) fn of_buckets(buckets: impl Iterator<Item = (u64, u64)>) -> Distribution {
-        let like = latency_histogram();
-        let steps =
-            buckets.map(|(highest, count)| (highest, like.median_equivalent(highest), count));
-        Distribution::collect(steps, Precision::of(&like))
+    pub(super) fn from_buckets(buckets: impl Iterator<Item = (u64, u64)>) -> Distribution {
+        let template = latency_histogram();
+        let mut distribution = Distribution::empty_like(&template);
+        for (highest, count) in buckets {
+            distribution.add_to_bucket(highest, template.median_equivalent(highest), count);
+        }
+        distribution
     }
 
-    fn collect(steps: impl Iterator<Item = (u64, u64, u64)>, shape: Precision) -> Distribution {
-        let mut all = Distribution {
-            shape,
+    /// Returns an empty distribution with the precision of `histogram`.
+    fn empty_like(histogram: &Histogram<u64>) -> Distribution {
+        Distribution {
+            precision: Precision::from_histogram(histogram),
             ..Distribution::default()
-        };
-        steps.for_each(|(highest, middle, count)| all.put(highest, middle, count));
-        all
+        }
     }
 
-    fn put(&mut self, highest: u64, middle: u64, more: u64) {
+    fn add_to_bucket(&mut self, highest: u64, middle: u64, more: u64) {
         let empty = Bucket { middle, count: 0 };
         let bucket = self.buckets.entry(highest).or_insert(empty);
         bucket.count = bucket.count.saturating_add(more);
@@ -76,10 +78,10 @@ impl Distribution {
     /// Adds the values of another distribution.
     pub(super) fn merge(&mut self, more: &Distribution) {
         for (highest, bucket) in &more.buckets {
-            self.put(*highest, bucket.middle, bucket.count);
+            self.add_to_bucket(*highest, bucket.middle, bucket.count);
         }
-        self.shape.digits = self.shape.digits.max(more.shape.digits);
-        self.shape.buckets = self.shape.buckets.max(more.shape.buckets);
+        self.precision.digits = self.precision.digits.max(more.precision.digits);
+        self.precision.buckets = self.precision.buckets.max(more.precision.buckets);
     }
 
     pub(super) fn count(&self) -> u64 {
@@ -105,13 +107,13 @@ impl Distribution {
             "{:>12} {:>14} {:>10} {:>14}\n\n",
             "Value", "Percentile", "TotalCount", "1/(1-Percentile)"
         );
-        let digits = usize::from(self.shape.digits);
+        let digits = usize::from(self.precision.digits);
         let scaled = |value: f64| format!("{:12.digits$}", value / unit);
         self.each_step(|value, percentile, total| {
-            let of_one = percentile / 100.0;
-            let _ = write!(text, "{} {of_one:2.12} {total:10}", scaled(value as f64));
+            let quantile = percentile / 100.0;
+            let _ = write!(text, "{} {quantile:2.12} {total:10}", scaled(value as f64));
             let _ = if percentile < 100.0 {
-                writeln!(text, " {:14.2}", 1.0 / (1.0 - of_one))
+                writeln!(text, " {:14.2}", 1.0 / (1.0 - quantile))
             } else {
                 writeln!(text)
             };
@@ -126,8 +128,8 @@ impl Distribution {
             scaled(deviation),
             scaled(self.max() as f64),
             self.count,
-            self.shape.buckets,
-            self.shape.sub_buckets(),
+            self.precision.buckets,
+            self.precision.sub_buckets(),
         );
         if missing > 0 {
             let _ = writeln!(
@@ -138,17 +140,19 @@ impl Distribution {
         text
     }
 
-    /// Calls `see` with the value, the percentile and the number of values up to it, for each step.
-    fn each_step(&self, mut see: impl FnMut(u64, f64, u64)) {
-        let (mut level, mut total) = (0.0, 0_u64);
+    /// Calls `visit` with the value, the percentile and the number of values up to it, for each
+    /// step.
+    fn each_step(&self, mut visit: impl FnMut(u64, f64, u64)) {
+        let mut level = 0.0;
+        let mut total = 0_u64;
         for (value, bucket) in &self.buckets {
             total = total.saturating_add(bucket.count);
             let reached = 100.0 * total as f64 / self.count as f64;
             while bucket.count > 0 && reached >= level {
-                see(*value, level, total);
+                visit(*value, level, total);
                 if total >= self.count {
                     // All steps from here to 100 % would have the same value.
-                    see(*value, 100.0, total);
+                    visit(*value, 100.0, total);
                     return;
                 }
                 let halves = (100.0 / (100.0 - level)).log2().floor();
@@ -156,7 +160,7 @@ impl Distribution {
                 if next <= level {
                     // So close to 100 %, f64 cannot distinguish steps. Only the highest value is
                     // left.
-                    see(self.max(), 100.0, self.count);
+                    visit(self.max(), 100.0, self.count);
                     return;
                 }
                 level = next;
@@ -172,7 +176,7 @@ impl Distribution {
         let buckets = || {
             self.buckets
                 .values()
-                .map(|b| (b.middle as f64, b.count as f64))
+                .map(|bucket| (bucket.middle as f64, bucket.count as f64))
         };
         let mean = buckets().map(|(middle, count)| middle * count).sum::<f64>() / count;
         let squares = buckets().map(|(middle, count)| (middle - mean).powi(2) * count);
@@ -181,7 +185,7 @@ impl Distribution {
 }
 
 impl Precision {
-    fn of(histogram: &Histogram<u64>) -> Precision {
+    fn from_histogram(histogram: &Histogram<u64>) -> Precision {
         Precision {
             digits: histogram.sigfig(),
             buckets: histogram.buckets(),
@@ -208,10 +212,11 @@ mod tests {
 
     #[test]
     fn the_text_matches_the_expected_file() {
-        let of = Distribution::of(&histogram([1000, 2000, 3000, 4000, 40_000]));
+        let distribution =
+            Distribution::from_histogram(&histogram([1000, 2000, 3000, 4000, 40_000]));
         let expected = include_str!("expected.hgrm");
-        assert_eq!(of.text(1000.0, 0), expected);
-        let missing = of.text(1000.0, 3);
+        assert_eq!(distribution.text(1000.0, 0), expected);
+        let missing = distribution.text(1000.0, 3);
         let last = missing.strip_prefix(expected).expect("more is added");
         assert!(last.starts_with("#[3 more were scheduled"), "{last}");
     }
@@ -223,8 +228,8 @@ mod tests {
         let values = (0..20_011_u64).map(|x| 50 + x * x % 7919 + x.pow(3) / 9_000_000);
         let histogram = histogram(values);
         let mut steps = Vec::new();
-        let of = Distribution::of(&histogram);
-        of.each_step(|value, percentile, total| steps.push((value, percentile, total)));
+        let distribution = Distribution::from_histogram(&histogram);
+        distribution.each_step(|value, percentile, total| steps.push((value, percentile, total)));
         let mut total = 0;
         let expected: Vec<(u64, f64, u64)> = histogram
             .iter_quantiles(5)
@@ -239,18 +244,27 @@ mod tests {
             .collect();
         assert!(steps.len() > 50);
         assert_eq!(steps.len(), expected.len());
-        for (one, other) in steps.iter().zip(&expected) {
-            assert_eq!((one.0, one.2), (other.0, other.2), "at {}", one.1);
-            assert!((one.1 - other.1).abs() < 1e-9);
+        for (&(value, percentile, total), &(other_value, other_percentile, other_total)) in
+            steps.iter().zip(&expected)
+        {
+            assert_eq!(
+                (value, total),
+                (other_value, other_total),
+                "at {percentile}"
+            );
+            assert!((percentile - other_percentile).abs() < 1e-9);
         }
     }
 
     #[test]
     fn merged_parts_equal_the_whole() {
-        let mut sum = Distribution::of(&histogram(1..500));
-        sum.merge(&Distribution::of(&histogram(500..9000)));
+        let mut sum = Distribution::from_histogram(&histogram(1..500));
+        sum.merge(&Distribution::from_histogram(&histogram(500..9000)));
         let whole = histogram(1..9000);
-        assert_eq!(sum.text(1.0, 0), Distribution::of(&whole).text(1.0, 0));
+        assert_eq!(
+            sum.text(1.0, 0),
+            Distribution::from_histogram(&whole).text(1.0, 0)
+        );
         let buckets = whole.iter_recorded().map(|step| {
             (
                 whole.highest_equivalent(step.value_iterated_to()),
@@ -259,31 +273,31 @@ mod tests {
         });
         assert_eq!(
             sum.text(1.0, 0),
-            Distribution::of_buckets(buckets).text(1.0, 0)
+            Distribution::from_buckets(buckets).text(1.0, 0)
         );
         assert_eq!((sum.count(), sum.min(), sum.max()), (8999, 1, whole.max()));
     }
 
     #[test]
     fn empty_and_overflowing_distributions_have_a_text() {
-        let none = Distribution::of(&histogram([]));
+        let none = Distribution::from_histogram(&histogram([]));
         assert!(
             none.text(1000.0, 0)
                 .contains("Total count    =            0]")
         );
-        let mut much = Distribution::of_buckets([(7, u64::MAX), (9, 5)].into_iter());
-        let more = much.clone();
-        much.merge(&more);
-        assert_eq!(much.count(), u64::MAX);
-        assert!(much.text(1.0, 0).contains("1.000000000000"));
+        let mut huge = Distribution::from_buckets([(7, u64::MAX), (9, 5)].into_iter());
+        let more = huge.clone();
+        huge.merge(&more);
+        assert_eq!(huge.count(), u64::MAX);
+        assert!(huge.text(1.0, 0).contains("1.000000000000"));
     }
 
     /// The two highest values are so few that f64 cannot distinguish their share from 0.
     #[test]
     fn steps_end_if_they_become_too_small() {
-        let of = Distribution::of_buckets([(7, 1 << 60), (9, 1), (11, 1)].into_iter());
+        let distribution = Distribution::from_buckets([(7, 1 << 60), (9, 1), (11, 1)].into_iter());
         let mut steps = Vec::new();
-        of.each_step(|value, percentile, total| steps.push((value, percentile, total)));
+        distribution.each_step(|value, percentile, total| steps.push((value, percentile, total)));
         assert!((100..400).contains(&steps.len()), "{}", steps.len());
         assert!(steps.is_sorted_by(|one, next| one.1 < next.1));
         assert_eq!(steps.last(), Some(&(11, 100.0, (1 << 60) + 2)));

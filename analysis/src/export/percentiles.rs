@@ -13,11 +13,11 @@ use crate::input::op::{ALL, Op};
 use crate::input::run::{Run, missed};
 use crate::{AnalysisError, io_failure};
 
-/// Latencies are written in milliseconds: the number of microseconds in one.
-const UNIT: f64 = 1000.0;
+/// Latencies are recorded in microseconds, and written in milliseconds.
+const US_PER_MS: f64 = 1000.0;
 
 /// The maximum number of letters taken from each part of a file name.
-const NAME_LETTERS: usize = 120;
+const MAX_NAME_CHARS: usize = 120;
 
 /// The result of an export.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -96,7 +96,8 @@ impl FileNames {
 pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, AnalysisError> {
     let data = Data::read(paths)?;
     let problems = data.problems.iter().map(ToString::to_string).collect();
-    let (mut names, mut files) = (FileNames::default(), Vec::new());
+    let mut names = FileNames::default();
+    let mut files = Vec::new();
     let mut write = |directory: &str, name: &str, tag: &str, text: String| {
         // Different names may become equal when special characters are replaced.
         let stem = format!("{}.{}", safe_name(name), safe_name(tag));
@@ -108,7 +109,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
     };
     for run in &data.runs {
         for (tag, latencies) in &run.latencies {
-            let text = distribution(latencies).text(UNIT, missing(&[run], tag));
+            let text = distribution(latencies).text(US_PER_MS, missing(&[run], tag));
             write("runs", &run.name, tag, text)?;
         }
     }
@@ -121,7 +122,12 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
                 sum.merge(&distribution(&run.latencies[tag]));
             }
             let name = format!("{}-{}", group.config().workload, group.system());
-            write("pooled", &name, tag, sum.text(UNIT, missing(&runs, tag)))?;
+            write(
+                "pooled",
+                &name,
+                tag,
+                sum.text(US_PER_MS, missing(&runs, tag)),
+            )?;
         }
     }
     Ok(Exported { files, problems })
@@ -135,7 +141,7 @@ pub fn hdr_percentiles(paths: &[PathBuf], out: &Path) -> Result<Exported, Analys
 pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisError> {
     let mut tags: BTreeMap<String, Distribution> = BTreeMap::new();
     let log = Hlog::for_each(path, |interval| {
-        let one = Distribution::of(&interval.histogram);
+        let one = Distribution::from_histogram(&interval.histogram);
         tags.entry(interval.tag).or_default().merge(&one);
     })?;
     let problems: Vec<String> = log.problems.iter().map(ToString::to_string).collect();
@@ -160,7 +166,7 @@ pub fn hdr_percentiles_of_log(path: &Path) -> Result<LogDistributions, AnalysisE
 }
 
 fn distribution(latencies: &Latencies) -> Distribution {
-    Distribution::of_buckets(latencies.buckets())
+    Distribution::from_buckets(latencies.buckets())
 }
 
 /// Returns all tags of the trials.
@@ -172,18 +178,18 @@ fn tags<'a>(group: &Group<'a>) -> BTreeSet<&'a str> {
 /// Counts the due operations of a tag in `runs` that have no latency.
 fn missing(runs: &[&Run], tag: &str) -> u64 {
     let op = Op::from(tag.strip_suffix(SERVICE_SUFFIX).unwrap_or(tag));
-    let of_run = |run: &&Run| match run.row(&op) {
+    let missed_in = |run: &&Run| match run.row(&op) {
         Some(row) => missed(row),
         None if op == *ALL => run.total(missed),
         None => 0,
     };
-    runs.iter().map(of_run).fold(0, u64::saturating_add)
+    runs.iter().map(missed_in).fold(0, u64::saturating_add)
 }
 
 /// Returns a name of letters, digits, `.`, `_` and `-`, which does not start with `.`.
 fn safe_name(name: &str) -> String {
     let mut plain = String::new();
-    for c in name.chars().take(NAME_LETTERS) {
+    for c in name.chars().take(MAX_NAME_CHARS) {
         match c {
             'a'..='z' | 'A'..='Z' | '0'..='9' | '_' => plain.push(c),
             '.' if !plain.is_empty() => plain.push(c),
@@ -224,7 +230,8 @@ mod tests {
             text: String::new(),
         };
         let mut names = FileNames::default();
-        let mut name = |log: &str, of: &str| tag(of).file_name(Path::new(log), &mut names);
+        let mut name =
+            |log: &str, tag_name: &str| tag(tag_name).file_name(Path::new(log), &mut names);
         assert_eq!(name("a/log.hlog", ""), "log.hgrm");
         assert_eq!(name("b/log.hlog", ""), "log-2.hgrm");
         assert_eq!(name("log-2.hlog", ""), "log-2-2.hgrm");

@@ -60,7 +60,9 @@ fn figure(document: &Document, name: &str, link: &Link<'_>) -> Result<String, Pr
 fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     let summary = document.summary();
     let sections = [&summary].into_iter().chain(document.all_sections());
-    let mut all = Vec::from_iter(sections.map(|section| (section.anchor, list_items(section))));
+    let mut all: Vec<_> = sections
+        .map(|section| (section.anchor, list_items(section)))
+        .collect();
     all.retain(|(_, items)| !items.is_empty());
     let found = all.iter().find(|(known, _)| *known == anchor);
     let (_, items) = found.ok_or_else(|| {
@@ -81,17 +83,18 @@ fn list_items(section: &Section) -> Vec<String> {
             format!("- {MARK} {text}")
         }
     };
-    let (mut items, mut list) = (Vec::new(), Vec::new());
+    let mut warnings = Vec::new();
+    let mut list = Vec::new();
     for block in &section.blocks {
         match block {
-            Block::Warnings(texts) => items.extend(texts.iter().map(marked)),
+            Block::Warnings(texts) => warnings.extend(texts.iter().map(marked)),
             Block::Answer(text) => list.push(item(text)),
             Block::List(texts) => list.extend(texts.iter().map(item)),
             Block::Links(links) => list.extend(links.iter().map(|link| item(&link.text))),
             _ => {}
         }
     }
-    [items, list].concat()
+    [warnings, list].concat()
 }
 
 /// Returns the cell with the key `TABLE/ROW/COLUMN`.
@@ -117,7 +120,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     let rows = || table.usual_rows.iter().copied().chain(0..keys.len());
     let find =
         |fits: fn(&str, &str) -> bool| rows().find(|at| fits(&normalized(&keys[*at]), &wanted));
-    let found = find(begins_with).or_else(|| find(names_more));
+    let found = find(begins_with).or_else(|| find(matches_with_extra_settings));
     let found = found.ok_or_else(|| unknown(&format!("row of the table `{name}`"), row, keys))?;
     Ok(match &table.rows[found][index] {
         Cell::Interval(low, high) => format!("\\[{low}, {high}\\]"),
@@ -131,14 +134,14 @@ fn begins_with(key: &str, wanted: &str) -> bool {
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// Whether a row's key begins with the wanted cells, except that they name further settings after commas.
-fn names_more(key: &str, wanted: &str) -> bool {
+/// Like [`begins_with`], but each cell of the key may list further comma-separated settings.
+fn matches_with_extra_settings(key: &str, wanted: &str) -> bool {
     let mut cells = key.split('/');
     wanted.split('/').all(|wanted| {
         let has_all = |cell: &str| {
             wanted
                 .split(", ")
-                .all(|part| cell.split(", ").any(|it| it == part))
+                .all(|part| cell.split(", ").any(|setting| setting == part))
         };
         cells.next().is_some_and(has_all)
     })
@@ -152,7 +155,8 @@ fn row_key(table: &Table, row: &[Cell]) -> String {
     cells.collect::<Vec<String>>().join("/")
 }
 
-/// Returns `key` with `x` instead of `×`, which is hard to type. Texts for earlier versions may have `- clients`.
+/// Returns `key` with `x` instead of `×`, which is hard to type. Texts for earlier versions may
+/// have `- clients`.
 fn normalized(key: &str) -> String {
     let key = key.replace(", - clients", ", clients as needed");
     key.trim().replace('×', "x")

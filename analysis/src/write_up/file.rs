@@ -132,7 +132,7 @@ pub fn write_up_with(
     Ok(Outcome::Changed)
 }
 
-/// The report of some results, with the place of its plots.
+/// The report of some results, with the directory of its plots.
 struct Results {
     document: Document,
     out: PathBuf,
@@ -152,7 +152,8 @@ impl Results {
         let document = match paths {
             [only] if is_criterion(only) => {
                 let benchmarks = criterion::read(only, None).map_err(AnalysisError::from)?;
-                report::microbench::compose(&benchmarks, None).0
+                let (document, _) = report::microbench::compose(&benchmarks, None);
+                document
             }
             _ => {
                 let data = Data::read(paths)?.with_percentiles(percentiles);
@@ -232,9 +233,9 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 
 /// Returns the relative path from a file to a directory, which need not exist.
 fn relative(file: &Path, to: &Path) -> io::Result<PathBuf> {
-    let whole = |path: &Path| path.canonicalize().or_else(|_| absolute(path));
-    let from = whole(file)?;
-    let to = whole(to)?;
+    let resolve = |path: &Path| path.canonicalize().or_else(|_| absolute(path));
+    let from = resolve(file)?;
+    let to = resolve(to)?;
     let from: Vec<Component<'_>> = from.parent().unwrap_or(&from).components().collect();
     let to: Vec<Component<'_>> = to.components().collect();
     let same = from.iter().zip(&to).take_while(|(a, b)| a == b).count();

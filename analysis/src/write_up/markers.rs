@@ -262,30 +262,41 @@ fn next_comment(source: &str, from: usize, in_content: bool) -> Option<Comment<'
 /// If the offset `at` is in fenced code, returns the offset where that ends. Looks for fences from
 /// `from` on, which must be outside of fenced code. (CommonMark 0.31.2, section 4.5.)
 fn end_of_code(source: &str, from: usize, at: usize) -> Option<usize> {
+    // The character and the length of the fence that is open.
     let mut fence: Option<(char, usize)> = None;
     let mut line_start = from;
-    // A fence must begin its line, so the rest of a line that began before `from` is none.
+    // A fence must begin its line, so the rest of a line that began before `from` is not a fence.
     let mut whole_line = from == 0 || source[..from].ends_with('\n');
     for line in source[from..].split_inclusive('\n') {
         if line_start > at && fence.is_none() {
             return None;
         }
         let bare = line.trim_start_matches(' ');
-        let indented = line.len() - bare.len();
-        let sign = bare.chars().next().filter(|c| matches!(c, '`' | '~'));
-        let run = sign.map_or(0, |sign| bare.len() - bare.trim_start_matches(sign).len());
-        let rest = &bare[run..];
-        if let (true, true, Some(sign)) = (whole_line && indented <= 3, run >= 3, sign) {
+        let indent = line.len() - bare.len();
+        let fence_char = bare.chars().next().filter(|c| matches!(c, '`' | '~'));
+        let fence_len = fence_char.map_or(0, |fence_char| {
+            bare.len() - bare.trim_start_matches(fence_char).len()
+        });
+        let rest = &bare[fence_len..];
+        if let Some(fence_char) = fence_char
+            && whole_line
+            && indent <= 3
+            && fence_len >= 3
+        {
             fence = match fence {
-                None if sign == '`' && rest.contains('`') => None,
-                None => Some((sign, run)),
-                Some((same, least)) if same == sign && run >= least && rest.trim().is_empty() => {
+                None if fence_char == '`' && rest.contains('`') => None,
+                None => Some((fence_char, fence_len)),
+                Some((open_char, open_len))
+                    if open_char == fence_char
+                        && fence_len >= open_len
+                        && rest.trim().is_empty() =>
+                {
                     if line_start > at {
                         return Some(line_start + line.len());
                     }
                     None
                 }
-                still => still,
+                unchanged => unchanged,
             };
         }
         whole_line = true;

@@ -13,8 +13,8 @@
 //! `COLUMN` is the column's name in the table's CSV file. For example,
 //! `latency/chat/send/telegraft x3/p99_ms` is a number.
 //!
-//! A marker can end with ` from DIR`, the path of another result directory relative to the file. So one text can quote
-//! several results.
+//! A marker can end with ` from DIR`, the path of another result directory relative to the file. So
+//! one text can quote several results.
 //!
 //! A marker must fit on one line. The marker of a value must not begin its line: Markdown treats a
 //! line that begins with `<!--` as HTML (CommonMark 0.31.2, section 4.6), and would ignore

@@ -1,4 +1,4 @@
-//! A group of criterion's benchmarks, with its table.
+//! Sorts criterion's benchmarks into groups, and builds the table of each group.
 
 use std::collections::HashSet;
 
@@ -12,41 +12,43 @@ use crate::report::wording::cells::numbered;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Interval};
 
-const TIMES: [Unit; 4] = [NS, US, MS, Unit("s", "_s", 1e9)];
+const TIME_UNITS: [Unit; 4] = [NS, US, MS, Unit("s", "_s", 1e9)];
 
 /// The title of the benchmarks that have no group of their own.
 const UNGROUPED: &str = "single benchmarks";
 
 /// The most characters that a file's name takes from its group.
-const LONGEST_NAME: usize = 60;
+const MAX_NAME_CHARS: usize = 60;
 
 const CAPTION: &str = "Time per iteration: criterion's estimate and confidence interval (CI).";
 const CHANGE: &str = " The change compares mean times, as criterion does.";
 
 /// What a throughput counts.
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Counted {
+pub(super) enum ThroughputKind {
     Elements,
     Bytes,
     DecimalBytes,
     Bits,
 }
 
-impl Counted {
-    const ALL: [Counted; 4] = [
-        Counted::Elements,
-        Counted::Bytes,
-        Counted::DecimalBytes,
-        Counted::Bits,
+impl ThroughputKind {
+    const ALL: [ThroughputKind; 4] = [
+        ThroughputKind::Elements,
+        ThroughputKind::Bytes,
+        ThroughputKind::DecimalBytes,
+        ThroughputKind::Bits,
     ];
 
-    /// Returns the beginning of its keys, and criterion's units.
+    /// Returns the prefix of the column keys, and criterion's units.
     fn units(self) -> (&'static str, [Unit; 4]) {
         let (stem, step, symbols): (_, f64, _) = match self {
-            Counted::Elements => ("elements", 1e3, ["elem/s", "Kelem/s", "Melem/s", "Gelem/s"]),
-            Counted::Bytes => ("bytes", 1024.0, ["B/s", "KiB/s", "MiB/s", "GiB/s"]),
-            Counted::DecimalBytes => ("decimal_bytes", 1e3, ["B/s", "KB/s", "MB/s", "GB/s"]),
-            Counted::Bits => ("bits", 1e3, ["b/s", "Kb/s", "Mb/s", "Gb/s"]),
+            ThroughputKind::Elements => {
+                ("elements", 1e3, ["elem/s", "Kelem/s", "Melem/s", "Gelem/s"])
+            }
+            ThroughputKind::Bytes => ("bytes", 1024.0, ["B/s", "KiB/s", "MiB/s", "GiB/s"]),
+            ThroughputKind::DecimalBytes => ("decimal_bytes", 1e3, ["B/s", "KB/s", "MB/s", "GB/s"]),
+            ThroughputKind::Bits => ("bits", 1e3, ["b/s", "Kb/s", "Mb/s", "Gb/s"]),
         };
         let endings = ["_per_s", "_k_per_s", "_m_per_s", "_g_per_s"];
         let sizes = [1.0, step, step.powi(2), step.powi(3)];
@@ -56,20 +58,20 @@ impl Counted {
         )
     }
 
-    /// Returns how many a benchmark processes in a second.
+    /// Returns a benchmark's throughput per second, if it has one of this kind.
     pub(super) fn rate(self, benchmark: &Benchmark) -> Option<Estimate> {
         let count = match (self, benchmark.id.throughput?) {
-            (Counted::Elements, Throughput::Elements(count))
+            (ThroughputKind::Elements, Throughput::Elements(count))
             | (
-                Counted::Elements,
+                ThroughputKind::Elements,
                 Throughput::ElementsAndBytes {
                     elements: count, ..
                 },
             )
-            | (Counted::Bytes, Throughput::Bytes(count))
-            | (Counted::Bytes, Throughput::ElementsAndBytes { bytes: count, .. })
-            | (Counted::DecimalBytes, Throughput::BytesDecimal(count))
-            | (Counted::Bits, Throughput::Bits(count)) => count,
+            | (ThroughputKind::Bytes, Throughput::Bytes(count))
+            | (ThroughputKind::Bytes, Throughput::ElementsAndBytes { bytes: count, .. })
+            | (ThroughputKind::DecimalBytes, Throughput::BytesDecimal(count))
+            | (ThroughputKind::Bits, Throughput::Bits(count)) => count,
             _ => return None,
         };
         Some(time(benchmark).converted(|ns| count as f64 * 1e9 / ns))
@@ -91,28 +93,30 @@ pub(super) fn time(benchmark: &Benchmark) -> Estimate {
 
 /// Returns the unit that suits the times of some benchmarks.
 pub(super) fn time_units(benchmarks: &[&Benchmark]) -> Units {
-    let times = || benchmarks.iter().map(|it| time(it).value);
+    let times = || benchmarks.iter().map(|benchmark| time(benchmark).value);
     // Where times differ widely, the short ones get decimals so that the long ones get fewer zeros.
-    let is_wide = spread(times()).is_some_and(|it| it.max > it.min * 1e3);
-    Units::suiting(NS, &TIMES, times(), if is_wide { 0.01 } else { 1.0 })
+    let is_wide = spread(times()).is_some_and(|spread| spread.max > spread.min * 1e3);
+    Units::suiting(NS, &TIME_UNITS, times(), if is_wide { 0.01 } else { 1.0 })
 }
 
 /// Returns a benchmark's name within its group.
 pub(super) fn name(benchmark: &Benchmark) -> String {
     let id = &benchmark.id;
     let parts = id.function_id.iter().chain(&id.value_str);
-    match Vec::from_iter(parts.map(String::as_str)).join("/") {
-        none if none.is_empty() => id.group_id.clone(),
-        name => name,
+    let name = parts.map(String::as_str).collect::<Vec<_>>().join("/");
+    if name.is_empty() {
+        id.group_id.clone()
+    } else {
+        name
     }
 }
 
 /// Splits a name into texts and numbers, so that `64` sorts before `128`.
 fn natural_order(name: &str) -> Vec<(Option<u128>, String)> {
-    let letters = Vec::from_iter(name.chars());
+    let letters: Vec<char> = name.chars().collect();
     let runs = letters.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
-    runs.map(String::from_iter)
-        .map(|it| (it.parse().ok(), it))
+    runs.map(|run| run.iter().collect::<String>())
+        .map(|text| (text.parse().ok(), text))
         .collect()
 }
 
@@ -125,69 +129,80 @@ pub(super) struct Group<'b> {
     /// The confidence of its intervals, in percent.
     pub(super) level: String,
     /// The throughputs that its benchmarks give.
-    pub(super) rates: Vec<(Counted, Units)>,
+    pub(super) rates: Vec<(ThroughputKind, Units)>,
 }
 
 /// Returns the groups, sorted by their names, and then the single benchmarks.
 pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
-    let is_single = |it: &Benchmark| it.id.function_id.is_none() && it.id.value_str.is_none();
+    let is_single = |benchmark: &Benchmark| {
+        benchmark.id.function_id.is_none() && benchmark.id.value_str.is_none()
+    };
     let in_groups: HashSet<&str> = benchmarks
         .iter()
-        .filter(|it| !is_single(it))
-        .map(|it| &*it.id.group_id)
+        .filter(|benchmark| !is_single(benchmark))
+        .map(|benchmark| &*benchmark.id.group_id)
         .collect();
-    let title = |it: &&Benchmark| {
-        let group = &*it.id.group_id;
+    let title = |benchmark: &&Benchmark| {
+        let group = &*benchmark.id.group_id;
         in_groups.contains(group).then(|| group.to_owned())
     };
-    let mut sorted = Vec::from_iter(benchmarks);
-    sorted.sort_by_cached_key(|it| {
+    let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
+    sorted.sort_by_cached_key(|benchmark| {
+        let group = title(benchmark);
         (
-            title(it).is_none(),
-            title(it).map(|it| natural_order(&it)),
-            natural_order(&name(it)),
+            group.is_none(),
+            group.as_deref().map(natural_order),
+            natural_order(&name(benchmark)),
         )
     });
     let mut taken = HashSet::new();
     let mut groups = Vec::new();
     for benchmarks in grouped_by(sorted, title) {
         let title = one_line(&title(&benchmarks[0]).unwrap_or(UNGROUPED.to_owned()));
-        let rate = |counted: Counted| {
-            let values = Vec::from_iter(
-                benchmarks
-                    .iter()
-                    .filter_map(|it| Some(counted.rate(it)?.value)),
-            );
-            let (_, units) = counted.units();
-            (!values.is_empty()).then(|| (counted, Units::suiting(units[0], &units, values, 1.0)))
-        };
         groups.push(Group {
             file: interned(file_name(&title, &mut taken)),
             title: interned(title),
             time: time_units(&benchmarks),
             level: level(&benchmarks),
-            rates: Counted::ALL.into_iter().filter_map(rate).collect(),
+            rates: throughput_units(&benchmarks),
             benchmarks,
         });
     }
     groups
 }
 
+/// Returns each kind of throughput that the benchmarks have, with a unit that suits its values.
+fn throughput_units(benchmarks: &[&Benchmark]) -> Vec<(ThroughputKind, Units)> {
+    let mut rates = Vec::new();
+    for kind in ThroughputKind::ALL {
+        let values: Vec<f64> = benchmarks
+            .iter()
+            .filter_map(|benchmark| kind.rate(benchmark))
+            .map(|rate| rate.value)
+            .collect();
+        if !values.is_empty() {
+            let (_, units) = kind.units();
+            rates.push((kind, Units::suiting(units[0], &units, values, 1.0)));
+        }
+    }
+    rates
+}
+
 /// Returns a name of letters, digits and dashes. Its macros in LaTeX differ from those `taken`.
 fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
-    let plain = String::from_iter(
-        deunicode::deunicode(title)
-            .to_lowercase()
-            .chars()
-            .take(LONGEST_NAME),
-    );
-    let words = plain
-        .split(|it: char| !it.is_ascii_alphanumeric())
-        .filter(|it| !it.is_empty());
-    let stem = format!("{PART_PREFIX}{}", Vec::from_iter(words).join("-"));
+    let plain: String = deunicode::deunicode(title)
+        .to_lowercase()
+        .chars()
+        .take(MAX_NAME_CHARS)
+        .collect();
+    let words: Vec<&str> = plain
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect();
+    let stem = format!("{PART_PREFIX}{}", words.join("-"));
     let mut names = (0..).map(|nth| numbered(&stem, nth));
     names
-        .find(|it| taken.insert(macro_name(it).to_lowercase()))
+        .find(|name| taken.insert(macro_name(name).to_lowercase()))
         .expect("the numbers do not end")
 }
 
@@ -195,8 +210,8 @@ fn file_name(title: &str, taken: &mut HashSet<String>) -> String {
 fn level(benchmarks: &[&Benchmark]) -> String {
     let levels = benchmarks
         .iter()
-        .map(|it| it.time.confidence_interval.confidence_level);
-    distinct(levels.map(|it| all_digits(it * 100.0))).join(" or ")
+        .map(|benchmark| benchmark.time.confidence_interval.confidence_level);
+    distinct(levels.map(|level| all_digits(level * 100.0))).join(" or ")
 }
 
 impl Group<'_> {
@@ -204,9 +219,10 @@ impl Group<'_> {
         let level = &self.level;
         let mut columns = vec![Column::text("benchmark", "benchmark")];
         columns.extend(self.time.columns("time", "time", level));
-        for (counted, units) in &self.rates {
-            let mut rate = units.columns(counted.units().0, "throughput", level);
-            // It only mirrors the interval of the time.
+        for (kind, units) in &self.rates {
+            let (key_prefix, _) = kind.units();
+            let mut rate = units.columns(key_prefix, "throughput", level);
+            // The throughput's CI follows from that of the time, so only the data files have it.
             rate[1] = rate[1].data_only();
             columns.extend(rate);
         }
@@ -214,36 +230,43 @@ impl Group<'_> {
         // A dash between signed numbers is hard to read.
         columns.push(Column::text("change_95", "95 % CI"));
         columns.push(Column::interval("change_95_percent", "95 % CI", "").data_only());
-        let has_changes = self.benchmarks.iter().any(|it| ratio(it).is_some());
+        let has_changes = self
+            .benchmarks
+            .iter()
+            .any(|benchmark| ratio(benchmark).is_some());
         let caption = format!("{CAPTION}{}", if has_changes { CHANGE } else { "" });
         let mut table = Table::new(self.file, Text::plain(caption), &columns);
         table.own_title = Some(self.title);
-        for it in &self.benchmarks {
-            let mut row = vec![Cell::text(name(it))];
-            row.extend(self.time.cells(Some(time(it))));
+        for benchmark in &self.benchmarks {
+            let mut row = vec![Cell::text(name(benchmark))];
+            row.extend(self.time.cells(Some(time(benchmark))));
             row.extend(
                 self.rates
                     .iter()
-                    .flat_map(|(counted, units)| units.cells(counted.rate(it))),
+                    .flat_map(|(kind, units)| units.cells(kind.rate(benchmark))),
             );
-            let percent = |ratio: f64| Number {
-                value: (ratio - 1.0) * 100.0,
-                decimals: 1,
-            };
-            row.extend(
-                ratio(it).map_or([const { Cell::Unknown }; 3], |(value, ends)| {
-                    let [low, high] = ends.map(|it| percent(it).apart_from(0.0));
-                    [
-                        Cell::Number(percent(value)),
-                        Cell::text(format!("{low} to {high}")),
-                        Cell::Interval(low, high),
-                    ]
-                }),
-            );
+            row.extend(change_cells(benchmark));
             table.row(row);
         }
         table.without_empty_columns()
     }
+}
+
+/// Returns the change against the baseline, its CI as text, and its CI as numbers.
+fn change_cells(benchmark: &Benchmark) -> [Cell; 3] {
+    let Some((value, ends)) = ratio(benchmark) else {
+        return [const { Cell::Unknown }; 3];
+    };
+    let percent = |ratio: f64| Number {
+        value: (ratio - 1.0) * 100.0,
+        decimals: 1,
+    };
+    let [low, high] = ends.map(|end| percent(end).apart_from(0.0));
+    [
+        Cell::Number(percent(value)),
+        Cell::text(format!("{low} to {high}")),
+        Cell::Interval(low, high),
+    ]
 }
 
 /// Returns the ratio to the baseline, with the ends of its interval.

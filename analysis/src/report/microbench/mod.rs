@@ -1,4 +1,4 @@
-//! The report of criterion's benchmarks, which time single parts of a program.
+//! Composes the report of criterion's microbenchmarks.
 
 mod group;
 mod plots;
@@ -17,16 +17,18 @@ use crate::report::wording::phrases::pluralize;
 use crate::stats::{Estimate, Interval};
 use group::{Group, groups, name, ratio, time, time_units};
 
-/// After a longer pause, a benchmark belongs to another `cargo bench`. One usually takes ten seconds.
-const LONGEST_PAUSE: Duration = Duration::from_mins(10);
+/// After a longer pause, a benchmark belongs to another `cargo bench`. A benchmark usually takes
+/// ten seconds.
+const MAX_PAUSE: Duration = Duration::from_mins(10);
 
 /// Criterion calls a smaller change noise.
 const NOISE: f64 = 0.01;
 
 /// The most groups that a sentence names.
-const MOST_NAMES: usize = 6;
+const MAX_NAMES: usize = 6;
 
-/// Returns the report, and what a terminal shows of it. `baseline` is the name of the benchmarks' baseline.
+/// Returns the report, and what a terminal shows of it. `baseline` is the name of the benchmarks'
+/// baseline.
 pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, Vec<Block>) {
     let benchmarks = &input.complete;
     let groups = groups(benchmarks);
@@ -35,9 +37,9 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
         "Criterion measured {} in {} {}.",
         pluralize(benchmarks.len(), "benchmark"),
         pluralize(groups.len(), "group"),
-        period(benchmarks.iter().map(|it| it.measured_at))
+        period(benchmarks.iter().map(|benchmark| benchmark.measured_at))
     ))));
-    let mut warnings = Vec::from_iter(other_times(benchmarks));
+    let mut warnings: Vec<String> = stale_warning(benchmarks).into_iter().collect();
     if !input.incomplete.is_empty() {
         warnings.push(format!(
             "Skipped {}, probably from an interrupted cargo bench: {}.",
@@ -67,7 +69,8 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
     (document, printed)
 }
 
-/// The group's name heads the first column, and no caption repeats.
+/// Puts the group's name into the first header, and drops the caption, which every group would
+/// repeat.
 fn for_terminal(table: &Table) -> Table {
     let mut table = table.clone();
     table.columns[0].head = table.title();
@@ -89,11 +92,15 @@ fn overview(groups: &[Group<'_>]) -> Table {
     for group in groups {
         let mut sorted = group.benchmarks.clone();
         sorted.sort_by(|one, other| time(one).value.total_cmp(&time(other).value));
-        let cells = |it: Option<&&Benchmark>| match it {
-            Some(it) => {
-                let units = time_units(&[it]);
-                let time = format!("{} {}", sig3(units.value(time(it).value)), units.symbol());
-                [Cell::text(name(it)), Cell::text(time)]
+        let cells = |benchmark: Option<&&Benchmark>| match benchmark {
+            Some(benchmark) => {
+                let units = time_units(&[benchmark]);
+                let time = format!(
+                    "{} {}",
+                    sig3(units.value(time(benchmark).value)),
+                    units.symbol()
+                );
+                [Cell::text(name(benchmark)), Cell::text(time)]
             }
             None => [Cell::Unknown, Cell::Unknown],
         };
@@ -106,73 +113,110 @@ fn overview(groups: &[Group<'_>]) -> Table {
 /// For example `on 2026-03-01 at 12:30 UTC`.
 fn period(times: impl Iterator<Item = SystemTime> + Clone) -> String {
     let ends = [times.clone().min(), times.max()].into_iter().flatten();
-    let minutes = distinct(ends.map(|it| String::from_iter(utc::rfc3339(it).chars().take(16))));
-    match &Vec::from_iter(minutes.iter().filter_map(|it| it.split_once('T')))[..] {
+    let minutes = distinct(ends.map(|end| {
+        utc::rfc3339(end)
+            .chars()
+            .take("2026-03-01T12:30".len())
+            .collect::<String>()
+    }));
+    let days_and_times: Vec<(&str, &str)> = minutes
+        .iter()
+        .filter_map(|minute| minute.split_once('T'))
+        .collect();
+    match days_and_times.as_slice() {
+        [] => String::new(),
+        [(day, at)] => format!("on {day} at {at} UTC"),
         [(day, from), (same, to)] if day == same => format!("on {day} from {from} to {to} UTC"),
-        [(first, _), (last, _)] => format!("from {first} to {last}"),
-        one => String::from_iter(one.iter().map(|(day, at)| format!("on {day} at {at} UTC"))),
+        [(first, _), .., (last, _)] => format!("from {first} to {last}"),
     }
 }
 
 fn group_names(benchmarks: &[&Benchmark]) -> String {
-    let mut names = distinct(benchmarks.iter().map(|it| it.id.group_id.clone()));
-    if names.len() > MOST_NAMES {
-        let others = names.split_off(MOST_NAMES - 1);
+    let mut names = distinct(
+        benchmarks
+            .iter()
+            .map(|benchmark| benchmark.id.group_id.clone()),
+    );
+    if names.len() > MAX_NAMES {
+        let others = names.split_off(MAX_NAMES - 1);
         names.push(pluralize(others.len(), "other group"));
     }
     listed(&names, "and")
 }
 
 /// Names the benchmarks that are left from an earlier `cargo bench`.
-fn other_times(benchmarks: &[Benchmark]) -> Option<String> {
-    let mut sorted = Vec::from_iter(benchmarks);
-    sorted.sort_by_key(|it| it.measured_at);
-    let is_pause = |it: &[&Benchmark]| it[0].measured_at + LONGEST_PAUSE < it[1].measured_at;
+fn stale_warning(benchmarks: &[Benchmark]) -> Option<String> {
+    let mut sorted: Vec<&Benchmark> = benchmarks.iter().collect();
+    sorted.sort_by_key(|benchmark| benchmark.measured_at);
+    let is_pause = |pair: &[&Benchmark]| pair[0].measured_at + MAX_PAUSE < pair[1].measured_at;
     let earlier = &sorted[..=sorted.windows(2).rposition(is_pause)?];
     Some(format!(
         "The benchmarks were measured at different times, so the code or the machine may differ. Earlier, {}: {} of {}.",
-        period(earlier.iter().map(|it| it.measured_at)),
+        period(earlier.iter().map(|benchmark| benchmark.measured_at)),
         pluralize(earlier.len(), "benchmark"),
         group_names(earlier)
     ))
 }
 
 fn not_compared(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
-    let without = benchmarks.iter().filter(|it| ratio(it).is_none());
-    let (lacking, copies): (Vec<_>, Vec<_>) = without.partition(|it| it.baseline.is_none());
+    let without = benchmarks
+        .iter()
+        .filter(|benchmark| ratio(benchmark).is_none());
+    let (lacking, copies): (Vec<_>, Vec<_>) =
+        without.partition(|benchmark| benchmark.baseline.is_none());
     let causes = [
         (lacking, "is missing for"),
         (copies, "is a copy of the last run of"),
     ];
-    let sentence = |(some, cause): (Vec<&Benchmark>, &str)| {
-        let (count, groups) = (pluralize(some.len(), "benchmark"), group_names(&some));
-        (!some.is_empty())
-            .then(|| format!("The baseline {baseline:?} {cause} {count}, in {groups}."))
-    };
-    causes.into_iter().filter_map(sentence).collect()
+    let mut sentences = Vec::new();
+    for (affected, cause) in causes {
+        if !affected.is_empty() {
+            let count = pluralize(affected.len(), "benchmark");
+            let groups = group_names(&affected);
+            sentences.push(format!(
+                "The baseline {baseline:?} {cause} {count}, in {groups}."
+            ));
+        }
+    }
+    sentences
 }
 
-/// Counts the benchmarks that have changed, and names the largest change in each direction.
-fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
-    let mut compared = Vec::from_iter(benchmarks.iter().filter_map(|it| Some((it, ratio(it)?))));
-    if compared.is_empty() {
-        return Vec::new();
-    }
-    compared.sort_by(|one, other| one.1.0.total_cmp(&other.1.0));
-    let significant = compared.iter().filter(|&&(_, (value, [low, high]))| {
+/// A benchmark with the ratio of its time to the baseline's.
+struct Compared<'a> {
+    benchmark: &'a Benchmark,
+    ratio: Estimate,
+}
+
+impl<'a> Compared<'a> {
+    fn new(benchmark: &'a Benchmark) -> Option<Self> {
+        let (value, [low, high]) = ratio(benchmark)?;
         let ratio = Estimate {
             value,
             interval: Some(Interval { low, high }),
             trials: 1,
         };
-        matches!(Change::classify(ratio, NOISE), Change::Significant(_))
-    });
-    let (faster, mut slower): (Vec<_>, Vec<_>) =
-        significant.partition(|(_, (ratio, _))| *ratio < 1.0);
+        Some(Compared { benchmark, ratio })
+    }
+
+    fn is_significant(&self) -> bool {
+        matches!(Change::classify(self.ratio, NOISE), Change::Significant(_))
+    }
+}
+
+/// Counts the benchmarks that have changed, and names the largest change in each direction.
+fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
+    let mut compared: Vec<Compared<'_>> = benchmarks.iter().filter_map(Compared::new).collect();
+    if compared.is_empty() {
+        return Vec::new();
+    }
+    compared.sort_by(|one, other| one.ratio.value.total_cmp(&other.ratio.value));
+    let significant = compared.iter().filter(|one| one.is_significant());
+    let (faster, mut slower): (Vec<&Compared<'_>>, Vec<&Compared<'_>>) =
+        significant.partition(|one| one.ratio.value < 1.0);
     slower.reverse();
     let saved = compared
         .iter()
-        .filter_map(|it| Some(it.0.baseline.as_ref()?.measured_at));
+        .filter_map(|one| Some(one.benchmark.baseline.as_ref()?.measured_at));
     let mut sentences = vec![format!(
         "Compared with the baseline {baseline:?}: {} faster, {} slower, and {} without a significant change. The baseline was measured separately, {}, so a change may be machine drift.",
         faster.len(),
@@ -180,14 +224,15 @@ fn changes(benchmarks: &[Benchmark], baseline: &str) -> Vec<String> {
         compared.len() - faster.len() - slower.len(),
         period(saved)
     )];
-    for (some, direction) in [(faster, "improvement"), (slower, "regression")] {
-        sentences.extend(some.first().map(|(it, (ratio, _))| {
-            let full = distinct([it.id.group_id.clone(), name(it)]).join("/");
-            format!(
+    for (changed, direction) in [(faster, "improvement"), (slower, "regression")] {
+        if let Some(largest) = changed.first() {
+            let benchmark = largest.benchmark;
+            let full = distinct([benchmark.id.group_id.clone(), name(benchmark)]).join("/");
+            sentences.push(format!(
                 "Largest {direction}: {full}, {} % in time.",
-                signed_percent(*ratio)
-            )
-        }));
+                signed_percent(largest.ratio.value)
+            ));
+        }
     }
     sentences
 }

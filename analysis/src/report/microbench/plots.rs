@@ -17,22 +17,32 @@ fn parameter(benchmark: &Benchmark) -> Option<f64> {
 }
 
 pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
-    let same_function = |it: &&Benchmark| (parameter(it).is_some(), it.id.function_id.clone());
+    let same_function = |benchmark: &&Benchmark| {
+        (
+            parameter(benchmark).is_some(),
+            benchmark.id.function_id.clone(),
+        )
+    };
     let functions = grouped_by(group.benchmarks.iter().copied(), same_function).into_iter();
     let (curves, others): (Vec<_>, Vec<_>) =
-        functions.partition(|it| it.len() > 1 && parameter(it[0]).is_some());
+        functions.partition(|function| function.len() > 1 && parameter(function[0]).is_some());
     // No group's name has an underscore, so a further plot takes no other group's file.
     let mut headings = (1..).map(|nth| match nth {
         1 => heading(group.file, group.title),
         _ => heading(format!("{}_{nth}", group.file), group.title),
     });
     let mut plots = Vec::new();
-    for (some, heading) in evenly(&curves, MOST_LINES).zip(&mut headings) {
-        plots.push(lines(group, some, heading));
+    for (chunk, heading) in evenly(&curves, MOST_LINES).zip(&mut headings) {
+        plots.push(lines(group, chunk, heading));
     }
-    for (some, heading) in evenly(&others.concat(), MOST_BARS).zip(headings) {
-        let bar = |it: &&Benchmark| (name(it), drawn(group, group.time.estimate(time(it))));
-        let bars = Vec::from_iter(some.iter().map(bar));
+    for (chunk, heading) in evenly(&others.concat(), MOST_BARS).zip(headings) {
+        let bar = |benchmark: &&Benchmark| {
+            (
+                name(benchmark),
+                drawn(group, group.time.estimate(time(benchmark))),
+            )
+        };
+        let bars: Vec<_> = chunk.iter().map(bar).collect();
         let plot = bars::draw(&heading, &time_axis(group), &bars);
         plots.push(Figure::from_plot(plot, "Time per iteration."));
     }
@@ -45,27 +55,33 @@ fn time_axis(group: &Group<'_>) -> String {
 
 /// Plots call their whiskers 95 % intervals, so other intervals are only in the table.
 fn drawn(group: &Group<'_>, mut estimate: Estimate) -> DrawnEstimate {
-    estimate.interval = estimate.interval.filter(|_| group.level == "95");
+    if group.level != "95" {
+        estimate.interval = None;
+    }
     estimate.into()
 }
 
 fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Figure {
-    let mut numbers = Vec::from_iter(curves.iter().flatten().filter_map(|it| parameter(it)));
+    let mut numbers: Vec<f64> = curves
+        .iter()
+        .flatten()
+        .filter_map(|benchmark| parameter(benchmark))
+        .collect();
     numbers.sort_by(f64::total_cmp);
     numbers.dedup();
-    let panel = |axis: String, figure: &dyn Fn(&Benchmark) -> Option<Estimate>| {
-        let point = |it: &&Benchmark| {
+    let panel = |axis: String, estimate: &dyn Fn(&Benchmark) -> Option<Estimate>| {
+        let point = |benchmark: &&Benchmark| {
             Some(Point {
                 place: numbers
                     .iter()
-                    .position(|number| Some(*number) == parameter(it))?,
-                value: PointValue::Known(drawn(group, figure(it)?)),
+                    .position(|number| Some(*number) == parameter(benchmark))?,
+                value: PointValue::Known(drawn(group, estimate(benchmark)?)),
                 trials: Vec::new(),
             })
         };
         let points = curves
             .iter()
-            .map(|it| it.iter().filter_map(point).collect());
+            .map(|curve| curve.iter().filter_map(point).collect());
         Quantity {
             name: axis.clone(),
             axis,
@@ -73,17 +89,19 @@ fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Fig
             ..Quantity::default()
         }
     };
-    let mut quantities = vec![panel(time_axis(group), &|it| {
-        Some(group.time.estimate(time(it)))
+    let mut quantities = vec![panel(time_axis(group), &|benchmark| {
+        Some(group.time.estimate(time(benchmark)))
     })];
-    for (counted, units) in &group.rates {
+    for (kind, units) in &group.rates {
         let axis = format!("throughput ({})", units.symbol());
-        quantities.push(panel(axis, &|it| Some(units.estimate(counted.rate(it)?))));
+        quantities.push(panel(axis, &|benchmark| {
+            Some(units.estimate(kind.rate(benchmark)?))
+        }));
     }
-    quantities.retain(|it| it.points.iter().any(|points| !points.is_empty()));
+    quantities.retain(|quantity| quantity.points.iter().any(|points| !points.is_empty()));
     let series = curves
         .iter()
-        .map(|it| it[0].id.function_id.clone().unwrap_or_default());
+        .map(|curve| curve[0].id.function_id.clone().unwrap_or_default());
     let plot = sweep::draw(&Sweep {
         what: format!("{} by the parameter of the benchmark", heading.title),
         heading,
