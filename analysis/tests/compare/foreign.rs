@@ -8,7 +8,7 @@ use telegraft_analysis::compare::{self, Comparison, Judgement};
 use telegraft_analysis::stats::NOISE;
 use tempfile::TempDir;
 
-use crate::made::{BEFORE, SENDS};
+use crate::fixture::{BEFORE, SENDS};
 use crate::{directory, row, verdict, words};
 
 fn file(dir: &TempDir, name: &str, text: &str) -> PathBuf {
@@ -167,7 +167,8 @@ fn failures_are_reported() {
     assert!(text.contains(warning), "{text}");
 }
 
-/// Checks two files for regressions. Each has three runs, which a function makes from their numbers.
+/// Checks two files for regressions. Each has three runs, which a function makes from their
+/// numbers.
 fn check(before: &dyn Fn(u32) -> String, after: &dyn Fn(u32) -> String) -> (Judgement, String) {
     let dir = tempfile::tempdir().unwrap();
     let before = file(&dir, "before", &[1, 2, 3].map(before).concat());
@@ -223,7 +224,7 @@ fn reads(lines: &'static str) -> impl Fn(u32) -> String {
 }
 
 #[test]
-fn a_check_never_passes_because_a_figure_is_missing() {
+fn a_check_never_passes_because_a_value_is_missing() {
     let whole = reads("[READ], 99thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
     assert_eq!(check(&whole, &whole).0, Judgement::Passed);
     let no_p99 = reads("[READ], 95thPercentileLatency(us), 900\n[READ], Return=OK, 1000\n");
@@ -278,7 +279,8 @@ fn a_run_that_a_file_repeats_counts_once() {
 fn a_rate_is_all_operations_over_all_time() {
     let dir = tempfile::tempdir().unwrap();
     let run = |seconds: u32| {
-        let (ms, rate) = (seconds * 1_000, 6_000 / seconds);
+        let ms = seconds * 1_000;
+        let rate = 6_000 / seconds;
         format!("[OVERALL], RunTime(ms), {ms}\n[OVERALL], Throughput(ops/sec), {rate}\n")
     };
     let runs = [file(&dir, "runs", &[1, 2, 12].map(run).concat())];

@@ -3,28 +3,28 @@
 use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::stats::NOISE;
 
-use crate::made::{BEFORE, Made, Place, SENDS};
+use crate::fixture::{BEFORE, Fixture, Origin, SENDS};
 use crate::{check, directory, row, verdict, words};
 
 #[test]
 fn compares_settings_within_a_suite() {
     let dir = tempfile::tempdir().unwrap();
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ok_per_s: 4_500.0,
         ..SENDS
     };
-    let five = Made {
+    let five = Fixture {
         replicas: 5,
         ok_per_s: 4_000.0,
         ..SENDS
     };
-    let one = Made {
+    let one = Fixture {
         replicas: 1,
         ok_per_s: 8_000.0,
         ..SENDS
     };
-    let null = Made {
+    let null = Fixture {
         system: "null",
         replicas: 0,
         ok_per_s: 12_000.0,
@@ -43,7 +43,7 @@ fn compares_settings_within_a_suite() {
 #[test]
 fn all_pairs_have_the_same_baseline_in_whatever_order_they_ran() {
     let dir = tempfile::tempdir().unwrap();
-    let made = |(workload, mailbox)| Made {
+    let fixture = |(workload, mailbox)| Fixture {
         workload,
         mailbox,
         ..SENDS
@@ -54,7 +54,7 @@ fn all_pairs_have_the_same_baseline_in_whatever_order_they_ran() {
         ("sends", "fifo"),
         ("sends", "lanes"),
     ];
-    let suite = directory(&dir, "suite", &BEFORE, &order.map(made));
+    let suite = directory(&dir, "suite", &BEFORE, &order.map(fixture));
     let comparison = compare::by(&suite, Setting::Mailbox, NOISE).unwrap();
     for workload in ["chat", "sends"] {
         let row = row(&comparison, workload, "ok_per_s");
@@ -67,7 +67,7 @@ fn all_pairs_have_the_same_baseline_in_whatever_order_they_ran() {
 fn values_in_different_directories_may_drift() {
     let dir = tempfile::tempdir().unwrap();
     let lanes = directory(&dir, "lanes", &BEFORE, &[SENDS]);
-    let later = Place {
+    let later = Origin {
         from_s: 3_600,
         nonce: "77c1",
         ..BEFORE
@@ -76,7 +76,7 @@ fn values_in_different_directories_may_drift() {
         &dir,
         "fifo",
         &later,
-        &[Made {
+        &[Fixture {
             mailbox: "fifo",
             ..SENDS
         }],
@@ -93,7 +93,7 @@ fn values_in_different_directories_may_drift() {
 #[test]
 fn a_value_without_a_valid_trial_is_not_from_another_directory() {
     let dir = tempfile::tempdir().unwrap();
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         trials: 1,
         invalid: Some(1),
@@ -109,12 +109,12 @@ fn a_value_without_a_valid_trial_is_not_from_another_directory() {
 #[test]
 fn compares_the_halves_of_a_configuration() {
     let dir = tempfile::tempdir().unwrap();
-    let six = Made { trials: 6, ..SENDS };
-    let few = Made {
+    let six = Fixture { trials: 6, ..SENDS };
+    let few = Fixture {
         workload: "chat",
         ..SENDS
     };
-    let one = Made {
+    let one = Fixture {
         workload: "once",
         trials: 1,
         ..SENDS

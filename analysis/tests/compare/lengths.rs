@@ -1,24 +1,25 @@
-//! Comparisons of directories whose trials differ in length, or whose tables of sites differ.
+//! Comparisons of directories whose trials differ in length, or whose RTT matrices differ.
 
 use telegraft_analysis::compare::{self, Judgement};
 use telegraft_analysis::stats::NOISE;
 
-use crate::made::{AFTER, BEFORE, Made, Place, SENDS};
+use crate::fixture::{AFTER, BEFORE, Fixture, Origin, SENDS};
 use crate::{directory, verdict, words};
 
 /// Many short trials of [`SENDS`], under another name.
-const SHORT: Made = Made {
+const SHORT: Fixture = Fixture {
     trials: 18,
     suffix: "-short",
     change: |row| {
-        (row.warmup_s, row.duration_s) = (0.15, 0.4);
+        row.warmup_s = 0.15;
+        row.duration_s = 0.4;
         row.ok = (row.ok_per_s * row.duration_s).round() as u64;
         row.config_hash += "-short";
     },
     ..SENDS
 };
 
-const SHORT_AND_SLOW: Made = Made {
+const SHORT_AND_SLOW: Fixture = Fixture {
     ok_per_s: 4_000.0,
     ..SHORT
 };
@@ -26,7 +27,7 @@ const SHORT_AND_SLOW: Made = Made {
 #[test]
 fn a_baseline_with_longer_trials_is_checked_with_a_warning() {
     let dir = tempfile::tempdir().unwrap();
-    let old = directory(&dir, "old", &BEFORE, &[Made { trials: 3, ..SENDS }]);
+    let old = directory(&dir, "old", &BEFORE, &[Fixture { trials: 3, ..SENDS }]);
     for (name, new, expected) in [
         ("same", SHORT, Judgement::Passed),
         ("slow", SHORT_AND_SLOW, Judgement::Regressed),
@@ -44,7 +45,7 @@ fn a_baseline_with_longer_trials_is_checked_with_a_warning() {
 fn the_same_places_are_compared_whatever_else_their_tables_have() {
     let dir = tempfile::tempdir().unwrap();
     let with = |table| {
-        [Made {
+        [Fixture {
             round_trips: Some(table),
             ..SENDS
         }]
@@ -65,7 +66,7 @@ fn the_same_places_are_compared_whatever_else_their_tables_have() {
 #[test]
 fn a_trend_continues_across_a_change_of_length() {
     let dir = tempfile::tempdir().unwrap();
-    let last = Place {
+    let last = Origin {
         nonce: "90de",
         from_s: 200_000,
         ..AFTER
@@ -101,11 +102,11 @@ fn trials_of_the_same_length_are_preferred() {
 fn nothing_but_the_length_may_differ() {
     let dir = tempfile::tempdir().unwrap();
     let old = directory(&dir, "old", &BEFORE, &[SENDS]);
-    let other_mailbox = Made {
+    let other_mailbox = Fixture {
         mailbox: "fifo",
         ..SHORT
     };
-    let other_file = Made {
+    let other_file = Fixture {
         change: |row| row.config_hash += "-edited",
         ..SENDS
     };

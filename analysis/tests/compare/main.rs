@@ -5,11 +5,11 @@
 
 #![allow(clippy::unwrap_used, reason = "tests may stop at the first surprise")]
 
+mod check_reliability;
+mod fixture;
 mod foreign;
-mod gate;
 mod inside;
 mod lengths;
-mod made;
 mod paired;
 mod regressions;
 mod sentences;
@@ -18,7 +18,7 @@ mod trend;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use made::{AFTER, BEFORE, Made, Place, SENDS, write};
+use fixture::{AFTER, BEFORE, Fixture, Origin, SENDS, write};
 use telegraft_analysis::compare::{self, Comparison, Setting};
 use telegraft_analysis::stats::NOISE;
 use telegraft_test_support::assert_golden;
@@ -32,58 +32,63 @@ fn check(name: &str, text: &str) {
     assert_golden(path, text);
 }
 
-fn directory(in_: &TempDir, name: &str, place: &Place, configurations: &[Made]) -> Vec<PathBuf> {
-    let path = in_.path().join(name);
-    write(&path, place, configurations);
+fn directory(
+    parent: &TempDir,
+    name: &str,
+    origin: &Origin,
+    configurations: &[Fixture],
+) -> Vec<PathBuf> {
+    let path = parent.path().join(name);
+    write(&path, origin, configurations);
     vec![path]
 }
 
 /// Creates directories whose comparison has each verdict once, and configurations without a
 /// counterpart.
 fn before_and_after(dir: &TempDir) -> [Vec<PathBuf>; 2] {
-    let reads = Made {
+    let reads = Fixture {
         workload: "read-only",
         tail_varies: 1.0,
         ..SENDS
     };
-    let open = Made {
+    let open = Fixture {
         workload: "chat",
         arrival: "open",
         ok_per_s: 500.0,
         ..SENDS
     };
-    let killed = Made {
+    let killed = Fixture {
         workload: "kill-leader",
         trials: 2,
         ..SENDS
     };
-    let five = Made {
+    let five = Fixture {
         replicas: 5,
         ..SENDS
     };
     let before = [SENDS, five, reads.clone(), open.clone(), killed.clone()];
-    let faster = Made {
+    let faster = Fixture {
         ok_per_s: 5_250.0,
         p50_us: 9_000.0 / 1.05,
         ..SENDS
     };
     let after = [
         faster,
-        Made {
+        Fixture {
             replicas: 1,
             ..SENDS
         },
-        Made {
+        Fixture {
             p99_us: 20_150.0,
             invalid: Some(2),
             ..reads
         },
-        Made {
+        Fixture {
             p50_us: 9_900.0,
             timed_out: Some(3),
             ..open
         },
-        Made {
+        Fixture {
             ok_per_s: 2_500.0,
             ..killed
         },
@@ -164,7 +169,7 @@ fn changes_within_the_noise_threshold_do_not_matter() {
 #[test]
 fn failures_of_one_side_are_not_called_no_difference() {
     let dir = tempfile::tempdir().unwrap();
-    let failing = Made {
+    let failing = Fixture {
         timed_out: Some(3),
         ..SENDS
     };
@@ -181,7 +186,7 @@ fn failures_of_one_side_are_not_called_no_difference() {
 #[test]
 fn a_faster_median_does_not_hide_failures() {
     let dir = tempfile::tempdir().unwrap();
-    let failing = Made {
+    let failing = Fixture {
         p50_us: SENDS.p50_us / 2.0,
         timed_out: Some(3),
         ..SENDS
@@ -197,14 +202,14 @@ fn a_faster_median_does_not_hide_failures() {
 #[test]
 fn one_step_of_the_clock_is_noise() {
     let dir = tempfile::tempdir().unwrap();
-    let fast = Made {
+    let fast = Fixture {
         p50_us: 3.0,
         tail_varies: 0.0,
         ..SENDS
     };
     let a = directory(&dir, "a", &BEFORE, std::slice::from_ref(&fast));
     for (us, expected) in [(4.0, "within-noise"), (5.0, "slower")] {
-        let slow = Made {
+        let slow = Fixture {
             p50_us: us,
             ..fast.clone()
         };
@@ -228,7 +233,8 @@ fn the_correction_covers_the_whole_table() {
     assert_eq!(tested().count(), 7);
     for row in tested() {
         let number = |value: &serde_json::Value| value.as_f64().unwrap();
-        let (low, high) = (number(&row["ratio"]["low"]), number(&row["ratio"]["high"]));
+        let low = number(&row["ratio"]["low"]);
+        let high = number(&row["ratio"]["high"]);
         let excludes_1 = low > 1.0 || high < 1.0;
         assert_eq!(
             number(&row["p_adjusted"]),
@@ -237,8 +243,8 @@ fn the_correction_covers_the_whole_table() {
         assert_eq!(number(&row["p_adjusted"]) < 0.05, excludes_1, "{row}");
         assert!((number(&row["ratio_confidence"]) - (1.0 - 0.05 / 7.0)).abs() < 1e-12);
         let is_noise = low >= 1.0 / (1.0 + NOISE) && high <= 1.0 + NOISE;
-        let is_seen = row["verdict"] == "faster" || row["verdict"] == "slower";
-        assert_eq!(is_seen, excludes_1 && !is_noise, "{row}");
+        let is_significant = row["verdict"] == "faster" || row["verdict"] == "slower";
+        assert_eq!(is_significant, excludes_1 && !is_noise, "{row}");
     }
 }
 
@@ -246,7 +252,7 @@ fn the_correction_covers_the_whole_table() {
 fn warns_about_different_machines_and_identical_runs() {
     let dir = tempfile::tempdir().unwrap();
     let here = directory(&dir, "here", &BEFORE, &[SENDS]);
-    let there = Place {
+    let there = Origin {
         cpu: "Other CPU",
         fdatasync_p50_us: 190.0,
         ..AFTER
@@ -277,7 +283,7 @@ fn warns_about_different_machines_and_identical_runs() {
 fn different_host_names_do_not_mean_different_machines() {
     let dir = tempfile::tempdir().unwrap();
     let one = directory(&dir, "one", &BEFORE, &[SENDS]);
-    let other = Place {
+    let other = Origin {
         host: "3f1c5ab7d0e2",
         nonce: "77c1",
         from_s: 30,
@@ -303,13 +309,13 @@ fn configurations_without_a_counterpart_have_a_reason() {
         &BEFORE,
         &[
             SENDS,
-            Made {
+            Fixture {
                 replicas: 5,
                 ..SENDS
             },
         ],
     );
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ..SENDS
     };
@@ -329,12 +335,12 @@ fn configurations_without_a_counterpart_have_a_reason() {
 fn interleaved_directories_have_no_drift() {
     let dir = tempfile::tempdir().unwrap();
     let a = directory(&dir, "a", &BEFORE, &[SENDS]);
-    let by_turns = Place {
+    let interleaved = Origin {
         nonce: "77c1",
         from_s: 30,
         ..BEFORE
     };
-    let b = directory(&dir, "b", &by_turns, &[SENDS]);
+    let b = directory(&dir, "b", &interleaved, &[SENDS]);
     let text = words(&compare::sides(&a, &b, NOISE).unwrap());
     assert!(!text.contains('⚠'), "{text}");
 }

@@ -4,7 +4,7 @@ use telegraft_analysis::compare::{self, Comparison, Setting};
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::results::RunRow;
 
-use crate::made::{AFTER, BEFORE, Made, SENDS};
+use crate::fixture::{AFTER, BEFORE, Fixture, SENDS};
 use crate::{check, directory, row, verdict, words};
 
 /// Returns the labels of the compared pairs.
@@ -23,7 +23,10 @@ fn apply_suffix(row: &mut RunRow) {
     let words: Vec<&str> = id.split('-').collect();
     for two in words.windows(2) {
         match (two[0], two[1].parse::<u16>()) {
-            ("clients", Ok(n)) => (row.clients, row.connections) = (n.into(), n.into()),
+            ("clients", Ok(n)) => {
+                row.clients = n.into();
+                row.connections = n.into();
+            }
             ("rate", Ok(n)) => row.target_rate_per_s = Some(n.into()),
             ("bytes", Ok(n)) => row.message_bytes = n.into(),
             ("rtt", Ok(n)) => row.rtt_us = Some(n.into()),
@@ -37,8 +40,8 @@ fn apply_suffix(row: &mut RunRow) {
     }
 }
 
-fn swept(suffix: &'static str, ok_per_s: f64) -> Made {
-    Made {
+fn swept(suffix: &'static str, ok_per_s: f64) -> Fixture {
+    Fixture {
         suffix,
         ok_per_s,
         change: apply_suffix,
@@ -68,10 +71,10 @@ fn each_value_of_a_sweep_is_compared_with_the_lowest() {
 #[test]
 fn the_answer_of_a_sweep_is_not_about_null() {
     let dir = tempfile::tempdir().unwrap();
-    let null = |made| Made {
+    let null = |fixture| Fixture {
         system: "null",
         replicas: 0,
-        ..made
+        ..fixture
     };
     let sweep = [
         swept("-clients-1", 1_000.0),
@@ -87,7 +90,7 @@ fn the_answer_of_a_sweep_is_not_about_null() {
 #[test]
 fn rates_sizes_and_conditions_are_compared() {
     let dir = tempfile::tempdir().unwrap();
-    let open = |suffix| Made {
+    let open = |suffix| Fixture {
         arrival: "open",
         ..swept(suffix, 100.0)
     };
@@ -124,11 +127,11 @@ fn rates_sizes_and_conditions_are_compared() {
 #[test]
 fn pairs_cancel_the_drift_of_the_machine() {
     let dir = tempfile::tempdir().unwrap();
-    let lanes = Made {
+    let lanes = Fixture {
         change: |row| row.ok_per_s *= f64::from(row.trial),
         ..SENDS
     };
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ok_per_s: 4_500.0,
         trials: 4,
@@ -155,11 +158,11 @@ fn pairs_cancel_the_drift_of_the_machine() {
 #[test]
 fn a_part_without_changes_is_compared_with_its_original() {
     let dir = tempfile::tempdir().unwrap();
-    let again = Made {
+    let again = Fixture {
         suffix: "-again",
         ..SENDS
     };
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ..SENDS
     };
@@ -174,11 +177,11 @@ fn a_part_without_changes_is_compared_with_its_original() {
 #[test]
 fn disturbed_trials_count_and_get_one_warning() {
     let dir = tempfile::tempdir().unwrap();
-    let calm = Made {
+    let calm = Fixture {
         mailbox: "fifo",
         ..SENDS
     };
-    let disturbed = Made {
+    let disturbed = Fixture {
         change: |row| row.machine_stolen = (row.trial == 2).then_some(0.3),
         ..SENDS
     };

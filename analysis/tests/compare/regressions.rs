@@ -4,10 +4,10 @@ use telegraft_analysis::compare::{self, Comparison, Judgement, Setting};
 use telegraft_analysis::stats::NOISE;
 
 use crate::directory;
-use crate::made::{AFTER, BEFORE, Made, SENDS};
+use crate::fixture::{AFTER, BEFORE, Fixture, SENDS};
 
 /// Compares two directories with these configurations.
-pub(crate) fn compared(before: &[Made], after: &[Made]) -> Comparison {
+pub(crate) fn compared(before: &[Fixture], after: &[Fixture]) -> Comparison {
     let dir = tempfile::tempdir().unwrap();
     let before = directory(&dir, "before", &BEFORE, before);
     let after = directory(&dir, "after", &AFTER, after);
@@ -15,20 +15,20 @@ pub(crate) fn compared(before: &[Made], after: &[Made]) -> Comparison {
 }
 
 /// Varies so little that its intervals are about 1.4 % wide.
-pub(crate) fn steady() -> Made {
-    Made {
+pub(crate) fn steady() -> Fixture {
+    Fixture {
         tail_varies: 1.0,
         ..SENDS
     }
 }
 
 #[test]
-fn a_regression_is_a_loss_that_is_seen_and_exceeds_the_limit() {
-    let throughput = |factor: f64| Made {
+fn a_regression_is_a_significant_loss_that_exceeds_the_limit() {
+    let throughput = |factor: f64| Fixture {
         ok_per_s: 5_000.0 * factor,
         ..steady()
     };
-    let p50 = |factor: f64| Made {
+    let p50 = |factor: f64| Fixture {
         p50_us: 9_000.0 * factor,
         ..steady()
     };
@@ -74,20 +74,20 @@ fn a_regression_is_a_loss_that_is_seen_and_exceeds_the_limit() {
 /// A check that passes without data would be worse than none.
 #[test]
 fn what_the_first_side_has_must_be_judged() {
-    let chat = Made {
+    let chat = Fixture {
         workload: "chat",
         ..steady()
     };
     let both = [steady(), chat.clone()];
-    let few = Made {
+    let few = Fixture {
         trials: 2,
         ..chat.clone()
     };
-    let timed_out = Made {
+    let timed_out = Fixture {
         timed_out: Some(1),
         ..chat.clone()
     };
-    let invalid = Made {
+    let invalid = Fixture {
         trials: 1,
         invalid: Some(1),
         ..chat.clone()
@@ -112,12 +112,12 @@ fn what_the_first_side_has_must_be_judged() {
         assert_eq!(found.not_judged, [expected]);
         assert_eq!(found.judgement(), Judgement::Incomplete);
     }
-    // What is new has nothing to regress from.
+    // A new configuration has no baseline, so it cannot regress.
     let mut comparison = compared(&[steady()], &both);
     let found = comparison.find_regressions(0.05);
     assert_eq!(found.judgement(), Judgement::Passed, "{found:?}");
-    // A regression is one whatever else could not be judged.
-    let slow = Made {
+    // A regression takes precedence over rows that could not be judged.
+    let slow = Fixture {
         ok_per_s: 1_000.0,
         ..steady()
     };
@@ -130,7 +130,7 @@ fn what_the_first_side_has_must_be_judged() {
 /// The p99 of a workload that kills its leader may be unknown in every run.
 #[test]
 fn a_row_without_a_value_on_the_first_side_cannot_regress() {
-    let killed = Made {
+    let killed = Fixture {
         timed_out: Some(2),
         ..steady()
     };
@@ -144,12 +144,12 @@ fn a_row_without_a_value_on_the_first_side_cannot_regress() {
 #[test]
 fn settings_are_checked_without_their_unpaired_configurations() {
     let dir = tempfile::tempdir().unwrap();
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ok_per_s: 4_000.0,
         ..steady()
     };
-    let five = Made {
+    let five = Fixture {
         replicas: 5,
         ..steady()
     };

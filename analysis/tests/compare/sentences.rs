@@ -6,10 +6,10 @@ use telegraft_analysis::compare::{self, Setting};
 use telegraft_analysis::stats::NOISE;
 
 use crate::directory;
-use crate::made::{AFTER, BEFORE, Made, SENDS};
+use crate::fixture::{AFTER, BEFORE, Fixture, SENDS};
 
 /// Compares `before` with `after`, and returns the sentence.
-fn sentence(before: &[Made], after: &[Made]) -> String {
+fn sentence(before: &[Fixture], after: &[Fixture]) -> String {
     let dir = tempfile::tempdir().unwrap();
     let before = directory(&dir, "before", &BEFORE, before);
     let after = directory(&dir, "after", &AFTER, after);
@@ -21,29 +21,30 @@ fn sentence(before: &[Made], after: &[Made]) -> String {
 }
 
 /// A workload whose p99 varies as little as its throughput.
-fn steady(workload: &'static str) -> Made {
-    Made {
+fn steady(workload: &'static str) -> Fixture {
+    Fixture {
         workload,
         tail_varies: 1.0,
         ..SENDS
     }
 }
 
-fn faster(made: &Made, factor: f64) -> Made {
-    Made {
-        ok_per_s: made.ok_per_s * factor,
-        ..made.clone()
+fn faster(fixture: &Fixture, factor: f64) -> Fixture {
+    Fixture {
+        ok_per_s: fixture.ok_per_s * factor,
+        ..fixture.clone()
     }
 }
 
 #[test]
 fn the_sentence_names_the_largest_difference() {
-    let (writes, reads) = (steady("write-heavy"), steady("read-heavy"));
-    let chat = Made {
+    let writes = steady("write-heavy");
+    let reads = steady("read-heavy");
+    let chat = Fixture {
         arrival: "open",
         ..steady("chat")
     };
-    let slow = |factor: f64| Made {
+    let slow = |factor: f64| Fixture {
         p50_us: chat.p50_us * factor,
         ..chat.clone()
     };
@@ -94,7 +95,7 @@ fn the_sentence_names_the_largest_difference() {
 /// `null` has no cluster, so its changes are those of the machine.
 #[test]
 fn changes_of_null_are_not_the_answer() {
-    let null = Made {
+    let null = Fixture {
         system: "null",
         replicas: 0,
         ..steady("write-heavy")
@@ -116,7 +117,7 @@ fn changes_of_null_are_not_the_answer() {
 
 #[test]
 fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
-    let two = |workload| Made {
+    let two = |workload| Fixture {
         trials: 2,
         ..steady(workload)
     };
@@ -150,18 +151,17 @@ fn too_few_trials_are_no_difference_and_the_sentence_says_what_to_do() {
 
 #[test]
 fn an_uncertain_row_is_named_and_does_not_widen_the_range_of_the_others() {
-    let uneven = Made {
+    let uneven = Fixture {
         change: |row| {
             let factor = u64::from(row.trial).pow(2);
-            (row.ok, row.attempts) = (row.ok * factor, row.attempts * factor);
+            row.ok *= factor;
+            row.attempts *= factor;
             row.ok_per_s *= factor as f64;
         },
         ..steady("uneven")
     };
-    let (dir, sides) = (
-        tempfile::tempdir().unwrap(),
-        [steady("write-heavy"), uneven],
-    );
+    let dir = tempfile::tempdir().unwrap();
+    let sides = [steady("write-heavy"), uneven];
     let [before, after] = ["before", "after"].map(|name| directory(&dir, name, &BEFORE, &sides));
     let text = compare::sides(&before, &after, NOISE).unwrap().terminal();
     let start = "The comparison of before and after is inconclusive. In 1 row, the CI includes a 2× \
@@ -173,17 +173,17 @@ fn an_uncertain_row_is_named_and_does_not_widen_the_range_of_the_others() {
 #[test]
 fn settings_and_halves_have_a_sentence_too() {
     let dir = tempfile::tempdir().unwrap();
-    let fifo = Made {
+    let fifo = Fixture {
         mailbox: "fifo",
         ok_per_s: 4_500.0,
         ..steady("write-heavy")
     };
-    let five = Made {
+    let five = Fixture {
         replicas: 5,
         ok_per_s: 2_500.0,
         ..steady("write-heavy")
     };
-    let null = Made {
+    let null = Fixture {
         system: "null",
         replicas: 0,
         ok_per_s: 12_000.0,
@@ -218,7 +218,7 @@ fn settings_and_halves_have_a_sentence_too() {
     let expected =
         "These results have too few trials for a significance test: run with --trials 6 or more.";
     assert_eq!(halves, expected);
-    let six = Made { trials: 6, ..SENDS };
+    let six = Fixture { trials: 6, ..SENDS };
     let suite = directory(&dir, "six", &BEFORE, &[six]);
     let halves = compare::halves(&suite, NOISE).unwrap().sentence();
     let expected = "A/A test: as expected, odd and even trials show no significant difference in 3 rows \

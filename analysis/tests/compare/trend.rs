@@ -7,32 +7,32 @@ use telegraft_analysis::compare::{self, Comparison, Judgement};
 use telegraft_analysis::stats::NOISE;
 use tempfile::TempDir;
 
-use crate::made::{BEFORE, Made, Place, SENDS};
+use crate::fixture::{BEFORE, Fixture, Origin, SENDS};
 use crate::{check, directory, words};
 
 /// The builds of four days.
 const NONCES: [&str; 4] = ["day-0", "day-1", "day-2", "day-3"];
 
 /// Writes a directory that was measured on the day `nth`.
-fn day(dir: &TempDir, nth: u64, name: &str, configurations: &[Made]) -> Vec<PathBuf> {
-    let place = Place {
+fn day(dir: &TempDir, nth: u64, name: &str, configurations: &[Fixture]) -> Vec<PathBuf> {
+    let origin = Origin {
         nonce: NONCES[usize::try_from(nth).unwrap()],
         from_s: nth * 86_400,
         ..BEFORE
     };
-    directory(dir, name, &place, configurations)
+    directory(dir, name, &origin, configurations)
 }
 
-fn sends(ok_per_s: f64) -> Made {
-    Made {
+fn sends(ok_per_s: f64) -> Fixture {
+    Fixture {
         ok_per_s,
         tail_varies: 1.0,
         ..SENDS
     }
 }
 
-fn reads(p50_us: f64) -> Made {
-    Made {
+fn reads(p50_us: f64) -> Fixture {
+    Fixture {
         workload: "chat",
         arrival: "open",
         p50_us,
@@ -42,7 +42,7 @@ fn reads(p50_us: f64) -> Made {
 
 /// Throughput drops on the third day, and the median response time has a bump on the second.
 fn four_days(dir: &TempDir) -> Vec<Vec<PathBuf>> {
-    let new = Made {
+    let new = Fixture {
         workload: "new",
         ..SENDS
     };
@@ -126,7 +126,7 @@ fn a_trend_is_checked_for_regressions_from_its_first_to_its_last_directory() {
     assert_eq!(found.judgement(), Judgement::Regressed);
     // `new` is not in the first directory.
     assert!(found.not_judged.is_empty(), "{found:?}");
-    // Backwards in time, the last directory would lack `new`.
+    // The last directory lacks `write-heavy`, which the first one has.
     let gone = day(&dir, 3, "friday", &[reads(9_000.0)]);
     let mut comparison = compare::trend(&[days[2].clone(), days[1].clone(), gone], NOISE).unwrap();
     let found = comparison.find_regressions(0.05);
@@ -150,7 +150,7 @@ fn the_plot_is_written_next_to_the_page() {
     let document = roxmltree::Document::parse(&svg).unwrap();
     assert_eq!(document.root_element().tag_name().name(), "svg");
 
-    // A picture of somebody else stays.
+    // An SVG file that Telegraft has not written is not overwritten.
     fs::write(&plot, "<svg/>").unwrap();
     fs::remove_file(&page).unwrap();
     let error = comparison.write(&page).unwrap_err().to_string();
@@ -164,11 +164,11 @@ fn many_directories_fit_the_terminal() {
     let dir = tempfile::tempdir().unwrap();
     let days: Vec<Vec<PathBuf>> = (0..12)
         .map(|nth: u32| {
-            let place = Place {
+            let origin = Origin {
                 from_s: u64::from(nth) * 86_400,
                 ..BEFORE
             };
-            directory(&dir, &format!("day-{nth}"), &place, &[sends(25_000.0)])
+            directory(&dir, &format!("day-{nth}"), &origin, &[sends(25_000.0)])
         })
         .collect();
     let comparison = compare::trend(&days, NOISE).unwrap();

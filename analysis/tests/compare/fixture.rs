@@ -1,5 +1,5 @@
-//! Creates result directories for the tests of `compare`, with the load generator's own writers. All
-//! numbers are made up.
+//! Creates result directories for the tests of `compare`, with the load generator's own writers.
+//! All numbers are made up.
 
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -11,12 +11,12 @@ use telegraft_formats::results::{
 use telegraft_formats::settings::{Added, Setting};
 
 /// The factors by which the trials differ from a typical one.
-const VARIES: [f64; 6] = [1.000, 1.006, 0.994, 1.003, 0.997, 1.001];
+const TRIAL_FACTORS: [f64; 6] = [1.000, 1.006, 0.994, 1.003, 0.997, 1.001];
 
 /// A made-up configuration with its trials. In one directory, configurations must differ in system,
 /// replicas, mailbox, workload or `suffix`.
 #[derive(Clone, Debug)]
-pub(crate) struct Made {
+pub(crate) struct Fixture {
     pub(crate) workload: &'static str,
     pub(crate) system: &'static str,
     pub(crate) replicas: usize,
@@ -36,7 +36,7 @@ pub(crate) struct Made {
     /// The trial that is invalid, because the generator was saturated.
     pub(crate) invalid: Option<u32>,
     /// The deliveries, if they were measured.
-    pub(crate) seen: Option<Seen>,
+    pub(crate) seen: Option<Deliveries>,
     /// Ends the configuration's name.
     pub(crate) suffix: &'static str,
     /// The column `round_trips`, if it has sites.
@@ -47,7 +47,7 @@ pub(crate) struct Made {
 
 /// Made-up deliveries, one for each send.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct Deliveries {
     /// How many times as long a delivery takes as a send.
     pub(crate) slowdown: f64,
     /// The share that arrives.
@@ -55,7 +55,7 @@ pub(crate) struct Seen {
 }
 
 /// Sends to three replicas in a closed loop.
-pub(crate) const SENDS: Made = Made {
+pub(crate) const SENDS: Fixture = Fixture {
     workload: "write-heavy",
     system: "telegraft",
     replicas: 3,
@@ -76,7 +76,7 @@ pub(crate) const SENDS: Made = Made {
 
 /// The machine, build and time of a directory's measurements.
 #[derive(Clone)]
-pub(crate) struct Place {
+pub(crate) struct Origin {
     pub(crate) host: &'static str,
     /// Differs between executions of a suite.
     pub(crate) nonce: &'static str,
@@ -89,7 +89,7 @@ pub(crate) struct Place {
     pub(crate) every_s: u64,
 }
 
-pub(crate) const BEFORE: Place = Place {
+pub(crate) const BEFORE: Origin = Origin {
     host: "bench-1",
     nonce: "5f3a",
     cpu: "Example CPU @ 2.00GHz",
@@ -100,7 +100,7 @@ pub(crate) const BEFORE: Place = Place {
 };
 
 /// Another build, measured a day later.
-pub(crate) const AFTER: Place = Place {
+pub(crate) const AFTER: Origin = Origin {
     nonce: "77c1",
     revision: "ba9876543210",
     from_s: 86_400,
@@ -111,25 +111,29 @@ pub(crate) const AFTER: Place = Place {
 const DURATION_S: u32 = 10;
 
 /// Writes a result directory.
-pub(crate) fn write(path: &Path, place: &Place, configurations: &[Made]) {
+pub(crate) fn write(path: &Path, origin: &Origin, configurations: &[Fixture]) {
     let dir = ResultDir::create_at(path).unwrap();
     let suite = format!(
         "name = \"default\"\nnonce = \"{}\"\ntrials = {}\n",
-        place.nonce,
-        configurations.iter().map(|it| it.trials).max().unwrap_or(1)
+        origin.nonce,
+        configurations
+            .iter()
+            .map(|configuration| configuration.trials)
+            .max()
+            .unwrap_or(1)
     );
     dir.write_suite(&suite).unwrap();
-    dir.write_environment(&place.environment()).unwrap();
+    dir.write_environment(&origin.environment()).unwrap();
     // This writes the file's header.
     dir.append_intervals(&[]).unwrap();
-    for made in configurations {
-        for trial in 1..=made.trials {
-            made.write(&dir, trial, place);
+    for fixture in configurations {
+        for trial in 1..=fixture.trials {
+            fixture.write(&dir, trial, origin);
         }
     }
 }
 
-impl Place {
+impl Origin {
     fn at(&self, trial: u32) -> SystemTime {
         // 2026-03-01T12:00:00Z.
         let seconds = 1_772_366_400 + self.from_s + self.every_s * u64::from(trial - 1);
@@ -163,7 +167,7 @@ impl Place {
     }
 }
 
-impl Seen {
+impl Deliveries {
     fn row(self, send: &RunRow) -> RunRow {
         let slower = |latency| LatencyUs::Known((us(latency) * self.slowdown) as u64);
         let ok = (send.ok as f64 * self.arrived) as u64;
@@ -178,10 +182,12 @@ impl Seen {
     }
 }
 
-/// Moves the other percentiles out of the way of a p50 or a p99 that a test has changed.
+/// Adjusts the other percentiles so that they still ascend after a test has changed the p50 or the
+/// p99.
 fn with_ascending_percentiles(mut row: RunRow) -> RunRow {
     if let LatencyUs::Known(_) = row.response_p99_us {
-        [row.response_p90_us, row.response_p95_us] = [row.response_p99_us; 2];
+        row.response_p90_us = row.response_p99_us;
+        row.response_p95_us = row.response_p99_us;
         row.response_p999_us = row.response_p99_us;
         if us(row.response_max_us) < us(row.response_p99_us) {
             row.response_max_us = row.response_p99_us;
@@ -197,10 +203,13 @@ fn us(latency: LatencyUs) -> f64 {
     }
 }
 
-/// Returns latencies with their counts, which have the percentiles of the row and are evenly spread between them.
+/// Returns latencies with their counts, which have the percentiles of the row and are evenly spread
+/// between them.
 fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
     const STEPS: u64 = 1_000;
-    let (p50, p99, ok) = (us(row.response_p50_us), us(row.response_p99_us), row.ok);
+    let p50 = us(row.response_p50_us);
+    let p99 = us(row.response_p99_us);
+    let ok = row.ok;
     (1..=STEPS).map(move |step| {
         let share = step as f64 / STEPS as f64;
         let us = p50 * (p99 / p50).powf((share - 0.5) / 0.49);
@@ -209,15 +218,15 @@ fn latencies(row: &RunRow) -> impl Iterator<Item = (u64, u64)> {
     })
 }
 
-impl Made {
-    fn write(&self, dir: &ResultDir, trial: u32, place: &Place) {
-        let mut row = self.row(trial, place);
+impl Fixture {
+    fn write(&self, dir: &ResultDir, trial: u32, origin: &Origin) {
+        let mut row = self.row(trial, origin);
         (self.change)(&mut row);
         row.config_hash += self.round_trips.unwrap_or_default();
         let seen = self.seen.map(|seen| seen.row(&row));
         let rows: Vec<RunRow> = [row].into_iter().chain(seen).collect();
         let mut writer = dir
-            .create_total_hlog(&rows[0].run_id, place.at(trial))
+            .create_total_hlog(&rows[0].run_id, origin.at(trial))
             .unwrap();
         let length = Duration::from_secs(DURATION_S.into());
         for row in &rows {
@@ -235,23 +244,26 @@ impl Made {
             added.set(Setting::RoundTrips, table.to_owned());
         }
         let line = |row| RunLine::new(with_ascending_percentiles(row), added.clone());
-        dir.append_lines(&Vec::from_iter(rows.into_iter().map(line)))
-            .unwrap();
+        let lines: Vec<RunLine> = rows.into_iter().map(line).collect();
+        dir.append_lines(&lines).unwrap();
     }
 
-    fn row(&self, trial: u32, place: &Place) -> RunRow {
+    fn row(&self, trial: u32, origin: &Origin) -> RunRow {
         let null = self.system == "null";
         let or_none = |value: &'static str| if null { "-" } else { value };
         // p99 varies in another order than p50 and the throughput.
-        let varies = VARIES[trial as usize % VARIES.len()];
-        let tail = 1.0 + (VARIES[(trial as usize + 2) % VARIES.len()] - 1.0) * self.tail_varies;
-        let ok_per_s = self.ok_per_s * varies;
+        let factor = TRIAL_FACTORS[trial as usize % TRIAL_FACTORS.len()];
+        let tail = 1.0
+            + (TRIAL_FACTORS[(trial as usize + 2) % TRIAL_FACTORS.len()] - 1.0) * self.tail_varies;
+        let ok_per_s = self.ok_per_s * factor;
         let ok = (ok_per_s * f64::from(DURATION_S)).round() as u64;
         let latency = |us: f64| LatencyUs::Known(us.round() as u64);
-        let (p50, mut p99) = (latency(self.p50_us / varies), latency(self.p99_us * tail));
+        let p50 = latency(self.p50_us / factor);
+        let mut p99 = latency(self.p99_us * tail);
         let mut unknown = 0;
         if self.timed_out == Some(trial) {
-            (p99, unknown) = (LatencyUs::BeyondTimeout, ok / 10);
+            p99 = LatencyUs::BeyondTimeout;
+            unknown = ok / 10;
         }
         let verdict = if self.invalid == Some(trial) {
             RunVerdict::GeneratorSaturated
@@ -283,7 +295,7 @@ impl Made {
             target_rate_per_s: (self.arrival == "open").then_some(self.ok_per_s),
             trial,
             seed: u64::from(trial),
-            started_at: utc::rfc3339(place.at(trial)),
+            started_at: utc::rfc3339(origin.at(trial)),
             warmup_s: 1.0,
             duration_s: f64::from(DURATION_S),
             op: "send".into(),

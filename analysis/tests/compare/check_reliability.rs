@@ -1,4 +1,4 @@
-//! What keeps the check for regressions from false alarms and from false passes.
+//! Tests that the regression check avoids false alarms and false passes.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,7 +8,7 @@ use telegraft_analysis::report::precision_reached;
 use telegraft_analysis::stats::NOISE;
 use telegraft_formats::results::{LatencyUs, RunRow, RunVerdict, SAME_BUILD};
 
-use crate::made::{AFTER, BEFORE, Made, Seen};
+use crate::fixture::{AFTER, BEFORE, Deliveries, Fixture};
 use crate::regressions::{compared, steady};
 use crate::{directory, row, words};
 
@@ -25,23 +25,23 @@ fn judged(mut comparison: Comparison) -> (Judgement, String) {
     (judgement, comparison.sentence())
 }
 
-fn assert_judged(before: &[Made], after: &[Made], expected: Judgement, text: &str) {
+fn assert_judged(before: &[Fixture], after: &[Fixture], expected: Judgement, text: &str) {
     let (judgement, sentence) = judged(compared(before, after));
     assert_eq!(judgement, expected, "{sentence}");
     assert!(sentence.contains(text), "{text}: {sentence}");
 }
 
-fn at_speed(made: &Made, speed: f64) -> Made {
-    Made {
-        ok_per_s: made.ok_per_s * speed,
-        p50_us: made.p50_us / speed,
-        p99_us: made.p99_us / speed,
-        ..made.clone()
+fn at_speed(fixture: &Fixture, speed: f64) -> Fixture {
+    Fixture {
+        ok_per_s: fixture.ok_per_s * speed,
+        p50_us: fixture.p50_us / speed,
+        p99_us: fixture.p99_us / speed,
+        ..fixture.clone()
     }
 }
 
-fn null() -> Made {
-    Made {
+fn null() -> Fixture {
+    Fixture {
         system: "null",
         replicas: 0,
         ..steady()
@@ -49,12 +49,12 @@ fn null() -> Made {
 }
 
 #[test]
-fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
-    let uneven = Made {
+fn a_loss_that_is_significant_alone_may_be_chance_among_many_rows() {
+    let uneven = Fixture {
         change: |row| row.ok_per_s *= 1.0 + 0.022 * (f64::from(row.trial) - 3.0),
         ..steady()
     };
-    let lower = Made {
+    let lower = Fixture {
         ok_per_s: 4_600.0,
         ..uneven
     };
@@ -66,7 +66,7 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
         finding,
     );
 
-    let others = [1, 2, 4, 5].map(|replicas| Made {
+    let others = [1, 2, 4, 5].map(|replicas| Fixture {
         replicas,
         ..steady()
     });
@@ -84,7 +84,7 @@ fn a_loss_that_is_seen_alone_may_be_chance_among_many_rows() {
 
 #[test]
 fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
-    let uneven = |ok_per_s| Made {
+    let uneven = |ok_per_s| Fixture {
         trials: 3,
         ok_per_s,
         change: |row| row.ok_per_s *= [0.7, 1.0, 1.3][row.trial as usize - 1],
@@ -110,7 +110,7 @@ fn a_gross_loss_that_the_trials_cannot_prove_does_not_pass() {
 #[test]
 fn a_row_without_an_interval_has_not_reached_its_precision() {
     let dir = tempfile::tempdir().unwrap();
-    let sparse = Made {
+    let sparse = Fixture {
         mailbox: "fifo",
         change: |row| {
             if row.trial > 2 {
@@ -127,36 +127,37 @@ fn a_row_without_an_interval_has_not_reached_its_precision() {
 }
 
 #[test]
-fn rates_of_an_earlier_rule_are_named_if_the_rule_matters() {
+fn mixed_throughput_formulas_get_a_warning_if_responses_are_slow() {
     let dir = tempfile::tempdir().unwrap();
-    let slow = Made {
+    let slow = Fixture {
         change: |row| row.response_mean_us = Some(row.duration_s * 1e6 / 20.0),
         p99_us: 2_000_000.0,
         ..steady()
     };
-    for (name, made, is_named) in [("slow", slow, true), ("quick", steady(), false)] {
+    for (name, fixture, is_named) in [("slow", slow, true), ("quick", steady(), false)] {
         let earlier = directory(
             &dir,
             &format!("{name}-earlier"),
             &BEFORE,
-            std::slice::from_ref(&made),
+            std::slice::from_ref(&fixture),
         );
-        let current = directory(&dir, name, &AFTER, &[made]);
+        let current = directory(&dir, name, &AFTER, &[fixture]);
         let mut sides = [&earlier, &current];
         let mut text = || {
             sides.reverse();
             words(&compare::sides(sides[0], sides[1], NOISE).unwrap())
         };
         assert!(!text().contains("computed in two ways"));
-        // Only the current rule fills the column `overloaded`. It and all later columns are empty here.
+        // Only the current rule fills the column `overloaded`. It and all later columns are empty
+        // here.
         let path = current[0].join("runs.csv");
         let rows = fs::read_to_string(&path).unwrap();
         let mut from_end = rows.lines().next().unwrap().rsplit(',');
-        let later = ",".repeat(from_end.position(|it| it == "overloaded").unwrap());
+        let later = ",".repeat(from_end.position(|column| column == "overloaded").unwrap());
         let filled = rows.replace(&format!(",{later}\n"), &format!(",0{later}\n"));
         fs::write(path, filled).unwrap();
         assert_eq!(
-            [text(), text()].map(|it| it.contains("computed in two ways")),
+            [text(), text()].map(|output| output.contains("computed in two ways")),
             [is_named; 2]
         );
     }
@@ -205,19 +206,17 @@ fn null_tells_a_change_of_the_machine_from_a_regression() {
 #[test]
 fn the_system_that_ran_first_is_the_baseline() {
     let dir = tempfile::tempdir().unwrap();
-    let system = |system, speed| Made {
+    let system = |system, speed| Fixture {
         system,
         ..at_speed(&steady(), speed)
     };
-    let by_system = |name, systems: &[Made]| {
+    let by_system = |name, systems: &[Fixture]| {
         let suite = directory(&dir, name, &BEFORE, systems);
         compare::by(&suite, Setting::System, NOISE).unwrap()
     };
-    let (old, new, null) = (
-        system("old", 1.0),
-        system("new", 0.5),
-        at_speed(&null(), 0.1),
-    );
+    let old = system("old", 1.0);
+    let new = system("new", 0.5);
+    let null = at_speed(&null(), 0.1);
     let forwards = by_system("forwards", &[null.clone(), old.clone(), new.clone()]);
     assert!(words(&forwards).contains("A is the baseline, system old."));
     let (_, sentence) = judged(forwards);
@@ -232,15 +231,15 @@ fn the_system_that_ran_first_is_the_baseline() {
 #[test]
 fn a_workload_that_only_one_system_ran_neither_turns_the_order_nor_passes() {
     let dir = tempfile::tempdir().unwrap();
-    let made = |workload, system| Made {
+    let fixture = |workload, system| Fixture {
         workload,
         system,
         ..steady()
     };
     let all = [
-        made("chat", "new"),
-        made("sends", "old"),
-        made("sends", "new"),
+        fixture("chat", "new"),
+        fixture("sends", "old"),
+        fixture("sends", "new"),
     ];
     let suite = directory(&dir, "suite", &BEFORE, &all);
     std::fs::write(
@@ -259,8 +258,8 @@ fn trials_of_different_baselines_do_not_pass() {
     let dir = tempfile::tempdir().unwrap();
     let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+{}", row.trial % 2));
     let all = [
-        Made { change, ..steady() },
-        Made {
+        Fixture { change, ..steady() },
+        Fixture {
             mailbox: "fifo",
             ..steady()
         },
@@ -275,7 +274,7 @@ fn a_suite_that_was_interrupted_does_not_pass() {
     let dir = tempfile::tempdir().unwrap();
     let all = [
         steady(),
-        Made {
+        Fixture {
             mailbox: "fifo",
             ..steady()
         },
@@ -294,8 +293,8 @@ fn a_suite_that_was_interrupted_does_not_pass() {
 #[test]
 fn deliveries_are_judged() {
     let delivering = |slowdown, arrived| {
-        [Made {
-            seen: Some(Seen { slowdown, arrived }),
+        [Fixture {
+            seen: Some(Deliveries { slowdown, arrived }),
             ..steady()
         }]
     };
@@ -317,16 +316,16 @@ fn deliveries_are_judged() {
 }
 
 #[test]
-fn runs_that_do_not_count_never_help_a_check_pass() {
-    let of_ten = |change: fn(&mut RunRow)| {
-        [Made {
+fn invalid_runs_never_help_a_check_pass() {
+    let ten_trials = |change: fn(&mut RunRow)| {
+        [Fixture {
             trials: 10,
             change,
             ..steady()
         }]
     };
-    let fine = of_ten(|_| {});
-    let one_saturated = of_ten(|row| {
+    let fine = ten_trials(|_| {});
+    let one_saturated = ten_trials(|row| {
         if row.trial == 2 {
             row.verdict = RunVerdict::GeneratorSaturated.into();
             row.ok_per_s *= 0.7;
@@ -334,7 +333,7 @@ fn runs_that_do_not_count_never_help_a_check_pass() {
     });
     assert_judged(&fine, &one_saturated, Judgement::Passed, "");
 
-    let slow_ones_saturated = of_ten(|row| {
+    let slow_ones_saturated = ten_trials(|row| {
         if row.trial > 3 {
             row.verdict = RunVerdict::GeneratorSaturated.into();
             row.ok_per_s *= 0.5;
@@ -343,12 +342,12 @@ fn runs_that_do_not_count_never_help_a_check_pass() {
     let with_all = "including invalid runs, write-heavy: telegraft ×3, send ops/s: 35 %";
     assert_judged(&fine, &slow_ones_saturated, Judgement::Incomplete, with_all);
 
-    let errors = of_ten(|row| {
+    let errors = ten_trials(|row| {
         if row.trial == 2 {
             row.verdict = RunVerdict::Errors.into();
         }
     });
-    let audit = of_ten(|row| {
+    let audit = ten_trials(|row| {
         if row.trial == 2 {
             row.audit = "a message is missing".into();
         }
@@ -361,11 +360,13 @@ fn runs_that_do_not_count_never_help_a_check_pass() {
 
 #[test]
 fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
-    let freezing = Made {
+    let freezing = Fixture {
         trials: 10,
         change: |row| {
             if row.trial % 2 == 0 {
-                (row.attempts, row.ok, row.ok_per_s) = (0, 0, 0.0);
+                row.attempts = 0;
+                row.ok = 0;
+                row.ok_per_s = 0.0;
                 row.verdict = RunVerdict::NothingDue.into();
             }
         },
@@ -381,7 +382,7 @@ fn a_server_that_freezes_in_every_other_trial_does_not_pass() {
 }
 
 /// Compares [`steady`] with `after`, whose directory `damage` has changed.
-fn damaged(after: Made, damage: impl Fn(&PathBuf)) -> Comparison {
+fn damaged(after: Fixture, damage: impl Fn(&PathBuf)) -> Comparison {
     let dir = tempfile::tempdir().unwrap();
     let before = directory(&dir, "before", &BEFORE, &[steady()]);
     let after = directory(&dir, "after", &AFTER, &[after]);
@@ -391,7 +392,7 @@ fn damaged(after: Made, damage: impl Fn(&PathBuf)) -> Comparison {
 
 #[test]
 fn a_trial_without_its_histogram_counts_with_the_percentiles_of_its_row() {
-    let slow_at_first = Made {
+    let slow_at_first = Fixture {
         change: |row| {
             if row.trial == 1 {
                 row.response_p99_us = telegraft_formats::results::LatencyUs::Known(640_000);
@@ -436,7 +437,9 @@ fn a_comparison_can_move_between_threads() {
 
 /// Multiplies the p99 in the trials up to `LAST`.
 fn stall<const LAST: u32>(row: &mut RunRow) {
-    if let (true, LatencyUs::Known(us)) = (row.trial <= LAST, row.response_p99_us) {
+    if row.trial <= LAST
+        && let LatencyUs::Known(us) = row.response_p99_us
+    {
         row.response_p99_us = LatencyUs::Known(us * 2_000);
     }
 }
@@ -448,13 +451,13 @@ fn a_stall_in_the_baseline_hides_no_regression() {
         (5, Judgement::Incomplete, "excluding stalled trials"),
         (3, Judgement::Incomplete, "p99 ms: 10 times as high"),
     ] {
-        let before = Made {
+        let before = Fixture {
             trials,
             change: stall::<1>,
             p99_us: 12_000.0,
             ..steady()
         };
-        let after = Made {
+        let after = Fixture {
             trials,
             p99_us: 120_000.0,
             ..steady()
@@ -465,13 +468,13 @@ fn a_stall_in_the_baseline_hides_no_regression() {
 
 #[test]
 fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
-    let before = Made {
+    let before = Fixture {
         trials: 6,
         timed_out: Some(1),
         p99_us: 12_000.0,
         ..steady()
     };
-    let after = Made {
+    let after = Fixture {
         trials: 6,
         p99_us: 120_000.0,
         ..steady()
@@ -481,18 +484,16 @@ fn a_baseline_whose_pooled_p99_is_unknown_hides_no_regression() {
 
 #[test]
 fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
-    let of_twenty = |change| {
-        [Made {
+    let twenty_trials = |change| {
+        [Fixture {
             trials: 20,
             change,
             ..steady()
         }]
     };
-    let (calm, once, often) = (
-        of_twenty(|_| {}),
-        of_twenty(pause::<1>),
-        of_twenty(pause::<5>),
-    );
+    let calm = twenty_trials(|_| {});
+    let once = twenty_trials(pause::<1>);
+    let often = twenty_trials(pause::<5>);
     assert_judged(&calm, &once, Judgement::Passed, "");
     assert_judged(&often, &often, Judgement::Passed, "");
     assert_judged(&often, &calm, Judgement::Passed, "");
@@ -524,13 +525,13 @@ fn stalls_are_a_regression_if_their_interval_shows_that_they_rose() {
 #[test]
 fn a_small_change_of_the_usual_longest_wait_is_no_stall() {
     let waiting = |change| {
-        [Made {
+        [Fixture {
             trials: 10,
             change,
             ..steady()
         }]
     };
-    // The bound for these medians is just below 180 ms.
+    // The stall threshold for these medians is just below 180 ms.
     let below = waiting(|row| row.response_max_us = LatencyUs::Known(170_000));
     let above = waiting(|row| row.response_max_us = LatencyUs::Known(190_000));
     assert_judged(&below, &above, Judgement::Passed, "");
@@ -538,12 +539,12 @@ fn a_small_change_of_the_usual_longest_wait_is_no_stall() {
 
 #[test]
 fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
-    let fast = Made {
+    let fast = Fixture {
         p50_us: 2_000.0,
         p99_us: 4_000.0,
         ..steady()
     };
-    let before = Made {
+    let before = Fixture {
         change: |row| {
             if row.trial == 1 {
                 row.response_p99_us = LatencyUs::Known(85_000);
@@ -551,7 +552,7 @@ fn a_slow_trial_below_the_bound_of_stalls_hides_no_regression() {
         },
         ..fast
     };
-    let after = Made {
+    let after = Fixture {
         p99_us: 40_000.0,
         ..fast
     };
@@ -571,7 +572,7 @@ fn pause<const LAST: u32>(row: &mut RunRow) {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
     let dir = tempfile::tempdir().unwrap();
     for (trials, expected, text) in [
@@ -582,8 +583,8 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
         ),
         (200, Judgement::Passed, "after the maximum of 200 rounds"),
     ] {
-        let lanes = Made { trials, ..steady() };
-        let fifo = Made {
+        let lanes = Fixture { trials, ..steady() };
+        let fifo = Fixture {
             mailbox: "fifo",
             change: |row| row.ok_per_s *= if row.trial % 2 == 0 { 0.8 } else { 1.2 },
             ..lanes
@@ -601,8 +602,8 @@ fn a_suite_that_stopped_short_of_its_precision_passes_only_at_the_bound() {
 }
 
 #[test]
-fn a_side_without_a_run_that_counts_names_the_reason() {
-    let late = [Made {
+fn a_side_without_a_valid_run_names_the_reason() {
+    let late = [Fixture {
         change: |row| row.verdict = RunVerdict::ScheduleMissed.into(),
         ..steady()
     }];
@@ -621,7 +622,7 @@ fn a_side_without_a_run_that_counts_names_the_reason() {
 fn a_build_that_is_compared_with_itself_gets_a_warning() {
     let dir = tempfile::tempdir().unwrap();
     let change = |row: &mut RunRow| row.system_version = Some(format!("0.1.0+1{SAME_BUILD}"));
-    let suite = directory(&dir, "suite", &BEFORE, &[Made { change, ..steady() }]);
+    let suite = directory(&dir, "suite", &BEFORE, &[Fixture { change, ..steady() }]);
     let text = words(&compare::by(&suite, Setting::Build, NOISE).unwrap());
     assert!(text.contains("the builds cannot differ"), "{text}");
 }
@@ -629,7 +630,7 @@ fn a_build_that_is_compared_with_itself_gets_a_warning() {
 #[test]
 fn sides_with_different_systems_are_pointed_to_the_option() {
     let dir = tempfile::tempdir().unwrap();
-    let side = |system| directory(&dir, system, &BEFORE, &[Made { system, ..steady() }]);
+    let side = |system| directory(&dir, system, &BEFORE, &[Fixture { system, ..steady() }]);
     let found = compare::sides(&side("old"), &side("new"), NOISE).unwrap();
     assert!(found.sentence().ends_with("so add --by system."));
 }
@@ -638,7 +639,7 @@ fn sides_with_different_systems_are_pointed_to_the_option() {
 fn the_terminal_lists_the_rows_that_a_passed_check_quotes() {
     let well = [PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/data/well")];
     let mut found = compare::sides(&well, &well, NOISE).unwrap();
-    let sends = |it: &Comparison| it.terminal().matches("\n  send ").count();
+    let sends = |comparison: &Comparison| comparison.terminal().matches("\n  send ").count();
     let before = sends(&found);
     let judgement = found.find_regressions(0.05).judgement();
     assert_eq!(judgement, Judgement::Passed, "{}", found.terminal());
