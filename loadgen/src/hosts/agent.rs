@@ -1,6 +1,7 @@
 //! The agent on a host. It starts, signals and measures replicas for the user's command.
 //!
-//! ⚠ The agent never outlives the command: when its input ends or stays silent, it kills its replicas and removes its directory.
+//! ⚠ The agent never outlives the command: when its input ends or stays silent, it kills its
+//! replicas and removes its directory.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader};
@@ -12,7 +13,7 @@ use std::{env, thread};
 
 use serde_json::Value;
 use telegraft_cluster::local::{Extras, FindDialer, free_addresses, with_ip};
-use telegraft_cluster::tls::{ClientCerts, Right};
+use telegraft_cluster::tls::{CertFiles, ClientCerts, Right};
 use telegraft_formats::results::{BuildInfo, Probed};
 use telegraft_formats::systems::System;
 use telegraft_generator::driver::find;
@@ -30,13 +31,16 @@ use super::{HostIndex, Hosts, Routing, blocking, echo, lock};
 use crate::launch::machine::Reading;
 use crate::launch::{Launcher as _, ResourceUsage};
 
-/// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a margin.
+/// The free space that a replica needs at its start, in bytes: two log segments, the ballast and a
+/// margin.
 const BYTES_PER_REPLICA: u64 = 128 << 20;
 
-/// Does a job's work on the generator's host. It gets the hosts, the signal that ends the work, a directory, and the task.
+/// Runs a job on the generator's host. Its arguments are the hosts, the stop signal, the working
+/// directory, and the task.
 pub(crate) type Generate = fn(Arc<Hosts>, Stop, &Path, Value) -> Result<Value, String>;
 
-/// Carries out an order on a further generator's host. It gets the hosts, a directory, and the order.
+/// Executes the first generator's order on an additional generator's host. Its arguments are the
+/// hosts, the working directory, and the order.
 pub(crate) type Obey = Box<dyn Fn(&Hosts, &Path, Value) -> Result<Value, String> + Send + Sync>;
 
 struct Agent {
@@ -52,12 +56,13 @@ struct Agent {
     stop: Stop,
     role: OnceLock<Role>,
     echoes: Mutex<JoinSet<()>>,
-    /// The programs of other systems.
+    /// The binaries of other systems, such as etcd.
     programs: Mutex<BTreeMap<System, PathBuf>>,
-    /// This host's part of the current cluster. The outer option is none once the agent has cleaned up, and the inner one
-    /// between two runs.
+    /// This host's part of the current cluster. The outer option is none once the agent has cleaned
+    /// up, and the inner one between two runs.
     part: Mutex<Option<Option<HostReplicas>>>,
-    /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait for `part` while a replica stops.
+    /// Finds the replica that dialed a proxy. It has its own lock, because a proxy must not wait
+    /// for `part` while a replica stops.
     dialers: Mutex<Option<FindDialer>>,
 }
 
@@ -73,8 +78,14 @@ struct Role {
     certs: Option<PathBuf>,
 }
 
-/// Serves the user's command on standard input and output, until the command is gone or `interrupt` completes. The
-/// agent's files are below `directory`.
+struct CpuSample {
+    replicas_cpu_s: f64,
+    machine: Option<Reading>,
+    taken_at: Instant,
+}
+
+/// Serves the user's command on standard input and output, until the command is gone or `interrupt`
+/// completes. The agent's files are below `directory`.
 pub(crate) async fn serve(
     directory: &Path,
     (binary, build): (PathBuf, BuildInfo),
@@ -99,10 +110,13 @@ pub(crate) async fn serve(
         dialers: Mutex::default(),
     });
     let (serving, ended) = oneshot::channel::<()>();
-    let (answering, command) = (Arc::clone(&agent), Arc::clone(&agent.command));
+    let handler = Arc::clone(&agent);
+    let command = Arc::clone(&agent.command);
     thread::spawn(move || {
-        let pipes = (BufReader::new(io::stdin()), io::stdout());
-        command.serve(queued, pipes, move |request| answering.answer(request));
+        let input = BufReader::new(io::stdin());
+        command.serve(queued, input, io::stdout(), move |request| {
+            handler.handle_request(request)
+        });
         drop(serving);
     });
     tokio::select! {
@@ -117,13 +131,13 @@ pub(crate) async fn serve(
     Ok(())
 }
 
-fn text(error: impl ToString) -> String {
+fn error_text(error: impl ToString) -> String {
     error.to_string()
 }
 
 impl Agent {
-    fn answer(&self, request: Request) -> Result<Value, String> {
-        let _inside = self.runtime.enter();
+    fn handle_request(&self, request: Request) -> Result<Value, String> {
+        let _runtime_guard = self.runtime.enter();
         match request {
             Request::Prepare(preparation) => self.prepare(*preparation).map(json),
             Request::Echo(replicas) => self.echo(replicas),
@@ -131,7 +145,7 @@ impl Agent {
             Request::Find(system, programs, durabilities) => {
                 let found = find(system, &programs, &durabilities)
                     .ok_or("the system has no program")?
-                    .map_err(text)?;
+                    .map_err(error_text)?;
                 lock(&self.programs).insert(system, found.binary.clone());
                 Ok(json(found))
             }
@@ -144,22 +158,26 @@ impl Agent {
             Request::Reserve(reservation) => self.reserve(*reservation).map(json),
             Request::Control(step) => self
                 .with_part(|part| part.control(step, &self.runtime))?
-                .map_err(text),
+                .map_err(error_text),
             Request::FindDialer { source, proxy } => {
-                let (find, role) = (lock(&self.dialers).clone(), self.role()?);
-                let is_translated = role.public_address == Some(source.ip());
-                let source = with_ip(source, role.address.filter(|_| is_translated));
+                let find = lock(&self.dialers).clone();
+                let role = self.role()?;
+                let is_behind_nat = role.public_address == Some(source.ip());
+                let source = if is_behind_nat {
+                    with_ip(source, role.address)
+                } else {
+                    source
+                };
                 Ok(json(find.and_then(|find| find(source, proxy))))
             }
             Request::Measure(from, to) => self.measure(from, to).map(json),
             Request::TearDown { cleanly, keep_data } => {
                 // The lock is held until the replicas are gone, so that cleaning up waits for that.
                 let mut slot = lock(&self.part);
-                let part = slot.as_mut().and_then(Option::take);
-                part.map_or(Ok(()), |part| {
-                    part.tear_down(cleanly, keep_data, &self.runtime)
-                })
-                .map(json)
+                if let Some(part) = slot.as_mut().and_then(Option::take) {
+                    part.tear_down(cleanly, keep_data, &self.runtime)?;
+                }
+                Ok(Value::Null)
             }
             Request::Store(piece) => piece.store(self.workspace.path()).map(json),
             Request::Generate(task) => {
@@ -182,7 +200,7 @@ impl Agent {
     fn role(&self) -> Result<&Role, String> {
         self.role
             .get()
-            .ok_or_else(|| text("the agent is not prepared"))
+            .ok_or_else(|| error_text("the agent is not prepared"))
     }
 
     fn with_part<T>(&self, work: impl FnOnce(&mut HostReplicas) -> T) -> Result<T, String> {
@@ -190,13 +208,13 @@ impl Agent {
         slot.as_mut()
             .and_then(Option::as_mut)
             .map(work)
-            .ok_or_else(|| text("it runs no cluster"))
+            .ok_or_else(|| error_text("it runs no cluster"))
     }
 
     fn prepare(&self, preparation: Preparation) -> Result<HostDescription, String> {
         let directory = self.workspace.path();
         let is_generator = !preparation.roster.for_replicas().contains(&preparation.own);
-        let space = rustix::fs::statvfs(directory).map_err(text)?;
+        let space = rustix::fs::statvfs(directory).map_err(error_text)?;
         let replicas = if is_generator {
             1
         } else {
@@ -205,28 +223,27 @@ impl Agent {
         let free = space.f_bavail * space.f_frsize;
         let needed = BYTES_PER_REPLICA * replicas as u64;
         if free < needed {
-            let place = directory.parent().unwrap_or(directory).display();
-            let (free, needed) = (free >> 20, needed >> 20);
+            let data_dir = directory.parent().unwrap_or(directory).display();
+            let free_mib = free >> 20;
+            let needed_mib = needed >> 20;
             return Err(format!(
-                "{place} has {free} MiB free, and the runs need {needed}. Free some space, or set another data_dir"
+                "{data_dir} has {free_mib} MiB free, and the runs need {needed_mib}. Free some space, or set another data_dir"
             ));
         }
         let probed = Probed::measure(directory, &self.build, Some(Duration::ZERO));
-        let environment = probed.map_err(text)?.environment;
-        let address = (!is_generator)
-            .then(|| own_address(&preparation, &environment.host))
-            .transpose()?;
-        let certs = preparation.certs.as_ref().map(|files| {
-            let certs = directory.join("certs");
-            files.write(&certs).map_err(text)?;
-            ClientCerts::load(&certs, Right::Admin)
-                .map_err(text)?
-                .use_in_process();
-            Ok::<_, String>(certs)
-        });
+        let environment = probed.map_err(error_text)?.environment;
+        let address = if is_generator {
+            None
+        } else {
+            Some(own_address(&preparation, &environment.host)?)
+        };
+        let certs = preparation
+            .certs
+            .as_ref()
+            .map(|files| install_certs(files, directory));
         let routing = Routing::Relayed(Arc::clone(&self.command));
         let hosts = Hosts::new(preparation.roster, routing, self.stop.clone());
-        hosts.learn(preparation.programs, directory)?;
+        hosts.register_programs(preparation.programs, directory)?;
         let role = Role {
             hosts: Arc::new(hosts),
             own: preparation.own,
@@ -245,10 +262,11 @@ impl Agent {
     }
 
     fn echo(&self, replicas: usize) -> Result<Value, String> {
-        let (role, mut echoes) = (self.role()?, lock(&self.echoes));
+        let role = self.role()?;
+        let mut echoes = lock(&self.echoes);
         self.runtime.block_on(echoes.shutdown());
         let ip = role.address.ok_or("the generator is not listening")?;
-        let pairs = free_addresses(ip, role.base_port, replicas).map_err(text)?;
+        let pairs = free_addresses(ip, role.base_port, replicas).map_err(error_text)?;
         let public = |address| with_ip(address, role.public_address);
         let addresses = pairs.iter().map(|pair| pair.addresses().map(public));
         let addresses: Vec<_> = addresses.collect();
@@ -259,7 +277,8 @@ impl Agent {
                     .block_on(tokio::net::TcpListener::bind(address));
                 listener.map_err(|error| format!("cannot listen on {address}: {error}"))
             });
-            let (for_clients, for_peers) = (for_clients?, for_peers?);
+            let for_clients = for_clients?;
+            let for_peers = for_peers?;
             echoes.spawn(async move {
                 // No other cluster on this host may take the ports meanwhile.
                 let _reserved = pair;
@@ -270,7 +289,8 @@ impl Agent {
     }
 
     fn reserve(&self, reservation: Reservation) -> Result<Reserved, String> {
-        let (mut spec, cluster_id) = (reservation.spec, reservation.cluster_id);
+        let mut spec = reservation.spec;
+        let cluster_id = reservation.cluster_id;
         let role = self.role()?;
         spec.system = role.hosts.system(&reservation.system)?;
         let program = lock(&self.programs).get(&spec.system).cloned();
@@ -286,14 +306,15 @@ impl Agent {
         };
         let mut slot = lock(&self.part);
         let slot = slot.as_mut().ok_or("the agent has stopped")?;
-        let place = (Arc::clone(&role.hosts), role.own);
         let part = HostReplicas::reserve(
-            (options, extras),
-            place,
+            options,
+            extras,
+            Arc::clone(&role.hosts),
+            role.own,
             reservation.placement,
             kept.clone(),
         );
-        let part = slot.insert(part.map_err(text)?);
+        let part = slot.insert(part.map_err(error_text)?);
         *lock(&self.dialers) = part.local.cluster.own_dialers();
         Ok(Reserved {
             replicas: part.local.replicas(),
@@ -302,24 +323,33 @@ impl Agent {
         })
     }
 
-    /// Measures the processor time of the replicas and the machine between two times of the agent's clock. If the request
-    /// arrives after `from`, the result is scaled up to the whole interval.
+    /// Measures the CPU time of the replicas and the machine between two times of the agent's
+    /// clock. If the request arrives after `from`, the result is scaled up to the whole interval.
     fn measure(&self, from: Duration, to: Duration) -> Result<ResourceUsage, String> {
-        let read_at = |time: Duration| {
-            thread::sleep(time.saturating_sub(self.started.elapsed()));
-            self.with_part(|part| (part.local.cpu_s(), Reading::now(), Instant::now()))
-        };
-        let ((cpu_before, before, began), (cpu_after, after, ended)) =
-            (read_at(from)?, read_at(to)?);
+        let before = self.sample_cpu_at(from)?;
+        let after = self.sample_cpu_at(to)?;
         let role = self.role()?;
-        let machine = after
-            .zip(before)
-            .and_then(|(after, before)| after.since(&before));
-        let name = &role.hosts.roster.names[role.own];
+        let mut hosts = Vec::new();
+        if let (Some(before), Some(after)) = (before.machine, after.machine)
+            && let Some(usage) = after.since(&before)
+        {
+            hosts.push((role.hosts.roster.names[role.own].clone(), usage));
+        }
+        let requested_s = (to - from).as_secs_f64();
+        let measured_s = (after.taken_at - before.taken_at).as_secs_f64().max(1e-3);
         Ok(ResourceUsage {
-            cpu_s: (cpu_after - cpu_before) * (to - from).as_secs_f64()
-                / (ended - began).as_secs_f64().max(1e-3),
-            hosts: Vec::from_iter(machine.map(|used| (name.clone(), used))),
+            cpu_s: (after.replicas_cpu_s - before.replicas_cpu_s) * requested_s / measured_s,
+            hosts,
+        })
+    }
+
+    /// Waits until `time` on the agent's clock, and then reads the CPU counters.
+    fn sample_cpu_at(&self, time: Duration) -> Result<CpuSample, String> {
+        thread::sleep(time.saturating_sub(self.started.elapsed()));
+        self.with_part(|part| CpuSample {
+            replicas_cpu_s: part.local.cpu_s(),
+            machine: Reading::now(),
+            taken_at: Instant::now(),
         })
     }
 
@@ -331,7 +361,19 @@ impl Agent {
     }
 }
 
-/// Returns the address at which this host's replicas listen. `hostname` is what the host calls itself.
+/// Writes the certificates below `workspace`, and makes this process use them. Returns their
+/// directory.
+fn install_certs(files: &CertFiles, workspace: &Path) -> Result<PathBuf, String> {
+    let directory = workspace.join("certs");
+    files.write(&directory).map_err(error_text)?;
+    ClientCerts::load(&directory, Right::Admin)
+        .map_err(error_text)?
+        .use_in_process();
+    Ok(directory)
+}
+
+/// Returns the address at which this host's replicas listen. `hostname` is what the host calls
+/// itself.
 fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, String> {
     let is_own = |ip: &IpAddr| !ip.is_unspecified() && TcpListener::bind((*ip, 0)).is_ok();
     if let Some(given) = &preparation.address {
@@ -340,9 +382,9 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
             .find(is_own)
             .ok_or_else(|| format!("{given:?} is not an address of this host. If it is the host's NAT address, set it as public_address"));
     }
-    // The name may be an alias of ssh, or that of a pod.
+    // The name may not resolve, because it can be an SSH alias or the name of a pod.
     let name = &preparation.roster.names[preparation.own];
-    let of_ssh = env::var("SSH_CONNECTION")
+    let ssh_server_ip = env::var("SSH_CONNECTION")
         .ok()
         .and_then(|words| words.split(' ').nth(2)?.parse().ok());
     let own_names = [name.as_str(), hostname].into_iter().flat_map(resolve);
@@ -350,17 +392,20 @@ fn own_address(preparation: &Preparation, hostname: &str) -> Result<IpAddr, Stri
     let mut candidates = resolved
         .iter()
         .copied()
-        .chain(of_ssh)
+        .chain(ssh_server_ip)
         .chain(own_names)
         .filter(is_own)
         .peekable();
-    // Debian resolves a machine's own name to a loopback address. Such an address works only if all hosts are the same machine.
+    // Debian resolves a machine's own name to a loopback address. Such an address works only if all
+    // hosts are the same machine.
     let first = candidates.peek().copied();
     let is_local = resolved.first().is_some_and(IpAddr::is_loopback) && name.ends_with("localhost");
     let found = candidates
         .find(|ip| is_local || !ip.is_loopback())
         .or(first);
     found.ok_or_else(|| {
-        text("its name resolves to none of its own addresses: give its address in a hosts file")
+        error_text(
+            "its name resolves to none of its own addresses: give its address in a hosts file",
+        )
     })
 }

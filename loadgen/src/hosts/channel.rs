@@ -1,9 +1,12 @@
-//! Requests and answers in both directions of a pair of pipes, as lines of JSON. The bytes of an upload follow their line unencoded.
+//! Requests and responses in both directions of a pair of pipes, as lines of JSON. The bytes of an
+//! upload follow their line unencoded.
 //!
-//! Each end sends something every second. ⚠ Only silence shows that a link is down: the pipes stay open then.
+//! Each end sends something every second. ⚠ Only silence shows that a link is down: the pipes stay
+//! open then.
 
 use std::collections::HashMap;
 use std::io::{self, BufRead, Read, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::sync::{Arc, Mutex};
 use std::thread;
@@ -19,13 +22,14 @@ use super::protocol::Request;
 const HEARTBEAT: Duration = Duration::from_secs(1);
 /// The other end counts as lost after this time without a message.
 pub(super) const SILENCE_LIMIT: Duration = Duration::from_secs(10);
-/// The time limit for an answer. Requests that last as long as a run have none.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
+/// Requests that last as long as a run are exempt from this timeout.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most messages that wait to be written, or to be handled.
-pub(super) const QUEUE: usize = 64;
+pub(super) const QUEUE_CAPACITY: usize = 64;
 /// The longest message, in bytes. The verdict of a stress run with many violations fits.
 const MAX_LINE_BYTES: u64 = 64 << 20;
-/// The stack size of a thread that answers a request. The thread may run a whole job, as a main thread does.
+/// The stack size of a thread that answers a request. The thread may run a whole job, as a main
+/// thread does.
 const STACK_BYTES: usize = 8 << 20;
 
 type Reply = Result<Value, String>;
@@ -37,7 +41,7 @@ pub(super) enum Message {
     Answer(u64, Reply),
 }
 
-/// Why a request has no answer.
+/// Why a request has failed.
 #[derive(Debug)]
 pub(super) enum ChannelError {
     /// The other end has received the request, and could not carry it out.
@@ -52,7 +56,7 @@ pub(super) struct Channel {
     calls: Mutex<Calls>,
 }
 
-/// A request that was sent, and whose answer has not been taken yet.
+/// A request that was sent, and whose response has not been taken yet.
 pub(super) struct Pending {
     replied: Receiver<Reply>,
     limit: Duration,
@@ -69,8 +73,9 @@ struct Calls {
 }
 
 impl Calls {
-    /// Ends the channel if this process was suspended for so long that the other end has given up, so that the error does not
-    /// blame the other end. Unlike `Instant`, the clock used here keeps running while the machine sleeps.
+    /// Ends the channel if this process was suspended for so long that the other end has given up,
+    /// so that the error does not blame the other end. Unlike `Instant`, the clock used here keeps
+    /// running while the machine sleeps.
     fn check_awake(&mut self) {
         let now_s = clock_gettime(ClockId::Boottime).tv_sec;
         let gap_s = self
@@ -88,56 +93,48 @@ impl Calls {
 impl Channel {
     /// Returns a channel, and the messages that [`serve`](Self::serve) must write.
     pub(super) fn new() -> (Arc<Channel>, Receiver<Message>) {
-        let (outgoing, queued) = mpsc::sync_channel(QUEUE);
+        let (outgoing, queued) = mpsc::sync_channel(QUEUE_CAPACITY);
         let calls = Mutex::default();
         (Arc::new(Channel { outgoing, calls }), queued)
     }
 
-    /// Carries messages until the other end is lost, and returns why. Each request gets a thread, on which `answer` handles it.
+    /// Carries messages until the other end is lost, and returns why. Each request gets a thread,
+    /// on which `handler` handles it.
     pub(super) fn serve(
         self: &Arc<Self>,
         queued: Receiver<Message>,
-        (input, output): (impl BufRead + Send + 'static, impl Write + Send + 'static),
-        answer: impl Fn(Request) -> Reply + Send + Sync + 'static,
+        input: impl BufRead + Send + 'static,
+        output: impl Write + Send + 'static,
+        handler: impl Fn(Request) -> Reply + Send + Sync + 'static,
     ) -> String {
-        let (received, incoming) = mpsc::sync_channel(QUEUE);
+        let (received, incoming) = mpsc::sync_channel(QUEUE_CAPACITY);
         let channel = Arc::clone(self);
         thread::spawn(move || channel.write(&queued, output));
         thread::spawn(move || read(input, &received));
-        let answer = Arc::new(answer);
-        let mut heard = Instant::now();
+        let handler = Arc::new(handler);
+        let mut last_received = Instant::now();
         let why = loop {
             lock(&self.calls).check_awake();
             let message = incoming.recv_timeout(HEARTBEAT / 2);
             if message.is_ok() {
-                heard = Instant::now();
+                last_received = Instant::now();
             }
             match message {
                 Ok(Ok(Message::Heartbeat)) => {}
                 Ok(Ok(Message::Answer(id, reply))) => {
                     let caller = lock(&self.calls).waiting.remove(&id);
-                    // The caller may have given up.
-                    drop(caller.map(|caller| caller.send(reply)));
+                    if let Some(caller) = caller {
+                        // The caller may have timed out; ignore the error.
+                        drop(caller.send(reply));
+                    }
                 }
                 Ok(Ok(Message::Ask(id, request))) => {
-                    let (outgoing, answer) = (self.outgoing.clone(), Arc::clone(&answer));
-                    let answering = move || {
-                        let reply = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-                            answer(request)
-                        }));
-                        let reply =
-                            reply.unwrap_or_else(|_| Err("telegraft has panicked".to_owned()));
-                        drop(outgoing.send(Message::Answer(id, reply)));
-                    };
-                    if let Err(error) = thread::Builder::new()
-                        .stack_size(STACK_BYTES)
-                        .spawn(answering)
-                    {
+                    if let Err(error) = self.spawn_handler(id, request, Arc::clone(&handler)) {
                         break format!("cannot start a thread to answer it: {error}");
                     }
                 }
                 Ok(Err(error)) => break format!("its messages cannot be read: {error}"),
-                Err(RecvTimeoutError::Timeout) if heard.elapsed() < SILENCE_LIMIT => {}
+                Err(RecvTimeoutError::Timeout) if last_received.elapsed() < SILENCE_LIMIT => {}
                 Err(RecvTimeoutError::Timeout) => {
                     break format!("it sent nothing for {} s", SILENCE_LIMIT.as_secs());
                 }
@@ -147,7 +144,25 @@ impl Channel {
         self.end(why)
     }
 
-    /// Sends a request, and waits for its answer.
+    /// Handles a request on a new thread. A panic becomes an error response.
+    fn spawn_handler(
+        &self,
+        id: u64,
+        request: Request,
+        handler: Arc<impl Fn(Request) -> Reply + Send + Sync + 'static>,
+    ) -> io::Result<()> {
+        let outgoing = self.outgoing.clone();
+        thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn(move || {
+                let reply = catch_unwind(AssertUnwindSafe(|| handler(request)))
+                    .unwrap_or_else(|_| Err("telegraft has panicked".to_owned()));
+                drop(outgoing.send(Message::Answer(id, reply)));
+            })?;
+        Ok(())
+    }
+
+    /// Sends a request, and waits for its response.
     pub(super) fn ask(&self, request: Request) -> Result<Value, ChannelError> {
         self.wait(&self.send(request)?)
     }
@@ -168,14 +183,14 @@ impl Channel {
         let limit = if request.is_long() {
             Duration::MAX
         } else {
-            ANSWER_TIMEOUT
+            RESPONSE_TIMEOUT
         };
         // If the writer has ended, the reader will notice the loss too.
         drop(self.outgoing.send(Message::Ask(id, request)));
         Ok(Pending { replied, limit })
     }
 
-    /// Waits for an answer. The timeout begins with this call.
+    /// Waits for a response. The timeout begins with this call.
     pub(super) fn wait(&self, Pending { replied, limit }: &Pending) -> Result<Value, ChannelError> {
         match replied.recv_timeout(*limit) {
             Ok(reply) => reply.map_err(ChannelError::Refused),
@@ -185,7 +200,8 @@ impl Channel {
         }
     }
 
-    /// Fails all open requests, and closes the output. Returns the reason that was given when the channel first ended.
+    /// Fails all open requests, and closes the output. Returns the reason that was given when the
+    /// channel first ended.
     pub(super) fn end(&self, why: String) -> String {
         let mut calls = lock(&self.calls);
         calls.check_awake();
@@ -246,7 +262,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_that_has_stood_still_does_not_blame_the_other_end() {
+    fn a_suspended_process_does_not_blame_the_other_end() {
         for (pause_s, why) in [(0, "it is silent"), (13, "this command was suspended for ")] {
             let (channel, _queued) = Channel::new();
             lock(&channel.calls).awake_s = Some(clock_gettime(ClockId::Boottime).tv_sec - pause_s);

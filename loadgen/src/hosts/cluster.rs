@@ -1,4 +1,5 @@
-//! A cluster on the hosts. Each agent has a part of it.
+//! The [`Launcher`] for a cluster on remote hosts. It forwards each step to the agents that run the
+//! affected replicas.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,7 +19,7 @@ use super::protocol::{PartState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
 use crate::launch::{Launcher, Launching, ResourceUsage, Spec, delay_links, together};
 
-/// How often to ask whether a new cluster serves.
+/// How often to check whether a new cluster is ready.
 const READY_POLL: Duration = Duration::from_millis(20);
 
 impl From<HostError> for LocalError {
@@ -27,18 +28,19 @@ impl From<HostError> for LocalError {
     }
 }
 
-/// Starts a cluster whose replicas are assigned to the hosts in round-robin order, and waits until it serves.
+/// Starts a cluster whose replicas are assigned to the hosts in round-robin order, and waits until
+/// it serves.
 pub(crate) async fn start(
     hosts: Arc<Hosts>,
     spec: Spec,
     cluster_id: String,
 ) -> Result<Box<dyn Launcher>, LocalError> {
-    let serving = hosts.roster.for_replicas();
-    let in_turn = serving.iter().copied().cycle();
-    let mut cluster = OnHosts {
-        placement: in_turn.take(spec.replicas).collect(),
+    let replica_hosts = hosts.roster.for_replicas();
+    let round_robin = replica_hosts.iter().copied().cycle();
+    let mut cluster = RemoteCluster {
+        placement: round_robin.take(spec.replicas).collect(),
         hosts,
-        serving,
+        replica_hosts,
         spec,
         replicas: Vec::new(),
         clocks: BTreeMap::new(),
@@ -54,25 +56,37 @@ pub(crate) async fn start(
     Ok(Box::new(cluster))
 }
 
-struct OnHosts {
+struct RemoteCluster {
     hosts: Arc<Hosts>,
     /// The hosts that may get replicas.
-    serving: Vec<HostIndex>,
+    replica_hosts: Vec<HostIndex>,
     spec: Spec,
     /// The host of each replica, from id 1.
     placement: Vec<HostIndex>,
     replicas: Vec<Replica>,
-    /// For each serving host, a local instant and the agent's clock at that instant. They convert times between the two clocks.
-    clocks: BTreeMap<HostIndex, (Instant, Duration)>,
+    clocks: BTreeMap<HostIndex, AgentClock>,
     /// The directory on the hosts to which the replicas' data is moved if it is kept.
     kept: String,
     keeps_data: bool,
-    /// The replicas' processor time at the last successful poll, in seconds.
+    /// The replicas' CPU time at the last successful poll, in seconds.
     cpu_s: f64,
     is_torn_down: bool,
 }
 
-impl OnHosts {
+/// One moment on both the local clock and an agent's clock, to convert times between them.
+#[derive(Clone, Copy)]
+struct AgentClock {
+    local: Instant,
+    remote: Duration,
+}
+
+impl AgentClock {
+    fn remote_time(self, local: Instant) -> Duration {
+        self.remote + (local - self.local)
+    }
+}
+
+impl RemoteCluster {
     fn start(&mut self, cluster_id: String) -> Result<(), HostError> {
         let reservation = Box::new(Reservation {
             spec: self.spec.clone(),
@@ -80,20 +94,26 @@ impl OnHosts {
             cluster_id,
             placement: self.placement.clone(),
         });
-        for reserved in in_parallel(&self.serving, |host| {
-            let asked = Instant::now();
+        let results = in_parallel(&self.replica_hosts, |host| {
+            let sent_at = Instant::now();
             let request = Request::Reserve(reservation.clone());
             let reserved: Reserved = self.hosts.ask(*host, request)?;
-            Ok::<_, HostError>((*host, asked + asked.elapsed() / 2, reserved))
-        }) {
-            let (host, moment, reserved) = reserved?;
+            // Assume that the agent read its clock halfway through the round trip.
+            let clock = AgentClock {
+                local: sent_at + sent_at.elapsed() / 2,
+                remote: reserved.now,
+            };
+            Ok::<_, HostError>((reserved, clock))
+        });
+        for (host, result) in self.replica_hosts.iter().zip(results) {
+            let (reserved, clock) = result?;
             self.replicas.extend(reserved.replicas);
-            self.clocks.insert(host, (moment, reserved.now));
+            self.clocks.insert(*host, clock);
             self.kept = reserved.kept;
         }
         self.replicas.sort_by_key(|replica| replica.id);
         // Start replica 1 last: it begins the first election, which needs the other replicas.
-        let (first, others) = self.serving.split_at(1);
+        let (first, others) = self.replica_hosts.split_at(1);
         for hosts in [others, first] {
             self.hosts.ask_all::<()>(hosts, |_| {
                 Request::Control(Step::Start(self.replicas.clone()))
@@ -104,14 +124,16 @@ impl OnHosts {
 
     async fn wait_until_ready(&self) -> Result<(), LocalError> {
         if self.spec.system.file().is_some() {
-            return programs::start::wait_until_ready(&self.hosts, &self.serving).await;
+            return programs::start::wait_until_ready(&self.hosts, &self.replica_hosts).await;
         }
-        // Only the readiness check and its timeout are used from these options, so the paths can be empty.
+        // Only the readiness check and its timeout are used from these options, so the paths can be
+        // empty.
         let options = self
             .spec
             .options(Path::new(""), Some(Path::new("")), Path::new(""));
         let deadline = Instant::now() + options.ready_timeout;
-        let (driver, urls) = (driver::of(self.spec.system), self.urls());
+        let driver = driver::of(self.spec.system);
+        let urls = self.urls();
         loop {
             let why = match &options.program {
                 Some(program) => {
@@ -119,13 +141,13 @@ impl OnHosts {
                     ready.err().map(|why| why.to_string())
                 }
                 None => {
-                    let asking: Vec<_> = urls.iter().map(|url| driver.serves(url)).collect();
-                    let serve = join_all(asking).await;
+                    let probes: Vec<_> = urls.iter().map(|url| driver.serves(url)).collect();
+                    let is_serving = join_all(probes).await;
                     let has_leader = !self.spec.system.promises().has(Promise::Stores)
                         || driver.leader(&urls).await.is_some();
-                    let mut answers = self.replicas.iter().zip(serve);
-                    let idle = answers.find(|(_, serves)| !serves || !has_leader);
-                    idle.map(|(replica, _)| {
+                    let mut replicas = self.replicas.iter().zip(is_serving);
+                    let not_ready = replicas.find(|(_, serves)| !serves || !has_leader);
+                    not_ready.map(|(replica, _)| {
                         format!("replica {} at {} is not ready", replica.id, replica.url)
                     })
                 }
@@ -133,8 +155,10 @@ impl OnHosts {
             let Some(why) = why else {
                 return Ok(());
             };
-            if let Some((_, end)) = self.ended_in(self.part_states()?).into_iter().next() {
-                return Err(LocalError::NotServing(end));
+            if let Some((_, description)) =
+                self.exited_replicas(self.part_states()?).into_iter().next()
+            {
+                return Err(LocalError::NotServing(description));
             }
             if Instant::now() >= deadline {
                 let limit = options.ready_timeout;
@@ -147,13 +171,15 @@ impl OnHosts {
     }
 
     fn host_of(&self, id: NodeId) -> Result<HostIndex, LocalError> {
-        let nth = self.replicas.iter().position(|replica| replica.id == id);
-        nth.map(|nth| self.placement[nth])
+        let index = self.replicas.iter().position(|replica| replica.id == id);
+        index
+            .map(|index| self.placement[index])
             .ok_or(LocalError::UnknownReplica(id))
     }
 
     fn control(&self, id: NodeId, step: fn(NodeId) -> Step) -> Launching<'static> {
-        let (hosts, host) = (Arc::clone(&self.hosts), self.host_of(id));
+        let hosts = Arc::clone(&self.hosts);
+        let host = self.host_of(id);
         Box::pin(blocking(move || {
             Ok(hosts.ask(host?, Request::Control(step(id)))?)
         }))
@@ -161,12 +187,12 @@ impl OnHosts {
 
     fn part_states(&self) -> Result<Vec<PartState>, HostError> {
         self.hosts
-            .ask_all(&self.serving, |_| Request::Control(Step::ReportState))
+            .ask_all(&self.replica_hosts, |_| Request::Control(Step::ReportState))
     }
 
-    fn ended_in(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
+    fn exited_replicas(&self, states: Vec<PartState>) -> Vec<(NodeId, String)> {
         let mut ended = Vec::new();
-        for (host, state) in self.serving.iter().zip(states) {
+        for (host, state) in self.replica_hosts.iter().zip(states) {
             for (id, text) in state.ended {
                 ended.push((id, format!("{}: {text}", self.hosts.roster.names[*host])));
             }
@@ -180,7 +206,7 @@ impl OnHosts {
         }
         let keep_data = |host| self.keeps_data && self.placement.contains(&host);
         self.hosts
-            .ask_all::<()>(&self.serving, |host| Request::TearDown {
+            .ask_all::<()>(&self.replica_hosts, |host| Request::TearDown {
                 cleanly,
                 keep_data: keep_data(host),
             })?;
@@ -188,7 +214,8 @@ impl OnHosts {
     }
 }
 
-/// Sends each host one step with all its items, in parallel, so that a fault on far hosts begins within one round trip.
+/// Sends each host one step with all its items, in parallel, so that a fault on distant hosts
+/// begins within one round trip.
 fn control_all<T: Clone + Sync>(
     hosts: &Hosts,
     placed: Vec<(HostIndex, T)>,
@@ -205,7 +232,7 @@ fn control_all<T: Clone + Sync>(
     Ok(())
 }
 
-impl Drop for OnHosts {
+impl Drop for RemoteCluster {
     fn drop(&mut self) {
         // An agent that cannot be reached ends its replicas by itself.
         drop(self.tear_down(false));
@@ -213,7 +240,7 @@ impl Drop for OnHosts {
 }
 
 /// Methods that cannot return an error ignore a lost host. The loss ends the job anyway.
-impl Launcher for OnHosts {
+impl Launcher for RemoteCluster {
     fn replicas(&self) -> Vec<Replica> {
         self.replicas.clone()
     }
@@ -230,21 +257,24 @@ impl Launcher for OnHosts {
         from: Instant,
         to: Instant,
     ) -> Option<BoxFuture<'static, ResourceUsage>> {
-        let (hosts, serving) = (Arc::clone(&self.hosts), self.serving.clone());
-        let (clocks, placement) = (self.clocks.clone(), self.placement.clone());
+        let hosts = Arc::clone(&self.hosts);
+        let replica_hosts = self.replica_hosts.clone();
+        let clocks = self.clocks.clone();
+        let placement = self.placement.clone();
         Some(Box::pin(blocking(move || {
             let request = |host: HostIndex| {
-                let (moment, then) = clocks[&host];
-                Request::Measure(then + (from - moment), then + (to - moment))
+                let clock = clocks[&host];
+                Request::Measure(clock.remote_time(from), clock.remote_time(to))
             };
             let mut sum = ResourceUsage::default();
-            let answers = hosts.ask_each::<ResourceUsage>(&serving, request);
-            for (host, used) in serving.iter().zip(answers) {
-                let used = used.unwrap_or_default();
-                sum.cpu_s += used.cpu_s;
+            let responses = hosts.ask_each::<ResourceUsage>(&replica_hosts, request);
+            for (host, usage) in replica_hosts.iter().zip(responses) {
+                let usage = usage.unwrap_or_default();
+                sum.cpu_s += usage.cpu_s;
                 // Leave out hosts without a replica, because they cannot be the bottleneck.
-                sum.hosts
-                    .extend(used.hosts.into_iter().filter(|_| placement.contains(host)));
+                if placement.contains(host) {
+                    sum.hosts.extend(usage.hosts);
+                }
             }
             sum
         })))
@@ -280,7 +310,7 @@ impl Launcher for OnHosts {
     }
 
     fn add(&mut self) -> Result<Replica, LocalError> {
-        let host = self.serving[self.placement.len() % self.serving.len()];
+        let host = self.replica_hosts[self.placement.len() % self.replica_hosts.len()];
         let replica: Replica = self
             .hosts
             .ask(host, Request::Control(Step::Add(self.replicas.clone())))?;
@@ -292,7 +322,8 @@ impl Launcher for OnHosts {
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
         let mut placed = Vec::new();
         for &(from, to, fault) in links {
-            // Either replica may have opened the connection, so the proxies on both hosts get the fault.
+            // Either replica may have opened the connection, so the proxies on both hosts get the
+            // fault.
             let link = (from, to, together(self.spec.delay, fault));
             placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
         }
@@ -319,7 +350,7 @@ impl Launcher for OnHosts {
     }
 
     fn ended(&self) -> Vec<(NodeId, String)> {
-        self.ended_in(self.part_states().unwrap_or_default())
+        self.exited_replicas(self.part_states().unwrap_or_default())
     }
 
     fn cpu_s(&mut self) -> f64 {
@@ -330,11 +361,11 @@ impl Launcher for OnHosts {
     }
 
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>> {
-        // ⚠ If a host was lost, the run is spoiled, and no data may be left on the hosts.
+        // ⚠ If a host was lost, the run is invalid, and no data may be left on the hosts.
         self.part_states().map_err(io::Error::other)?;
         self.keeps_data = true;
         let names = self.hosts();
-        let names = &names[..names.len().min(self.serving.len())];
+        let names = &names[..names.len().min(self.replica_hosts.len())];
         Ok(Some(format!("{}:{}", names.join(","), self.kept).into()))
     }
 

@@ -1,7 +1,8 @@
-//! Logs in to the hosts, copies this program there, and starts it as their agent.
+//! Logs in to the hosts, copies this binary there, and starts it as their agent.
 //!
-//! The launcher only ever runs `sh`, and the script goes to its input. So it does not matter whether the launcher passes its
-//! arguments through a shell, as `ssh` does, or as they are, as `srun` and `kubectl exec` do.
+//! The launcher only ever runs `sh`, and the script goes to its input. So it does not matter
+//! whether the launcher passes its arguments through a shell, as `ssh` does, or as they are, as
+//! `srun` and `kubectl exec` do.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Read, Write};
@@ -35,11 +36,12 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for copying the program assumes at least this bandwidth, in bytes per second.
 const SLOWEST_BYTES_PER_S: u64 = 20_000;
 /// The progress of the copy advances in steps of this many bytes.
-const STEP_BYTES: usize = 64 << 10;
+const CHUNK_BYTES: usize = 64 << 10;
 /// How long a launcher may take to end after its agent.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 const EXIT_POLL: Duration = Duration::from_millis(5);
-/// The longest line that is read during a login, in bytes. An error quotes the last [`QUOTED_LINES`] lines.
+/// The longest line that is read during a login, in bytes. An error quotes the last
+/// [`QUOTED_LINES`] lines.
 const MAX_LINE_BYTES: u64 = 4096;
 const QUOTED_LINES: usize = 5;
 
@@ -62,7 +64,7 @@ struct Stderr {
 }
 
 /// This program's binary, which is copied to the hosts.
-struct Program {
+struct Binary {
     bytes: Vec<u8>,
     hash: u128,
     /// The oldest GNU C library that the program runs with; none if it is linked statically.
@@ -70,19 +72,19 @@ struct Program {
     meter: Meter,
 }
 
-impl Program {
+impl Binary {
     /// Fails if the job ends during the copy.
     fn send(&self, output: &mut impl Write, channel: &Channel) -> io::Result<()> {
-        self.meter.expect(self.bytes.len() as u64);
-        for step in self.bytes.chunks(STEP_BYTES) {
+        self.meter.add_to_total(self.bytes.len() as u64);
+        for chunk in self.bytes.chunks(CHUNK_BYTES) {
             if channel.has_ended() {
                 return Err(io::ErrorKind::Interrupted.into());
             }
             // If the host stops reading, its next line says why.
-            if output.write_all(step).is_err() {
+            if output.write_all(chunk).is_err() {
                 break;
             }
-            self.meter.advance(step.len() as u64);
+            self.meter.advance(chunk.len() as u64);
         }
         Ok(())
     }
@@ -97,36 +99,27 @@ impl Hosts {
             generator: generators.next(),
             further_generators: generators.collect(),
         };
-        let login = |_| {
-            let (channel, queued) = Channel::new();
-            Login {
-                channel,
-                queued: Mutex::new(Some(queued)),
-                process: Mutex::default(),
-                stderr: Arc::default(),
-            }
-        };
-        let routing = Routing::Direct(list.hosts.iter().map(login).collect());
+        let routing = Routing::Direct(list.hosts.iter().map(|_| Login::new()).collect());
         Arc::new(Hosts::new(roster, routing, stop))
     }
 
-    /// Starts `program` as the agent on all hosts.
+    /// Starts `binary` as the agent on all hosts.
     pub(crate) fn connect(
         self: &Arc<Self>,
         list: &HostList,
-        program: Vec<u8>,
+        binary: Vec<u8>,
         quiet: bool,
     ) -> Result<(), HostError> {
-        let what = format!("telegraft ({})", HumanBytes(program.len() as u64));
-        let program = Program {
-            meter: Meter::new(what, quiet),
-            hash: xxh3_128(&program),
-            glibc: needed_glibc(&program),
-            bytes: program,
+        let description = format!("telegraft ({})", HumanBytes(binary.len() as u64));
+        let binary = Binary {
+            meter: Meter::new(description, quiet),
+            hash: xxh3_128(&binary),
+            glibc: needed_glibc(&binary),
+            bytes: binary,
         };
         let hosts: Vec<HostIndex> = (0..list.hosts.len()).collect();
         let connected = in_parallel(&hosts, |host| {
-            self.start_agent(*host, list, &program)
+            self.start_agent(*host, list, &binary)
                 .map_err(|why| self.failed(*host, why))
         });
         super::survey::all_or_problems(connected).map(drop)
@@ -136,44 +129,52 @@ impl Hosts {
         self: &Arc<Self>,
         host: HostIndex,
         list: &HostList,
-        program: &Program,
+        binary: &Binary,
     ) -> Result<(), String> {
-        let (login, name) = (self.login(host), &self.roster.names[host]);
-        let label = (Some(host) != self.roster.generator).then(|| name.clone());
+        let login = self.login(host);
+        let name = &self.roster.names[host];
+        let is_first_generator = self.roster.generator == Some(host);
+        let label = if is_first_generator {
+            None
+        } else {
+            Some(name.clone())
+        };
         let (mut input, mut output) = login.start(&list.launcher, name, label)?;
         let copy_timeout =
-            LOGIN_TIMEOUT + Duration::from_secs(program.bytes.len() as u64 / SLOWEST_BYTES_PER_S);
-        let system = login.within(LOGIN_TIMEOUT, || {
-            output.write_all(script(&list.data_dir, program).as_bytes())?;
-            told(&mut input)
+            LOGIN_TIMEOUT + Duration::from_secs(binary.bytes.len() as u64 / SLOWEST_BYTES_PER_S);
+        let system = login.run_with_timeout(LOGIN_TIMEOUT, || {
+            output.write_all(script(&list.data_dir, binary).as_bytes())?;
+            next_script_line(&mut input)
         });
         let system = system.map_err(|why| login_error(&list.launcher[0], name, &why))?;
-        check_system(&system, program.glibc)?;
-        // This step owns the launcher's input, so a failure closes it. The script then removes its partial copy and exits.
-        let (told, output) = login.within(copy_timeout, || {
+        check_system(&system, binary.glibc)?;
+        // This step owns the launcher's input, so a failure closes it. The script then removes its
+        // partial copy and exits.
+        let (line, output) = login.run_with_timeout(copy_timeout, || {
             output.write_all(b"go\n")?;
-            let mut line = told(&mut input)?;
+            let mut line = next_script_line(&mut input)?;
             if line == "send" {
-                program.send(&mut output, &login.channel)?;
-                line = told(&mut input)?;
+                binary.send(&mut output, &login.channel)?;
+                line = next_script_line(&mut input)?;
             }
             Ok((line, output))
         })?;
-        if told != "agent" {
-            return Err(problem(&told, &list.data_dir));
+        if line != "agent" {
+            return Err(explain_script_failure(&line, &list.data_dir));
         }
         login.stderr.is_shown.store(true, Ordering::Relaxed);
         let queued = lock(&login.queued)
             .take()
             .expect("a host is connected once");
-        let (hosts, channel) = (Arc::clone(self), Arc::clone(&login.channel));
+        let hosts = Arc::clone(self);
+        let channel = Arc::clone(&login.channel);
         thread::spawn(move || {
-            let answering = Arc::clone(&hosts);
-            let why = channel.serve(queued, (input, output), move |request| {
-                answering.answer(request)
+            let handler = Arc::clone(&hosts);
+            let why = channel.serve(queued, input, output, move |request| {
+                handler.handle_request(request)
             });
             if why != CLOSED {
-                hosts.note(&hosts.loss(host, why));
+                hosts.stop_if_lost(&hosts.loss(host, why));
             }
         });
         Ok(())
@@ -184,6 +185,16 @@ impl Hosts {
 const CLOSED: &str = "the job is over";
 
 impl Login {
+    fn new() -> Login {
+        let (channel, queued) = Channel::new();
+        Login {
+            channel,
+            queued: Mutex::new(Some(queued)),
+            process: Mutex::default(),
+            stderr: Arc::default(),
+        }
+    }
+
     /// Starts the launcher. What it writes to its standard error is shown after `label`.
     fn start(
         &self,
@@ -198,9 +209,10 @@ impl Login {
         // With this variable, `srun` would put a label before each line.
         command.arg("sh").env_remove("SLURM_LABELIO");
         if Path::new(&launcher[0]).ends_with("ssh") {
-            keep_questions_off_the_terminal(&mut command);
+            disable_terminal_prompts(&mut command);
         }
-        // In its own process group, the launcher gets no Ctrl-C from the terminal. The agent must stay until the run has ended.
+        // In its own process group, the launcher gets no Ctrl-C from the terminal. The agent must
+        // stay until the run has ended.
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -214,44 +226,46 @@ impl Login {
             BufReader::new(child.stdout.take().expect(piped)),
             child.stdin.take().expect(piped),
         );
-        let (stderr, pipe) = (Arc::clone(&self.stderr), child.stderr.take().expect(piped));
+        let stderr = Arc::clone(&self.stderr);
+        let pipe = child.stderr.take().expect(piped);
         thread::spawn(move || stderr.follow(pipe, label.as_deref()));
         *lock(&self.process) = Some(child);
         Ok(pipes)
     }
 
-    /// Runs a step of the login, and kills the launcher if the step takes longer than `limit`. The error quotes the end of the
-    /// launcher's standard error.
-    fn within<T>(
+    /// Runs a step of the login, and kills the launcher if the step takes longer than `limit`. The
+    /// error quotes the end of the launcher's standard error.
+    fn run_with_timeout<T>(
         &self,
         limit: Duration,
         step: impl FnOnce() -> io::Result<T>,
     ) -> Result<T, String> {
         let (done, waiting) = mpsc::channel::<()>();
-        let (result, is_late) = thread::scope(|scope| {
-            let watching = scope.spawn(move || {
-                let is_late = waiting.recv_timeout(limit) == Err(RecvTimeoutError::Timeout);
-                if is_late {
+        let (result, timed_out) = thread::scope(|scope| {
+            let watchdog = scope.spawn(move || {
+                let timed_out = waiting.recv_timeout(limit) == Err(RecvTimeoutError::Timeout);
+                if timed_out {
                     self.end_process(Duration::ZERO);
                 }
-                is_late
+                timed_out
             });
             let result = step();
             drop(done);
-            (result, watching.join().expect("it does not panic"))
+            (result, watchdog.join().expect("it does not panic"))
         });
         result.map_err(|error| {
             if error.kind() == io::ErrorKind::InvalidData {
                 return error.to_string();
             }
             self.end_process(EXIT_TIMEOUT);
-            // Wait for the thread that reads the launcher's standard error. It ends when the launcher does.
+            // Wait for the thread that reads the launcher's standard error. It ends when the
+            // launcher does.
             let deadline = Instant::now() + EXIT_TIMEOUT;
             while Arc::strong_count(&self.stderr) > 1 && Instant::now() < deadline {
                 thread::sleep(EXIT_POLL);
             }
             let mut lines: Vec<String> = lock(&self.stderr.last_lines).drain(..).collect();
-            if is_late {
+            if timed_out {
                 lines.push(format!("no response within {} s", limit.as_secs()));
             } else if lines.is_empty() {
                 lines.push("the launcher exited without a message. It must forward stdin, as `kubectl exec -i` does".to_owned());
@@ -260,11 +274,12 @@ impl Login {
         })
     }
 
-    /// Lets the agent clean up, and ends the launcher. Ending the channel closes the launcher's input, and the launcher gets
-    /// time to pass that on: a killed `srun` would leave its step running.
+    /// Lets the agent clean up, and ends the launcher. Ending the channel closes the launcher's
+    /// input, and the launcher gets time to pass that on: a killed `srun` would leave its step
+    /// running.
     pub(super) fn close(&self) {
-        let runs = lock(&self.queued).is_none();
-        let is_lost = runs && self.channel.ask(Request::CleanUp).is_err();
+        let has_agent = lock(&self.queued).is_none();
+        let is_lost = has_agent && self.channel.ask(Request::CleanUp).is_err();
         // Hide the messages that a launcher may print when it is ended.
         self.stderr.is_shown.store(false, Ordering::Relaxed);
         self.channel.end(CLOSED.to_owned());
@@ -294,10 +309,10 @@ impl Login {
     }
 }
 
-/// Keeps `ssh` from prompting on the terminal. `BatchMode` does not reach the `ssh` process for a jump host, and reading from
-/// the terminal would stop that process, because its process group is in the background. So prompts go to the user's
-/// `SSH_ASKPASS` program, or else to `false`.
-fn keep_questions_off_the_terminal(ssh: &mut Command) {
+/// Keeps `ssh` from prompting on the terminal. `BatchMode` does not reach the `ssh` process for a
+/// jump host, and reading from the terminal would stop that process, because its process group is
+/// in the background. So prompts go to the user's `SSH_ASKPASS` program, or else to `false`.
+fn disable_terminal_prompts(ssh: &mut Command) {
     ssh.env("SSH_ASKPASS_REQUIRE", "force");
     if env::var_os("SSH_ASKPASS").is_none_or(|program| program.is_empty()) {
         ssh.env("SSH_ASKPASS", "false");
@@ -308,25 +323,28 @@ impl Stderr {
     fn follow(&self, pipe: ChildStderr, label: Option<&str>) {
         let mut pipe = BufReader::new(pipe);
         while let Ok(line) = next_line(&mut pipe) {
-            match label {
-                _ if !self.is_shown.load(Ordering::Relaxed) => {
-                    let mut lines = lock(&self.last_lines);
-                    lines.extend(Some(line).filter(|line| !line.is_empty()));
-                    let surplus = lines.len().saturating_sub(QUOTED_LINES);
-                    lines.drain(..surplus);
+            if self.is_shown.load(Ordering::Relaxed) {
+                match label {
+                    Some(label) => say!("{label}: {line}"),
+                    None => say!("{line}"),
                 }
-                Some(label) => say!("{label}: {line}"),
-                None => say!("{line}"),
+            } else if !line.is_empty() {
+                let mut lines = lock(&self.last_lines);
+                lines.push_back(line);
+                if lines.len() > QUOTED_LINES {
+                    lines.pop_front();
+                }
             }
         }
     }
 }
 
-/// Returns the script as one compound command, so that `sh` reads all of it before it runs. The script can then read the rest
-/// of the input.
-fn script(data_dir: &str, program: &Program) -> String {
+/// Returns the script as one compound command, so that `sh` reads all of it before it runs. The
+/// script can then read the rest of the input.
+fn script(data_dir: &str, binary: &Binary) -> String {
     let data_dir = data_dir.replace('\'', r"'\''");
-    let (hash, bytes) = (program.hash, program.bytes.len());
+    let hash = binary.hash;
+    let bytes = binary.bytes.len();
     format!("{{\ndata_dir='{data_dir}' hash={hash:032x} bytes={bytes}\n{SCRIPT}}}\n")
 }
 
@@ -339,11 +357,11 @@ fn next_line(input: &mut impl BufRead) -> io::Result<String> {
 }
 
 /// Returns the next line that the login script prints, without its prefix.
-fn told(input: &mut impl BufRead) -> io::Result<String> {
+fn next_script_line(input: &mut impl BufRead) -> io::Result<String> {
     loop {
         match next_line(input)?.split_once(SCRIPT_PREFIX) {
-            Some(("", told)) => return Ok(told.to_owned()),
-            Some((label, told)) if told.starts_with("system ") => {
+            Some(("", line)) => return Ok(line.to_owned()),
+            Some((label, line)) if line.starts_with("system ") => {
                 let why = format!(
                     "the launcher puts {label:?} before each line, as `srun --label` does. It must forward stdout unchanged"
                 );
@@ -370,12 +388,12 @@ fn login_error(launcher: &str, host: &str, why: &str) -> String {
 }
 
 /// Explains a line with which the script has failed.
-fn problem(told: &str, data_dir: &str) -> String {
-    let other = "Set another data_dir in a hosts file";
-    match told.split_once(' ').unwrap_or((told, "")) {
-        ("directory", why) => format!("{why}. {other}"),
+fn explain_script_failure(line: &str, data_dir: &str) -> String {
+    let advice = "Set another data_dir in a hosts file";
+    match line.split_once(' ').unwrap_or((line, "")) {
+        ("directory", why) => format!("{why}. {advice}"),
         ("foreign", directory) => {
-            format!("{directory} is a link, or belongs to another user. {other}")
+            format!("{directory} is a link, or belongs to another user. {advice}")
         }
         ("copy", "") => {
             "the copied binary has the wrong size: the launcher must not use a terminal".to_owned()
@@ -383,7 +401,7 @@ fn problem(told: &str, data_dir: &str) -> String {
         ("copy", why) => format!("cannot copy the binary into {data_dir}: {why}"),
         ("run", why) if why.contains("Permission denied") => {
             format!(
-                "programs in {data_dir} cannot be executed, as on a file system with noexec. {other}"
+                "programs in {data_dir} cannot be executed, as on a file system with noexec. {advice}"
             )
         }
         ("run", why) => {
@@ -391,14 +409,15 @@ fn problem(told: &str, data_dir: &str) -> String {
                 "this build of telegraft does not run there, perhaps because the C library differs: {why}"
             )
         }
-        _ => format!("unexpected response: {told}"),
+        _ => format!("unexpected response: {line}"),
     }
 }
 
-/// Checks a line like `system Linux x86_64 glibc 2.36`. A host that does not name its C library is accepted.
-fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
-    let words: Vec<&str> = told.split_whitespace().collect();
-    let build = "Build telegraft on such a machine, and run the command there";
+/// Checks a line like `system Linux x86_64 glibc 2.36`. A host that does not name its C library is
+/// accepted.
+fn check_system(line: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let advice = "Build telegraft on such a machine, and run the command there";
     if let [_, kernel, machine, ..] = words[..]
         && (kernel != "Linux"
             || !machine
@@ -406,14 +425,14 @@ fn check_system(told: &str, needed: Option<[u32; 2]>) -> Result<(), String> {
                 .starts_with(env::consts::ARCH))
     {
         return Err(format!(
-            "it runs {kernel} on {machine}, but this binary is for Linux on {}. {build}",
+            "it runs {kernel} on {machine}, but this binary is for Linux on {}. {advice}",
             env::consts::ARCH
         ));
     }
     let installed = words.get(4).and_then(|text| version(text.as_bytes()));
     match (installed, needed) {
         (Some(has @ [major, minor]), Some(needs)) if has < needs => Err(format!(
-            "it has glibc {major}.{minor}, but this binary needs {}.{}. {build}",
+            "it has glibc {major}.{minor}, but this binary needs {}.{}. {advice}",
             needs[0], needs[1]
         )),
         _ => Ok(()),
@@ -430,7 +449,9 @@ fn needed_glibc(program: &[u8]) -> Option<[u32; 2]> {
 
 fn version(text: &[u8]) -> Option<[u32; 2]> {
     let mut numbers = str::from_utf8(text).ok()?.split('.').map(str::parse);
-    Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
+    let major = numbers.next()?.ok()?;
+    let minor = numbers.next()?.ok()?;
+    Some([major, minor])
 }
 
 #[cfg(test)]
@@ -438,7 +459,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_machine_or_an_older_c_library_is_named() {
+    fn another_architecture_or_an_older_glibc_is_rejected() {
         let needed = needed_glibc(b"\0GLIBC_2.2.5\0GLIBC_2.34\0GLIBC_2.9\0GLIBC_PRIVATE\0");
         assert_eq!(needed, Some([2, 34]));
         let own = format!("system Linux {}", env::consts::ARCH);

@@ -1,9 +1,9 @@
 //! The part of a cluster that one agent runs: its replicas and their proxies.
 
-use std::fs;
 use std::net::{IpAddr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
+use std::{fs, io};
 
 use serde_json::Value;
 use telegraft_cluster::local::{
@@ -32,14 +32,17 @@ pub(super) struct HostReplicas {
 impl HostReplicas {
     /// Reserves the addresses of the replicas that `placement` puts on the host `own`.
     pub(super) fn reserve(
-        (options, extras): (LocalOptions, Extras),
-        (hosts, own): (Arc<Hosts>, HostIndex),
+        options: LocalOptions,
+        extras: Extras,
+        hosts: Arc<Hosts>,
+        own: HostIndex,
         placement: Vec<HostIndex>,
         kept: PathBuf,
     ) -> Result<HostReplicas, LocalError> {
         let ids = (1..).zip(&placement).filter(|(_, host)| **host == own);
         let ids: Vec<NodeId> = ids.map(|(id, _)| id).collect();
-        let (data_dir, addresses) = (options.data_dir.clone(), Arc::new(OnceLock::new()));
+        let data_dir = options.data_dir.clone();
+        let addresses = Arc::new(OnceLock::new());
         let known: Arc<OnceLock<Vec<IpAddr>>> = Arc::clone(&addresses);
         let public_address = extras.public_address;
         let find: FindDialer = Arc::new(move |source, proxy| {
@@ -59,15 +62,13 @@ impl HostReplicas {
     pub(super) fn control(&mut self, step: Step, runtime: &Handle) -> Result<Value, LocalError> {
         let local = &mut self.local;
         let done = match step {
-            Step::Start(all) => {
-                let ip =
-                    |replica: &Replica| replica.peer.parse().ok().map(|peer: SocketAddr| peer.ip());
+            Step::Start(replicas) => {
                 self.addresses
-                    .get_or_init(|| all.iter().filter_map(ip).collect());
-                local.cluster.start_part(all)
+                    .get_or_init(|| replicas.iter().filter_map(peer_ip).collect());
+                local.cluster.start_part(replicas)
             }
-            Step::Add(all) => {
-                local.cluster.learn_of(all);
+            Step::Add(replicas) => {
+                local.cluster.learn_of(replicas);
                 return local.add().map(json);
             }
             Step::Kill(ids) => runtime.block_on(local.kill(&ids)),
@@ -82,13 +83,14 @@ impl HostReplicas {
                 ));
             }
             Step::ReportState => {
-                // The data of a replica that has ended will be moved, so the message must name the new path of its log.
-                let [now, later] =
-                    [&self.data_dir, &self.kept].map(|path| path.display().to_string());
+                // The data of a replica that has ended will be moved, so the message must name the
+                // new path of its log.
+                let current_path = self.data_dir.display().to_string();
+                let kept_path = self.kept.display().to_string();
                 let ended = local.ended().into_iter();
                 return Ok(json(PartState {
                     ended: ended
-                        .map(|(id, text)| (id, text.replace(&now, &later)))
+                        .map(|(id, text)| (id, text.replace(&current_path, &kept_path)))
                         .collect(),
                     cpu_s: local.cpu_s(),
                     links: local.link_counts()?,
@@ -112,24 +114,34 @@ impl HostReplicas {
         } else {
             local.kill_all()
         });
-        let keep = || {
-            // Hosts may share the directory, so each moves its own replicas.
-            fs::create_dir_all(&self.kept)?;
-            for entry in fs::read_dir(&self.data_dir)? {
-                let entry = entry?;
-                fs::rename(entry.path(), self.kept.join(entry.file_name()))?;
-            }
+        let moved = if keep_data {
+            move_entries(&self.data_dir, &self.kept)
+        } else {
             Ok(())
         };
-        let cleared = if keep_data { keep() } else { Ok(()) }
-            .and_then(|()| fs::remove_dir_all(&self.data_dir));
+        let cleared = moved.and_then(|()| fs::remove_dir_all(&self.data_dir));
         ended.map_err(|error| error.to_string())?;
         cleared.map_err(|error| format!("cannot clear {}: {error}", self.data_dir.display()))
     }
 }
 
-/// Returns the replica that has connected to `proxy` from `source`. If the address is ambiguous, the agents search their
-/// processes for the socket.
+/// Moves the entries one by one, because several hosts may share the directory `to`.
+fn move_entries(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        fs::rename(entry.path(), to.join(entry.file_name()))?;
+    }
+    Ok(())
+}
+
+fn peer_ip(replica: &Replica) -> Option<IpAddr> {
+    let address: SocketAddr = replica.peer.parse().ok()?;
+    Some(address.ip())
+}
+
+/// Returns the replica that has connected to `proxy` from `source`. If the address is ambiguous,
+/// the agents search their processes for the socket.
 fn find_dialer(
     hosts: &Hosts,
     placement: &[HostIndex],
@@ -138,18 +150,23 @@ fn find_dialer(
     proxy: SocketAddr,
 ) -> Option<NodeId> {
     // ⚠ Connections between loopback addresses all come from 127.0.0.1.
-    let is_at_source = |nth: &usize| addresses[*nth] == source.ip() && !source.ip().is_loopback();
-    let mut asked: Vec<HostIndex> = match (0..addresses.len())
-        .filter(is_at_source)
-        .collect::<Vec<_>>()[..]
-    {
+    let replicas_at_source: Vec<usize> = if source.ip().is_loopback() {
+        Vec::new()
+    } else {
+        (0..addresses.len())
+            .filter(|index| addresses[*index] == source.ip())
+            .collect()
+    };
+    let mut candidates: Vec<HostIndex> = match replicas_at_source[..] {
         [only] => return Some(only as NodeId + 1),
         [] => placement.to_vec(),
-        ref several => several.iter().map(|nth| placement[*nth]).collect(),
+        ref several => several.iter().map(|index| placement[*index]).collect(),
     };
-    asked.sort_unstable();
-    asked.dedup();
-    let answers =
-        hosts.ask_each::<Option<NodeId>>(&asked, |_| Request::FindDialer { source, proxy });
-    answers.into_iter().find_map(|answer| answer.ok().flatten())
+    candidates.sort_unstable();
+    candidates.dedup();
+    let responses =
+        hosts.ask_each::<Option<NodeId>>(&candidates, |_| Request::FindDialer { source, proxy });
+    responses
+        .into_iter()
+        .find_map(|response| response.ok().flatten())
 }

@@ -1,7 +1,8 @@
 //! Clusters on other machines.
 //!
-//! The user's command starts one agent on each host, and talks to it over the agent's standard input and output. Agents
-//! have no connections to each other, so the command relays requests between them.
+//! The user's command starts one agent on each host, and talks to it over the agent's standard
+//! input and output. Agents have no connections to each other, so the command relays requests
+//! between them.
 //!
 //! | file | subject |
 //! |---|---|
@@ -73,7 +74,7 @@ pub enum HostError {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Roster {
     pub(crate) names: Vec<String>,
-    /// The first generator, which makes the runs.
+    /// The first generator, which coordinates the runs.
     pub(crate) generator: Option<HostIndex>,
     /// The generators that share the load with the first one.
     pub(crate) further_generators: Vec<HostIndex>,
@@ -122,33 +123,33 @@ impl Hosts {
         }
     }
 
-    /// Asks a host, and waits for its answer.
+    /// Sends a request to a host, and waits for its response.
     pub(crate) fn ask<T: DeserializeOwned>(
         &self,
         host: HostIndex,
         request: Request,
     ) -> Result<T, HostError> {
-        let answer = self
+        let response = self
             .ask_for_json(host, request)
-            .inspect_err(|error| self.note(error))?;
-        T::deserialize(answer)
+            .inspect_err(|error| self.stop_if_lost(error))?;
+        T::deserialize(response)
             .map_err(|error| self.failed(host, format!("invalid response: {error}")))
     }
 
     fn ask_for_json(&self, host: HostIndex, request: Request) -> Result<Value, HostError> {
-        let named = |error| self.channel_error(host, error);
+        let to_host_error = |error| self.channel_error(host, error);
         match &self.routing {
-            Routing::Direct(logins) => logins[host].channel.ask(request).map_err(named),
+            Routing::Direct(logins) => logins[host].channel.ask(request).map_err(to_host_error),
             Routing::Relayed(command) => {
                 let relayed = command
                     .ask(Request::Relay(host, Box::new(request)))
-                    .map_err(named)?;
+                    .map_err(to_host_error)?;
                 Result::deserialize(relayed).map_err(|error| self.failed(host, error))?
             }
         }
     }
 
-    /// Asks several hosts at once. Returns their answers in the same order.
+    /// Asks several hosts in parallel. Returns their responses in the order of `hosts`.
     pub(crate) fn ask_each<T: DeserializeOwned + Send>(
         &self,
         hosts: &[HostIndex],
@@ -167,7 +168,7 @@ impl Hosts {
     }
 
     /// Carries out a request that an agent has sent to the user's command.
-    fn answer(&self, request: Request) -> Result<Value, String> {
+    fn handle_request(&self, request: Request) -> Result<Value, String> {
         match request {
             Request::Relay(host, request) if host < self.roster.names.len() => {
                 Ok(protocol::json(self.ask::<Value>(host, *request)))
@@ -185,8 +186,9 @@ impl Hosts {
         self.lost.get().cloned()
     }
 
-    /// ⚠ Stops the job before a request to a lost host returns. So the run is marked as interrupted, and a resumed suite repeats it.
-    fn note(&self, error: &HostError) {
+    /// ⚠ Stops the job before a request to a lost host returns. So the run is marked as
+    /// interrupted, and a resumed suite repeats it.
+    fn stop_if_lost(&self, error: &HostError) {
         if let HostError::Lost { .. } = error {
             self.lost.get_or_init(|| error.clone());
             self.stop.stop();
@@ -234,14 +236,15 @@ fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> 
             .iter()
             .map(|item| scope.spawn(|| work(item)))
             .collect();
-        let ended = threads.into_iter().map(|thread| thread.join());
-        ended
-            .map(|ended| ended.expect("the work does not panic"))
+        threads
+            .into_iter()
+            .map(|thread| thread.join().expect("the work does not panic"))
             .collect()
     })
 }
 
-/// Runs blocking requests on another thread. The work starts at once, even before the future is polled.
+/// Runs blocking requests on another thread. The work starts at once, even before the future is
+/// polled.
 pub(crate) fn blocking<R: Send + 'static>(
     work: impl FnOnce() -> R + Send + 'static,
 ) -> impl Future<Output = R> + Send {

@@ -1,6 +1,7 @@
 //! Tells the user which network the load will use, before the first run.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use telegraft_cluster::say;
 use telegraft_formats::results::Testbed;
@@ -9,8 +10,8 @@ use telegraft_formats::systems::System;
 
 use super::survey::Survey;
 
-/// Shows the addresses and round trips of the hosts that run the first `replicas` replicas. Warns if several hosts are the same
-/// machine.
+/// Shows the addresses and round trips of the hosts that run the first `replicas` replicas. Warns
+/// if several hosts are the same machine.
 pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quiet: bool) {
     if !quiet {
         say!("Addresses and RTTs for the load (a hosts file can set other addresses):");
@@ -18,9 +19,11 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
             let links = testbed
                 .links(replicas)
                 .chain(testbed.further_links(replicas));
-            let links = links.filter(|it| it.0[1] == host.name);
-            let texts = links.map(|([from, _], time)| format!("{time:.1?} from {from}"));
-            let text = Vec::from_iter(texts).join(", ");
+            let round_trips: Vec<_> = links
+                .filter(|([_, to], _)| *to == host.name)
+                .map(|([from, _], rtt)| format!("{rtt:.1?} from {from}"))
+                .collect();
+            let text = round_trips.join(", ");
             say!("  {} at {}: {text}", host.name, host.address);
         }
     }
@@ -32,22 +35,46 @@ pub(crate) fn show(Survey { testbed, generator }: &Survey, replicas: usize, quie
     }
 }
 
-/// Warns if an election timeout is below three round trips, as for simulated sites. Each item of `clusters` has a system, its
-/// number of replicas, and its settings.
+/// Warns if an election timeout is below three round trips, as for simulated sites. Each item of
+/// `clusters` has a system, its number of replicas, and its settings.
 pub(crate) fn warn_of_timeouts(testbed: Option<&Testbed>, clusters: &[(System, usize, &Added)]) {
-    let systems = Vec::from_iter(clusters.iter().map(|(system, ..)| *system));
-    let warning = |&(system, replicas, added): &(System, usize, &Added)| {
-        let (testbed, timeout) = (testbed?, *added.election_timeout_of(system)?.start());
-        let links = testbed.links(replicas);
-        let between_hosts = links.filter(|([from, _], _)| testbed.host(from).is_some());
-        let ([one, other], time) = between_hosts.max_by_key(|(_, time)| *time)?;
-        let advice = timeout_advice(&systems, ((time * 3).as_millis() + 1).next_multiple_of(100));
-        (timeout < time * 3).then(|| format!(
-            "the election timeout of {timeout:?} is below 3 RTTs between {one} and {other} ({time:.1?} each), so \
-             elections may fail repeatedly: {advice}"
-        ))
+    let Some(testbed) = testbed else {
+        return;
     };
-    for warning in BTreeSet::from_iter(clusters.iter().filter_map(warning)) {
+    let systems: Vec<_> = clusters.iter().map(|(system, ..)| *system).collect();
+    let mut warnings = BTreeSet::new();
+    for &(system, replicas, settings) in clusters {
+        if let Some(timeouts) = settings.election_timeout_of(system) {
+            warnings.extend(timeout_warning(
+                testbed,
+                replicas,
+                *timeouts.start(),
+                &systems,
+            ));
+        }
+    }
+    for warning in warnings {
         say!("warning: {warning}");
     }
+}
+
+fn timeout_warning(
+    testbed: &Testbed,
+    replicas: usize,
+    timeout: Duration,
+    systems: &[System],
+) -> Option<String> {
+    let ([from, to], rtt) = testbed
+        .links(replicas)
+        .filter(|([from, _], _)| testbed.host(from).is_some())
+        .max_by_key(|(_, rtt)| *rtt)?;
+    let min_timeout = rtt * 3;
+    if timeout >= min_timeout {
+        return None;
+    }
+    let advice = timeout_advice(systems, (min_timeout.as_millis() + 1).next_multiple_of(100));
+    Some(format!(
+        "the election timeout of {timeout:?} is below 3 RTTs between {from} and {to} \
+         ({rtt:.1?} each), so elections may fail repeatedly: {advice}"
+    ))
 }

@@ -1,4 +1,5 @@
-//! What the user's command and its agents ask of each other. Both ends are the same program, so there are no versions.
+//! The requests between the user's command and its agents. Both ends are the same binary, so the
+//! protocol has no versions.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -19,50 +20,58 @@ use super::transfer::Piece;
 use super::{HostIndex, Roster};
 use crate::launch::Spec;
 
-/// A request between the user's command and an agent. Its answer is empty unless the variant's comment names one.
+/// A request between the user's command and an agent. Its response is empty unless the variant's
+/// comment names one.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
-    /// Configures the agent, and must be the first request. The answer is [`HostDescription`].
+    /// Configures the agent, and must be the first request. The response is [`HostDescription`].
     Prepare(Box<Preparation>),
-    /// Starts echo servers on the ports that this many replicas would get, and stops earlier ones. The answer has each
-    /// replica's addresses for clients and for peers.
+    /// Starts echo servers on the ports that this many replicas would get, and stops earlier ones.
+    /// The response has each replica's addresses for clients and for peers.
     Echo(usize),
-    /// Measures the round trips to these addresses. The answer has the result of each, in microseconds.
+    /// Measures the round trips to these addresses. The response has the result of each, in
+    /// microseconds.
     Reach(Vec<SocketAddr>),
-    /// Finds the program of another system. The answer is [`Installed`](telegraft_generator::driver::Installed).
+    /// Finds the program of another system. The response is
+    /// [`Installed`](telegraft_generator::driver::Installed).
     Find(System, Programs, Vec<Durability>),
     /// Writes files of the user's program with this name.
     Install(String, Batch),
-    /// Reserves the addresses of a host's replicas. The answer is [`Reserved`].
+    /// Reserves the addresses of a host's replicas. The response is [`Reserved`].
     Reserve(Box<Reservation>),
-    /// Starts, signals or inspects the most recently reserved replicas, or sets the faults of their links.
+    /// Starts, signals or inspects the most recently reserved replicas, or sets the faults of their
+    /// links.
     Control(Step),
-    /// Finds the replica that has dialed a proxy from a source address. Behind NAT, both are public addresses. The answer may have its id.
+    /// Finds the replica that has dialed a proxy from a source address. Behind NAT, both are public
+    /// addresses. The response may have its id.
     FindDialer {
         source: SocketAddr,
         proxy: SocketAddr,
     },
-    /// Measures the processor time between two times of the agent's clock. The answer is [`ResourceUsage`](crate::launch::ResourceUsage).
+    /// Measures the CPU time between two times of the agent's clock. The response is
+    /// [`ResourceUsage`](crate::launch::ResourceUsage).
     Measure(Duration, Duration),
     /// Ends the replicas, and removes their data unless it is kept. `cleanly` means with SIGTERM.
     TearDown { cleanly: bool, keep_data: bool },
     /// Writes a piece of a file.
     Store(Piece),
-    /// Does a job's work on the generator's host. The answer is its outcome.
+    /// Does a job's work on the generator's host. The response is its outcome.
     Generate(Value),
-    /// From the first generator to a further one: takes a step of a load. The order names its answer.
+    /// From the first generator to an additional one: runs one step of a shared load. The response
+    /// depends on the order.
     Order(Value),
     /// Ends the work of `Generate` early.
     Interrupt,
     /// Kills the agent's replicas and removes its directory. The agent exits when its input ends.
     CleanUp,
-    /// From an agent to the user's command: relays a request to another agent. The answer is that agent's result.
+    /// From an agent to the user's command: relays a request to another agent. The response is that
+    /// agent's result.
     Relay(HostIndex, Box<Request>),
 }
 
 impl Request {
-    /// Whether the request is exempt from the answer timeout. That holds for requests that last as long as a run, and for
-    /// measuring round trips, which has its own time limits.
+    /// Whether the request is exempt from the response timeout. That holds for requests that last
+    /// as long as a run, and for measuring round trips, which has its own time limits.
     pub(super) fn is_long(&self) -> bool {
         match self {
             Request::Relay(_, request) => request.is_long(),
@@ -95,7 +104,8 @@ pub(crate) struct Preparation {
 /// A host, as its agent sees it.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct HostDescription {
-    /// The address at which other hosts reach this host; none for the generator, which does not listen.
+    /// The address at which other hosts reach this host; none for the generator, which does not
+    /// listen.
     pub(super) address: Option<IpAddr>,
     pub(super) environment: Environment,
 }
@@ -104,7 +114,7 @@ pub(super) struct HostDescription {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Reservation {
     pub(super) spec: Spec,
-    /// The name of the system, which `spec` loses on its way.
+    /// The name of the system, because `spec.system` is not serialised.
     pub(super) system: String,
     pub(super) cluster_id: String,
     /// The host of each replica, from id 1.
@@ -125,7 +135,7 @@ pub(super) struct Reserved {
 pub(crate) enum Step {
     /// Starts this host's replicas. The list has all replicas of the cluster.
     Start(Vec<Replica>),
-    /// Starts a new replica that joins the listed ones. The answer is the new replica.
+    /// Starts a new replica that joins the listed ones. The response is the new replica.
     Add(Vec<Replica>),
     /// Signals all these replicas before it waits for one.
     Kill(Vec<NodeId>),
@@ -134,9 +144,9 @@ pub(crate) enum Step {
     Pause(NodeId),
     Resume(NodeId),
     SetLinks(Vec<(NodeId, NodeId, LinkFault)>),
-    /// Reports the state of this host's replicas and proxies. The answer is [`PartState`].
+    /// Reports the state of this host's replicas and proxies. The response is [`PartState`].
     ReportState,
-    /// Asks this host's replicas of a user's program for their status. The answer has a
+    /// Asks this host's replicas of a user's program for their status. The response has a
     /// [`StartupStatus`](super::programs::start::StartupStatus) of each.
     Inspect,
 }
@@ -151,6 +161,6 @@ pub(super) struct PartState {
     pub(super) carried_bytes: u64,
 }
 
-pub(crate) fn json(answer: impl Serialize) -> Value {
-    serde_json::to_value(answer).expect("answers are plain data")
+pub(crate) fn json(response: impl Serialize) -> Value {
+    serde_json::to_value(response).expect("answers are plain data")
 }

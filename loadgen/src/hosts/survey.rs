@@ -32,8 +32,9 @@ impl Hosts {
         certs: Option<&CertFiles>,
         uploads: &[Upload],
     ) -> Result<Survey, HostError> {
-        let (names, serving) = (&self.roster.names, self.roster.for_replicas());
-        let each = replicas.div_ceil(serving.len());
+        let names = &self.roster.names;
+        let replica_hosts = self.roster.for_replicas();
+        let replicas_per_host = replicas.div_ceil(replica_hosts.len());
         let all: Vec<HostIndex> = (0..names.len()).collect();
         let prepare = |own: HostIndex| {
             let address = list.hosts[own].address.clone();
@@ -48,63 +49,73 @@ impl Hosts {
                 address,
                 public_address: list.hosts[own].public_address,
                 base_port: list.base_port,
-                replicas: each,
+                replicas: replicas_per_host,
                 certs: certs.cloned(),
                 programs: uploads.iter().map(Upload::description).collect(),
             }))
         };
-        let described: Vec<HostDescription> = all_or_problems(self.ask_each(&all, prepare))?;
+        let descriptions: Vec<HostDescription> = all_or_problems(self.ask_each(&all, prepare))?;
 
         let listening: Vec<Vec<[SocketAddr; 2]>> =
-            all_or_problems(self.ask_each(&serving, |_| Request::Echo(each)))?;
-        let ports = |nth: usize| -> Vec<Port> {
-            let hosts = serving.iter().zip(&listening);
-            hosts
-                .flat_map(|(host, pairs)| pairs.iter().map(move |pair| (*host, pair[nth])))
-                .collect()
-        };
+            all_or_problems(self.ask_each(&replica_hosts, |_| Request::Echo(replicas_per_host)))?;
+        let mut client_ports: Vec<Port> = Vec::new();
+        let mut peer_ports: Vec<Port> = Vec::new();
+        for (&host, addresses) in replica_hosts.iter().zip(listening) {
+            for [for_clients, for_peers] in addresses {
+                client_ports.push((host, for_clients));
+                peer_ports.push((host, for_peers));
+            }
+        }
         // Followers forward requests to the leader's port for clients.
-        let (for_clients, for_both) = (ports(0), [ports(0), ports(1)].concat());
-        let mut reached = vec![self.round_trips(self.roster.generator, &for_clients)];
-        for host in &serving {
-            // A host with only one replica never connects to itself, so do not test that: some kinds of NAT would block it.
-            let needed = for_both.iter().filter(|(to, _)| to != host || each > 1);
-            reached.push(self.round_trips(Some(*host), &Vec::from_iter(needed.copied())));
+        let all_ports = [client_ports.clone(), peer_ports].concat();
+        let mut round_trips = vec![self.round_trips(self.roster.generator, &client_ports)];
+        for host in &replica_hosts {
+            // A host with only one replica never connects to itself, so do not test that: some
+            // kinds of NAT would block it.
+            let needed: Vec<Port> = all_ports
+                .iter()
+                .copied()
+                .filter(|(to, _)| to != host || replicas_per_host > 1)
+                .collect();
+            round_trips.push(self.round_trips(Some(*host), &needed));
         }
         let further = &self.roster.further_generators;
         for host in further {
-            reached.push(self.round_trips(Some(*host), &for_clients));
+            round_trips.push(self.round_trips(Some(*host), &client_ports));
         }
-        let mut reached = all_or_problems(reached)?.into_iter();
-        self.ask_all::<Vec<[SocketAddr; 2]>>(&serving, |_| Request::Echo(0))?;
+        let mut round_trips = all_or_problems(round_trips)?.into_iter();
+        // Stop the echo servers.
+        self.ask_all::<Vec<[SocketAddr; 2]>>(&replica_hosts, |_| Request::Echo(0))?;
 
-        let round_trips_us = reached.next().expect("the generator comes first");
-        let hosts = serving
-            .iter()
-            .zip(&mut reached)
-            .filter_map(|(host, round_trips_us)| {
-                Some(TestbedHost::new(
-                    names[*host].clone(),
-                    described[*host].address?,
-                    round_trips_us,
-                    described[*host].environment.clone(),
-                ))
-            });
+        let round_trips_us = round_trips.next().expect("the generator comes first");
+        let hosts =
+            replica_hosts
+                .iter()
+                .zip(&mut round_trips)
+                .filter_map(|(host, round_trips_us)| {
+                    Some(TestbedHost::new(
+                        names[*host].clone(),
+                        descriptions[*host].address?,
+                        round_trips_us,
+                        descriptions[*host].environment.clone(),
+                    ))
+                });
         let generator = self.roster.generator;
         let name = generator.map(|host| names[host].clone());
         let mut testbed = Testbed::new(name, round_trips_us, hosts.collect());
-        for (host, round_trips_us) in further.iter().zip(reached) {
+        for (host, round_trips_us) in further.iter().zip(round_trips) {
             testbed.further_generators.push(TestbedGenerator {
                 name: names[*host].clone(),
                 round_trips_us,
-                environment: described[*host].environment.clone(),
+                environment: descriptions[*host].environment.clone(),
             });
         }
-        let generator = generator.map(|host| described[host].environment.clone());
+        let generator = generator.map(|host| descriptions[host].environment.clone());
         Ok(Survey { testbed, generator })
     }
 
-    /// Returns the round trip to each host, from a host or from this machine. Fails if one of the ports cannot be reached.
+    /// Returns the round trip to each host, from a host or from this machine. Fails if one of the
+    /// ports cannot be reached.
     fn round_trips(
         &self,
         from: Option<HostIndex>,
@@ -115,11 +126,14 @@ impl Hosts {
             Some(host) => self.ask(host, Request::Reach(addresses))?,
             None => reach(&addresses),
         };
-        let (mut round_trips, mut blocked) = (BTreeMap::new(), Vec::new());
+        let mut round_trips = BTreeMap::new();
+        let mut blocked = Vec::new();
         for ((host, address), result) in ports.iter().zip(results) {
             let name = &self.roster.names[*host];
             match result {
-                Ok(us) => drop(round_trips.entry(name.clone()).or_insert(us)),
+                Ok(rtt_us) => {
+                    round_trips.entry(name.clone()).or_insert(rtt_us);
+                }
                 Err(_) if address.ip().is_loopback() => blocked.push(format!(
                     "{name} at {address} (a loopback address, which only that host reaches)"
                 )),
@@ -144,12 +158,16 @@ impl Hosts {
     }
 }
 
-/// Passes the measured round trips to this process's time limits, which grow with the distance. Call it in the process that
-/// generates the load.
+/// Passes the measured round trips to this process's time limits, which grow with the distance.
+/// Call it in the process that generates the load.
 pub(crate) fn note_distances(testbed: &Testbed) {
     let longest = testbed.links(usize::MAX).map(|(_, time)| time).max();
     for ([from, to], time) in testbed.links(usize::MAX) {
-        let host = match testbed.host(to).filter(|_| testbed.host(from).is_none()) {
+        let is_from_generator = testbed.host(from).is_none();
+        if !is_from_generator {
+            continue;
+        }
+        let host = match testbed.host(to) {
             Some(host) if host.address.is_ipv6() => format!("[{}]", host.address),
             Some(host) => host.address.to_string(),
             None => continue,
@@ -158,21 +176,21 @@ pub(crate) fn note_distances(testbed: &Testbed) {
     }
 }
 
-/// Returns the round trip to each of these echoes, in microseconds.
+/// Returns the RTT to each of these echo servers, in microseconds.
 pub(super) fn reach(addresses: &[SocketAddr]) -> Vec<Result<f64, String>> {
-    // A port that does not answer takes seconds to fail, so first try all ports in parallel. Then measure them one at a time,
-    // so that the measurements do not disturb each other.
-    let tried = in_parallel(addresses, |address| echo::round_trip_us(*address));
-    let mut measured = BTreeMap::new();
-    let again = |(address, tried): (&SocketAddr, Result<f64, String>)| {
-        tried.and_then(|_| {
-            measured
+    // A port that does not answer takes seconds to fail, so first try all ports in parallel. Then
+    // measure them one at a time, so that the measurements do not disturb each other.
+    let mut results = in_parallel(addresses, |address| echo::round_trip_us(*address));
+    let mut rtt_by_ip = BTreeMap::new();
+    for (address, result) in addresses.iter().zip(&mut results) {
+        if result.is_ok() {
+            let rtt = rtt_by_ip
                 .entry(address.ip())
-                .or_insert_with(|| echo::round_trip_us(*address))
-                .clone()
-        })
-    };
-    addresses.iter().zip(tried).map(again).collect()
+                .or_insert_with(|| echo::round_trip_us(*address));
+            result.clone_from(rtt);
+        }
+    }
+    results
 }
 
 /// Returns the addresses of a name like `me@h1`, those of IPv4 first.
@@ -184,7 +202,7 @@ pub(super) fn resolve(name: &str) -> Vec<IpAddr> {
     found
 }
 
-/// Returns all answers, or an error that lists every failure.
+/// Returns all responses, or an error that lists every failure.
 pub(super) fn all_or_problems<T>(results: Vec<Result<T, HostError>>) -> Result<Vec<T>, HostError> {
     let problems: Vec<HostError> = results
         .iter()

@@ -1,4 +1,4 @@
-//! Files to and from the generator's host.
+//! Copies input files to the generator's host, and result files back to the user's machine.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -12,8 +12,8 @@ use super::channel::ChannelError;
 use super::protocol::Request;
 use super::{HostError, HostIndex, Hosts, Routing, lock};
 
-/// The size of a piece, in bytes. No heartbeat can pass during a piece, so even a slow link must carry one within a few
-/// seconds.
+/// The size of a piece, in bytes. No heartbeat can pass during a piece, so even a slow link must
+/// carry one within a few seconds.
 const PIECE_BYTES: u64 = 256 << 10;
 
 /// A piece of a file.
@@ -27,9 +27,10 @@ pub(crate) struct Piece {
 }
 
 impl Piece {
-    /// Writes the piece below `directory`. The rows of a CSV table are appended to the existing file.
+    /// Writes the piece below `directory`. The rows of a CSV table are appended to the existing
+    /// file.
     pub(super) fn store(&self, directory: &Path) -> Result<(), String> {
-        let path = below(directory, &self.path)?;
+        let path = join_inside(directory, &self.path)?;
         let write = || {
             let bytes = BASE64_STANDARD
                 .decode(&self.base64)
@@ -40,6 +41,7 @@ impl Piece {
             if self.is_first && !is_table(&self.path) {
                 file.set_len(0)?;
             } else if self.is_first && file.metadata()?.len() > 0 {
+                // The existing table has a header already, so skip this one.
                 bytes = bytes
                     .splitn(2, |byte| *byte == b'\n')
                     .nth(1)
@@ -55,8 +57,9 @@ impl Piece {
     }
 }
 
-/// Joins a path that another machine has sent to `directory`. ⚠ That machine must not write anywhere else.
-pub(super) fn below(directory: &Path, path: &Path) -> Result<PathBuf, String> {
+/// Joins a path that another machine has sent to `directory`. ⚠ That machine must not write
+/// anywhere else.
+pub(super) fn join_inside(directory: &Path, path: &Path) -> Result<PathBuf, String> {
     let mut parts = path.components();
     if parts.all(|part| matches!(part, Component::Normal(_))) {
         Ok(directory.join(path))
@@ -67,7 +70,7 @@ pub(super) fn below(directory: &Path, path: &Path) -> Result<PathBuf, String> {
 
 /// Whether a path in a result directory is that of a table, whose first line names its columns.
 fn is_table(path: &Path) -> bool {
-    path.components().count() == 1 && path.extension().is_some_and(|ending| ending == "csv")
+    path.components().count() == 1 && path.extension().is_some_and(|extension| extension == "csv")
 }
 
 /// Passes the pieces of `file` to `store`. The receiver writes them to `path`.
@@ -89,12 +92,13 @@ fn send(
         store(Request::Store(Piece {
             path: path.to_owned(),
             base64: BASE64_STANDARD.encode(bytes),
-            is_first: std::mem::take(&mut is_first),
+            is_first,
             is_last,
         }))?;
         if is_last {
             return Ok(());
         }
+        is_first = false;
     }
 }
 

@@ -1,4 +1,5 @@
-//! An agent's directory, which has its certificates, the user's programs, and the data of its replicas.
+//! An agent's directory, which has its certificates, the user's programs, and the data of its
+//! replicas.
 
 use std::fs::{self, File};
 use std::io;
@@ -10,8 +11,8 @@ use std::sync::Mutex;
 /// How often to try to remove the directory. A job that is ending may still write into it.
 const REMOVAL_ATTEMPTS: usize = 10;
 
-/// A shell script that waits for the end of its input, and then removes the directory that its argument names. It first gives
-/// the replicas a second to die, because they may still write.
+/// A shell script that waits for the end of its input, and then removes the directory that its
+/// argument names. It first gives the replicas a second to die, because they may still write.
 const SWEEPER: &str = r#"read -r line; if [ -e "$1" ]; then sleep 1; rm -rf -- "$1"; fi"#;
 
 /// A directory that is locked as long as its agent lives.
@@ -24,16 +25,16 @@ pub(super) struct Workspace {
 }
 
 impl Workspace {
-    /// Creates a directory in `parent`. Also removes the directories of this machine's agents that ended together with
-    /// their sweepers, as in a crash of the machine.
+    /// Creates a directory in `parent`. Also removes the directories of this machine's agents that
+    /// ended together with their sweepers, as in a crash of the machine.
     pub(super) fn create(parent: &Path) -> io::Result<Workspace> {
         // Machines may share `parent` without sharing its locks.
         let host = fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let prefix = format!("agent-{}@", host.trim().replace('/', "_"));
-        // Locking the parent keeps other agents from removing the new directory before it is locked. If the file system has no
-        // locks, nothing is removed.
-        let turn = File::open(parent)?;
-        if turn.lock().is_ok() {
+        // Locking the parent keeps other agents from removing the new directory before it is
+        // locked. If the file system has no locks, nothing is removed.
+        let parent_lock = File::open(parent)?;
+        if parent_lock.lock().is_ok() {
             for entry in fs::read_dir(parent)?.flatten() {
                 let is_ours = entry.file_name().to_string_lossy().starts_with(&prefix);
                 if is_ours
@@ -65,12 +66,14 @@ impl Workspace {
         &self.path
     }
 
-    /// Returns the path for a cluster's kept data. It is outside the agent's directory, so it survives the clean-up.
+    /// Returns the path for a cluster's kept data. It is outside the agent's directory, so it
+    /// survives the clean-up.
     pub(super) fn kept(&self, cluster_id: &str) -> PathBuf {
         self.path.with_file_name(format!("kept-{cluster_id}"))
     }
 
-    /// Closes the sweeper's input, and waits for it to exit. Process 1 of a container may never reap an orphan.
+    /// Closes the sweeper's input, and waits for it to exit. Process 1 of a container may never
+    /// reap an orphan.
     pub(super) fn reap_sweeper(&self) {
         drop(super::lock(&self.sweeper).wait());
     }
@@ -91,8 +94,10 @@ mod tests {
     #[test]
     fn only_the_directory_of_an_agent_that_has_ended_is_removed() {
         let parent = tempfile::tempdir().unwrap();
-        let [living, killed] = [(); 2].map(|()| Workspace::create(parent.path()).unwrap());
-        let (left, kept) = (killed.path().to_owned(), killed.kept("c"));
+        let living = Workspace::create(parent.path()).unwrap();
+        let killed = Workspace::create(parent.path()).unwrap();
+        let left = killed.path().to_owned();
+        let kept = killed.kept("c");
         fs::create_dir(&kept).unwrap();
         killed._lock.unlock().unwrap();
         Workspace::create(parent.path()).unwrap();

@@ -9,13 +9,14 @@ use std::path::Path;
 use rustix::fs::{Mode, OFlags};
 use serde::{Deserialize, Serialize};
 
-use super::selection::{Entry, MAX_BYTES, Refusal, Selection, shown};
-use crate::hosts::transfer::below;
+use super::selection::{Entry, MAX_BYTES, Refusal, Selection, printable_path};
+use crate::hosts::transfer::join_inside;
 
-/// The most bytes of files in a request. All hosts share the user's uplink, and an agent gives up after 10 s without a whole request.
+/// The most bytes of files in a request. All hosts share the user's uplink, and an agent gives up
+/// after 10 s without a whole request.
 const BATCH_BYTES: u64 = 64 << 10;
 /// The most items of a request, which bounds the bytes of their paths.
-const MOST_ITEMS: usize = 200;
+const MAX_ITEMS: usize = 200;
 
 /// The content of one request. Batches can be written in any order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -27,7 +28,8 @@ pub(crate) struct Batch {
     pub(in crate::hosts) bytes: Vec<u8>,
 }
 
-/// A directory, or a piece of a file. A path is no `PathBuf`, which JSON carries only if it is UTF-8.
+/// A directory, or a piece of a file. Paths are `OsString`s, because a `PathBuf` can be serialised
+/// only if it is UTF-8.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum Item {
     Directory(OsString),
@@ -47,8 +49,10 @@ impl Batch {
 
     /// Writes the items below `directory`, which was empty before the first batch.
     pub(super) fn write(&self, directory: &Path) -> Result<(), String> {
-        let (mut items, mut bytes) = (self.items.iter(), &self.bytes[..]);
-        items.try_for_each(|item| item.write(directory, &mut bytes))
+        let mut bytes = &self.bytes[..];
+        self.items
+            .iter()
+            .try_for_each(|item| item.write(directory, &mut bytes))
     }
 }
 
@@ -56,7 +60,7 @@ impl Item {
     /// A piece takes its content from the front of `bytes`.
     fn write(&self, directory: &Path, bytes: &mut &[u8]) -> Result<(), String> {
         let (Item::Directory(path) | Item::Piece { path, .. }) = self;
-        let path = below(directory, Path::new(path))?;
+        let path = join_inside(directory, Path::new(path))?;
         let mut write = || match self {
             Item::Directory(_) => fs::create_dir_all(&path),
             Item::Piece {
@@ -73,22 +77,24 @@ impl Item {
                 file.write_all_at(piece.ok_or(io::ErrorKind::UnexpectedEof)?, *offset)
             }
         };
-        write().map_err(|error| format!("cannot write {}: {error}", shown(&path)))
+        write().map_err(|error| format!("cannot write {}: {error}", printable_path(&path)))
     }
 }
 
-/// Returns the batches, in which small files share a request. Each file is read to its end, because the
-/// check of answers has run the program since the files were chosen, and a log may have grown.
+/// Returns the batches, in which small files share a request. Each file is read to its end, because
+/// the interface check has run the program since the files were chosen, and a log may have grown.
 pub(super) fn batches(
     root: &Path,
     selection: &Selection,
 ) -> impl Iterator<Item = Result<Batch, String>> {
-    let (mut entries, mut offset, mut total) = (selection.entries.iter().peekable(), 0, 0);
-    let mut next = move || {
+    let mut entries = selection.entries.iter().peekable();
+    let mut offset = 0;
+    let mut total_bytes = 0;
+    let mut next_batch = move || {
         let mut batch = Batch::default();
         while let Some(&(path, &entry)) = entries.peek()
             && batch.length < BATCH_BYTES
-            && batch.items.len() < MOST_ITEMS
+            && batch.items.len() < MAX_ITEMS
         {
             let Entry::File { is_executable } = entry else {
                 batch.items.push(Item::Directory(path.into()));
@@ -96,10 +102,11 @@ pub(super) fn batches(
                 continue;
             };
             let piece = read(&root.join(path), offset, BATCH_BYTES - batch.length);
-            let piece = piece.map_err(|error| format!("cannot read {}: {error}", shown(path)))?;
-            total += piece.len() as u64;
-            if total > MAX_BYTES {
-                return Err(Refusal::TooLarge(shown(path)).to_string());
+            let piece =
+                piece.map_err(|error| format!("cannot read {}: {error}", printable_path(path)))?;
+            total_bytes += piece.len() as u64;
+            if total_bytes > MAX_BYTES {
+                return Err(Refusal::TooLarge(printable_path(path)).to_string());
             }
             batch.items.push(Item::Piece {
                 path: path.into(),
@@ -111,16 +118,18 @@ pub(super) fn batches(
             batch.length += piece.len() as u64;
             batch.bytes.extend(piece);
             if batch.length < BATCH_BYTES {
+                // A short read means the end of the file.
                 offset = 0;
                 entries.next();
             }
         }
         Ok((!batch.items.is_empty()).then_some(batch))
     };
-    std::iter::from_fn(move || next().transpose())
+    std::iter::from_fn(move || next_batch().transpose())
 }
 
-/// Reads at most `length` bytes of a file. It may have been replaced since it was chosen, also by a link or a pipe.
+/// Reads at most `length` bytes of a file. It may have been replaced since it was chosen, also by a
+/// link or a pipe.
 fn read(path: &Path, offset: u64, length: u64) -> io::Result<Vec<u8>> {
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let mut file = File::from(rustix::fs::open(path, flags, Mode::empty())?);
@@ -141,8 +150,9 @@ mod tests {
 
     #[test]
     fn files_arrive_whole_with_their_names_and_executable_bits() {
-        let [from, to] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let long = Vec::from_iter((0..=250).cycle().take(2 << 16));
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
+        let long: Vec<u8> = (0..=250).cycle().take(2 << 16).collect();
         let files: [(&[u8], &[u8], u32); 4] = [
             (b"chat", &long, 0o700),
             (b"-a 'b'\n$(c)\xff", b"odd", 0o600),

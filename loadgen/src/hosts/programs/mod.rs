@@ -1,9 +1,10 @@
-//! A user's own program on the hosts.
+//! Uploads a user's own program to the hosts, and registers it with their agents.
 //!
-//! `selection.rs` chooses its files, `copy.rs` carries them to the hosts, and `start.rs` says why its replicas do not serve.
+//! `selection.rs` chooses its files, `copy.rs` carries them to the hosts, and `start.rs` says why
+//! its replicas do not serve.
 //!
-//! ⚠ Only the user's command tells an agent of a program. All other messages have only the program's name.
-//! So no suite and no result can bring a command line along.
+//! ⚠ Only the user's command sends a program's description to an agent. All other messages have
+//! only the program's name, so a suite or a result cannot inject a command line.
 
 pub(super) mod copy;
 mod selection;
@@ -22,18 +23,20 @@ use telegraft_formats::suite::{HostList, SuiteError};
 use telegraft_formats::systems::{OPTIONAL_PARTS, Promises, System, SystemFile};
 use telegraft_formats::workload::counted;
 
-use super::channel::QUEUE;
+use super::channel::QUEUE_CAPACITY;
 use super::meter::Meter;
 use super::protocol::Request;
 use super::survey::all_or_problems;
-use super::transfer::below;
+use super::transfer::join_inside;
 use super::{HostError, HostIndex, Hosts, in_parallel};
 
-/// The directory of the programs, in that of an agent. It is removed with the agent's other files.
+/// The subdirectory of an agent's workspace that holds the programs. It is removed with the
+/// workspace.
 const DIRECTORY: &str = "programs";
 /// The number of batches in flight when an upload begins.
 const INITIAL_WINDOW: usize = 4;
-/// The window shrinks if a batch takes longer than this. After Ctrl-C, the clean-up waits behind all batches in flight.
+/// The window shrinks if a batch takes longer than this. After Ctrl-C, the clean-up waits behind
+/// all batches in flight.
 const TARGET_DELAY: Duration = Duration::from_secs(1);
 
 /// A program, with the files that the hosts get.
@@ -43,7 +46,7 @@ pub(crate) struct Upload {
     selection: Selection,
 }
 
-/// A [`SystemFile`] without its directory, which is another on each host.
+/// A [`SystemFile`] without its directory, which differs on each host.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Description {
     name: String,
@@ -67,20 +70,23 @@ impl Upload {
         let Some(hosts) = hosts else {
             return Ok(Vec::new());
         };
-        let upload = |file: &'static SystemFile| {
-            if !hosts.insecure {
-                return Err(format!(
-                    "{} has no TLS, so anyone who reaches the hosts could use its cluster: add --insecure to accept that",
-                    file.name
-                ));
-            }
-            let selection = Selection::of(file);
-            let selection = selection.map_err(|why| format!("{}: {why}", file.path.display()))?;
-            Ok(Upload { file, selection })
-        };
-        let files = systems.iter().filter_map(|system| system.file());
-        let uploads: Result<_, String> = files.map(upload).collect();
-        uploads.map_err(SuiteError::Override)
+        systems
+            .iter()
+            .filter_map(|system| system.file())
+            .map(|file| Upload::new(file, hosts).map_err(SuiteError::Override))
+            .collect()
+    }
+
+    fn new(file: &'static SystemFile, hosts: &HostList) -> Result<Upload, String> {
+        if !hosts.insecure {
+            return Err(format!(
+                "{} has no TLS, so anyone who reaches the hosts could use its cluster: add --insecure to accept that",
+                file.name
+            ));
+        }
+        let selection =
+            Selection::new(file).map_err(|why| format!("{}: {why}", file.path.display()))?;
+        Ok(Upload { file, selection })
     }
 
     /// Lists the files for `--explain`.
@@ -117,24 +123,28 @@ impl Upload {
     }
 }
 
-/// Returns a file of the program that was modified later than `reference`. The program's files are those that hosts would get.
+/// Returns a file of the program that was modified later than `reference`. The program's files are
+/// those that hosts would get.
 pub(crate) fn file_newer_than(program: &SystemFile, reference: &Path) -> Option<String> {
     let modified = |path: &Path| path.metadata().ok()?.modified().ok();
-    let (selection, since) = (Selection::of(program).ok()?, modified(reference)?);
+    let selection = Selection::new(program).ok()?;
+    let since = modified(reference)?;
     let mut paths = selection.files().map(|path| program.directory.join(path));
     let newer = paths.find(|path| modified(path) > Some(since))?;
-    Some(selection::shown(&newer))
+    Some(selection::printable_path(&newer))
 }
 
 impl Description {
     /// Returns the system that runs in `parent/<name>`. It stays in memory until the process ends.
     fn into_system(self, parent: &Path) -> Result<System, String> {
-        let directory = below(parent, Path::new(&self.name))?;
+        let directory = join_inside(parent, Path::new(&self.name))?;
         fs::create_dir_all(&directory)
             .map_err(|error| format!("cannot create {}: {error}", directory.display()))?;
         let parts = OPTIONAL_PARTS.into_iter().map(|(_, promise)| promise);
         Ok(System::File(Box::leak(Box::new(SystemFile {
-            has: parts.filter(|it| self.promises.has(*it)).collect(),
+            has: parts
+                .filter(|promise| self.promises.has(*promise))
+                .collect(),
             name: self.name,
             path: self.path.into(),
             directory,
@@ -147,9 +157,15 @@ impl Description {
 
 impl Hosts {
     /// Makes the user's programs known to the agent that has this `workspace`.
-    pub(super) fn learn(&self, programs: Vec<Description>, workspace: &Path) -> Result<(), String> {
+    pub(super) fn register_programs(
+        &self,
+        programs: Vec<Description>,
+        workspace: &Path,
+    ) -> Result<(), String> {
         let parent = workspace.join(DIRECTORY);
-        let systems = programs.into_iter().map(|it| it.into_system(&parent));
+        let systems = programs
+            .into_iter()
+            .map(|program| program.into_system(&parent));
         let systems = systems.collect::<Result<_, _>>()?;
         self.programs.get_or_init(|| systems);
         Ok(())
@@ -169,18 +185,20 @@ impl Hosts {
         replicas: usize,
         quiet: bool,
     ) -> Result<(), HostError> {
-        let systems = uploads.iter().map(|it| System::File(it.file));
+        let systems = uploads.iter().map(|upload| System::File(upload.file));
         self.programs.get_or_init(|| systems.collect());
-        let mut serving = self.roster.for_replicas();
-        serving.truncate(replicas);
+        let mut replica_hosts = self.roster.for_replicas();
+        replica_hosts.truncate(replicas);
         for upload in uploads {
-            for omission in upload.selection.omissions().filter(|_| !quiet) {
-                say!("{omission}");
+            if !quiet {
+                for omission in upload.selection.omissions() {
+                    say!("{omission}");
+                }
             }
             let meter = Meter::new(upload.title(), quiet);
-            meter.expect(upload.selection.bytes() * serving.len() as u64);
+            meter.add_to_total(upload.selection.bytes() * replica_hosts.len() as u64);
             let stream = |host: &HostIndex| self.stream(*host, upload, &meter);
-            all_or_problems(in_parallel(&serving, stream))?;
+            all_or_problems(in_parallel(&replica_hosts, stream))?;
         }
         Ok(())
     }
@@ -190,7 +208,8 @@ impl Hosts {
         let channel = &self.login(host).channel;
         let failed = |error| self.channel_error(host, error);
         let mut batches = copy::batches(&upload.file.directory, &upload.selection);
-        let (mut in_flight, mut window) = (VecDeque::new(), INITIAL_WINDOW);
+        let mut in_flight = VecDeque::new();
+        let mut window = INITIAL_WINDOW;
         loop {
             for batch in batches.by_ref().take(window - in_flight.len()) {
                 let batch = batch.map_err(|why| self.failed(host, why))?;
@@ -204,23 +223,28 @@ impl Hosts {
             channel.wait(&pending).map_err(failed)?;
             meter.advance(bytes);
             let is_slow = sent_at.elapsed() > TARGET_DELAY;
+            window = if is_slow { window - 1 } else { window + 1 };
             // The window stays below the channel's queue, so that no request blocks on a dead link.
-            window = if is_slow { window - 1 } else { window + 1 }.clamp(1, QUEUE - 1);
+            window = window.clamp(1, QUEUE_CAPACITY - 1);
         }
     }
 
-    /// Returns the system with this name: a built-in one, or a program that the user's command line has named.
+    /// Returns the system with this name: a built-in one, or a program that the user's command line
+    /// has named.
     pub(crate) fn system(&self, name: &str) -> Result<System, String> {
         let own = self.programs.get().into_iter().flatten().copied();
-        let found = System::built_in().chain(own).find(|it| it.name() == name);
+        let found = System::built_in()
+            .chain(own)
+            .find(|system| system.name() == name);
         found.ok_or_else(|| format!("the command line has named no system {name:?}"))
     }
 
-    /// Returns the systems with which to open the text of a suite that has these `names`. Without a user's program the text
-    /// names them itself.
+    /// Resolves `names` to the systems that override those in a suite's text. Returns `None` if all
+    /// are built in, because the suite's text then names them itself.
     pub(crate) fn own_systems(&self, names: &[String]) -> Result<Option<Vec<System>>, String> {
         let systems = names.iter().map(|name| self.system(name));
         let systems: Vec<System> = systems.collect::<Result<_, _>>()?;
-        Ok(Some(systems).filter(|all| all.iter().any(|it| it.file().is_some())))
+        let has_user_program = systems.iter().any(|system| system.file().is_some());
+        Ok(has_user_program.then_some(systems))
     }
 }

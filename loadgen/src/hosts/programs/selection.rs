@@ -21,9 +21,10 @@ pub(super) const MAX_BYTES: u64 = 512 << 20;
 const MAX_ENTRIES: usize = 10_000;
 /// This directory is skipped without a message, because a host makes its own.
 const PYTHON_CACHE: &str = "__pycache__";
-/// The extensions of scripts, which import the files beside them. A file that begins with `#!` is a script too. A named
-/// `config.json` is none, and must not take `secrets.json` along.
-const SCRIPTS: [&str; 17] = [
+/// The extensions of scripts, which import the files beside them. A file that begins with `#!` is a
+/// script too. A named `config.json` is not a script, so it does not cause `secrets.json` to be
+/// uploaded.
+const SCRIPT_EXTENSIONS: [&str; 17] = [
     "py", "js", "mjs", "cjs", "ts", "rb", "pl", "php", "lua", "sh", "exs", "jl", "clj", "tcl",
     "rkt", "java", "go",
 ];
@@ -34,7 +35,7 @@ pub(super) struct Selection {
     /// The command for the hosts, in which absolute paths of uploaded files are relative.
     pub(super) command: Vec<String>,
     pub(super) entries: BTreeMap<PathBuf, Entry>,
-    /// What the program may miss on the hosts.
+    /// The paths that are not uploaded, although the program may need them.
     omitted: BTreeMap<PathBuf, Omission>,
     /// The size of the files when they were chosen.
     bytes: u64,
@@ -60,7 +61,7 @@ enum Omission {
     #[error("it is outside the system file's directory")]
     Outside,
     #[error("it is the whole directory. List what the program needs in `files`")]
-    Whole,
+    WholeDirectory,
 }
 
 /// Why the files of a program cannot be uploaded.
@@ -77,7 +78,7 @@ pub(super) enum Refusal {
 }
 
 impl Selection {
-    pub(super) fn of(file: &SystemFile) -> Result<Selection, Refusal> {
+    pub(super) fn new(file: &SystemFile) -> Result<Selection, Refusal> {
         let root = &file.directory;
         let mut selection = Selection {
             command: Vec::new(),
@@ -85,13 +86,14 @@ impl Selection {
             omitted: BTreeMap::new(),
             bytes: 0,
         };
-        for (nth, word) in file.command.iter().enumerate() {
+        for (index, word) in file.command.iter().enumerate() {
             let mut for_hosts = word.clone();
             // A program without a slash comes from PATH.
-            if nth > 0 || word.contains('/') {
-                for name in names_in(root, word) {
-                    let relative = inside(root, Path::new(name));
-                    if selection.add_named(root, relative)? && relative != Path::new(name) {
+            if index > 0 || word.contains('/') {
+                for name in path_candidates(root, word) {
+                    let relative = relative_to(root, Path::new(name));
+                    let is_uploaded = selection.add_named(root, relative)?;
+                    if is_uploaded && relative != Path::new(name) {
                         for_hosts = for_hosts.replace(name, &format!("./{}", relative.display()));
                     }
                 }
@@ -106,29 +108,34 @@ impl Selection {
         Ok(selection)
     }
 
-    /// Adds what the command names, if that is a file or a directory. Returns whether it is one.
+    /// Adds the file or directory that a word of the command names. Returns whether it is uploaded.
     fn add_named(&mut self, root: &Path, name: &Path) -> Result<bool, Refusal> {
         // In a class path, `lib/*` stands for the JAR files in `lib`.
-        let of_jars = name.parent().filter(|_| name.ends_with("*"));
-        let omission = match look_up(root, of_jars.unwrap_or(name)) {
-            Ok((path, metadata)) if of_jars.is_some() && metadata.is_dir() => {
-                self.add_alike(root, &path, OsStr::new("jar"))?;
+        let jar_directory = if name.ends_with("*") {
+            name.parent()
+        } else {
+            None
+        };
+        let omission = match look_up(root, jar_directory.unwrap_or(name)) {
+            Ok((path, metadata)) if jar_directory.is_some() && metadata.is_dir() => {
+                self.add_with_extension(root, &path, OsStr::new("jar"))?;
                 return Ok(true);
             }
-            Ok((path, _)) if path.as_os_str().is_empty() => Omission::Whole,
+            Ok((path, _)) if path.as_os_str().is_empty() => Omission::WholeDirectory,
             Ok((path, metadata)) => {
                 if let Some((directory, extension)) = path.parent().zip(path.extension())
                     && metadata.is_file()
                     && is_script(&root.join(&path), extension)
                 {
-                    self.add_alike(root, directory, extension)?;
+                    self.add_with_extension(root, directory, extension)?;
                 }
                 self.add_tree(root, path, metadata)?;
                 return Ok(true);
             }
             Err(omission) => omission,
         };
-        // Most words are not paths, and an absolute path outside the directory is one on the hosts.
+        // Most words are not paths, and an absolute path outside the directory refers to a file on
+        // the hosts. Neither is reported as omitted.
         if name.is_relative() && root.join(name).symlink_metadata().is_ok() {
             self.omitted.insert(name.to_owned(), omission);
         }
@@ -136,10 +143,15 @@ impl Selection {
     }
 
     /// Adds the files in `directory` that have this extension.
-    fn add_alike(&mut self, root: &Path, directory: &Path, like: &OsStr) -> Result<(), Refusal> {
+    fn add_with_extension(
+        &mut self,
+        root: &Path,
+        directory: &Path,
+        extension: &OsStr,
+    ) -> Result<(), Refusal> {
         for entry in list(root, directory)? {
             let (path, metadata) = entry?;
-            if path.extension() == Some(like) && !metadata.is_dir() {
+            if path.extension() == Some(extension) && !metadata.is_dir() {
                 self.add(path, &metadata)?;
             }
         }
@@ -148,15 +160,20 @@ impl Selection {
 
     /// Adds a file, or a directory with everything below it.
     fn add_tree(&mut self, root: &Path, path: PathBuf, metadata: Metadata) -> Result<(), Refusal> {
-        let mut directories = Vec::from_iter(metadata.is_dir().then(|| path.clone()));
+        let mut directories = Vec::new();
+        if metadata.is_dir() {
+            directories.push(path.clone());
+        }
         if !path.as_os_str().is_empty() {
             self.add(path, &metadata)?;
         }
         while let Some(directory) = directories.pop() {
             for entry in list(root, &directory)? {
                 let (path, metadata) = entry?;
-                let is_uploaded = unfit(&path, &metadata).is_none();
-                directories.extend((is_uploaded && metadata.is_dir()).then(|| path.clone()));
+                let is_uploaded = reason_to_omit(&path, &metadata).is_none();
+                if is_uploaded && metadata.is_dir() {
+                    directories.push(path.clone());
+                }
                 self.add(path, &metadata)?;
             }
         }
@@ -164,8 +181,8 @@ impl Selection {
     }
 
     fn add(&mut self, path: PathBuf, metadata: &Metadata) -> Result<(), Refusal> {
-        let name = shown(&path);
-        if let Some(omission) = unfit(&path, metadata) {
+        let name = printable_path(&path);
+        if let Some(omission) = reason_to_omit(&path, metadata) {
             self.omitted.insert(path, omission);
         } else if metadata.is_dir() {
             self.entries.insert(path, Entry::Directory);
@@ -195,22 +212,23 @@ impl Selection {
 
     /// Returns the path of each file, safe to print.
     pub(super) fn lines(&self) -> impl Iterator<Item = String> {
-        self.files().map(|path| shown(path))
+        self.files().map(|path| printable_path(path))
     }
 
-    /// Returns a sentence for each path that the program may miss.
+    /// Returns a message for each omitted path.
     pub(super) fn omissions(&self) -> impl Iterator<Item = String> {
-        let all = self.omitted.iter();
-        all.map(|(path, why)| format!("Not uploading \"{}\": {why}.", shown(path)))
+        let omitted = self.omitted.iter();
+        omitted.map(|(path, why)| format!("Not uploading \"{}\": {why}.", printable_path(path)))
     }
 }
 
-pub(super) fn shown(path: &Path) -> String {
+pub(super) fn printable_path(path: &Path) -> String {
     printable(&path.to_string_lossy())
 }
 
-/// Returns the parts of a word that may be paths: the word itself, or those of `--config=a.json` and `classes:lib.jar`.
-fn names_in<'a>(root: &Path, word: &'a str) -> Vec<&'a str> {
+/// Returns the parts of a word that may be paths: the word itself, or those of `--config=a.json`
+/// and `classes:lib.jar`.
+fn path_candidates<'a>(root: &Path, word: &'a str) -> Vec<&'a str> {
     let mut names = if root.join(word).symlink_metadata().is_ok() {
         vec![word]
     } else {
@@ -221,7 +239,7 @@ fn names_in<'a>(root: &Path, word: &'a str) -> Vec<&'a str> {
 }
 
 /// Returns the path from `root`, if `path` is an absolute one inside it. Otherwise returns `path`.
-fn inside<'a>(root: &Path, path: &'a Path) -> &'a Path {
+fn relative_to<'a>(root: &Path, path: &'a Path) -> &'a Path {
     let real = root.canonicalize().unwrap_or_else(|_| root.to_owned());
     let relative = path.strip_prefix(root).or(path.strip_prefix(real)).ok();
     match relative {
@@ -230,7 +248,8 @@ fn inside<'a>(root: &Path, path: &'a Path) -> &'a Path {
     }
 }
 
-/// Walks from `root` to `name`, and checks each step. Returns the path without `.`, which is empty for `root` itself.
+/// Walks from `root` to `name`, and checks each step. Returns the path without `.`, which is empty
+/// for `root` itself.
 fn look_up(root: &Path, name: &Path) -> Result<(PathBuf, Metadata), Omission> {
     let mut path = PathBuf::new();
     let mut metadata = root.metadata().map_err(|_| Omission::Missing)?;
@@ -242,20 +261,22 @@ fn look_up(root: &Path, name: &Path) -> Result<(PathBuf, Metadata), Omission> {
         }
         let found = root.join(&path).symlink_metadata();
         metadata = found.map_err(|_| Omission::Missing)?;
-        if let Some(omission) = unfit(&path, &metadata) {
+        if let Some(omission) = reason_to_omit(&path, &metadata) {
             return Err(omission);
         }
     }
     Ok((path, metadata))
 }
 
-fn unfit(path: &Path, metadata: &Metadata) -> Option<Omission> {
+fn reason_to_omit(path: &Path, metadata: &Metadata) -> Option<Omission> {
     if path.file_name().is_some_and(is_hidden) {
         Some(Omission::Hidden)
     } else if metadata.is_symlink() {
         Some(Omission::Link)
+    } else if !metadata.is_file() && !metadata.is_dir() {
+        Some(Omission::Special)
     } else {
-        (!metadata.is_file() && !metadata.is_dir()).then_some(Omission::Special)
+        None
     }
 }
 
@@ -264,17 +285,23 @@ fn is_hidden(name: &OsStr) -> bool {
 }
 
 fn is_script(file: &Path, extension: &OsStr) -> bool {
-    let mut start = [0; 2];
-    SCRIPTS.iter().any(|it| extension == *it)
-        || File::open(file).is_ok_and(|mut it| it.read_exact(&mut start).is_ok() && start == *b"#!")
+    SCRIPT_EXTENSIONS.iter().any(|known| extension == *known) || has_shebang(file)
 }
 
-/// Lists a directory without Python's cache. The metadata of a link is its own.
+fn has_shebang(path: &Path) -> bool {
+    let Ok(mut file) = File::open(path) else {
+        return false;
+    };
+    let mut start = [0; 2];
+    file.read_exact(&mut start).is_ok() && start == *b"#!"
+}
+
+/// Lists a directory without Python's cache. Symlinks are not followed.
 fn list(
     root: &Path,
     directory: &Path,
 ) -> Result<impl Iterator<Item = Result<(PathBuf, Metadata), Refusal>>, Refusal> {
-    let unreadable = move |error| Refusal::Unreadable(shown(&root.join(directory)), error);
+    let unreadable = move |error| Refusal::Unreadable(printable_path(&root.join(directory)), error);
     let entries = fs::read_dir(root.join(directory)).map_err(unreadable)?;
     let entries =
         entries.filter(|entry| !matches!(entry, Ok(entry) if entry.file_name() == PYTHON_CACHE));
@@ -315,7 +342,7 @@ pub(super) mod tests {
         command: &str,
         files: &str,
     ) -> Result<Selection, Refusal> {
-        Selection::of(&SystemFile {
+        Selection::new(&SystemFile {
             directory: root.to_owned(),
             command: command.split(' ').map(str::to_owned).collect(),
             text: format!("files = [{files}]"),
@@ -349,9 +376,9 @@ pub(super) mod tests {
             ("sh classes/up/secret.py", "", "", "classes/up/secret.py"),
         ] {
             let selection = select(&root, command, files).unwrap();
-            assert_eq!(Vec::from_iter(selection.lines()).join(" "), chosen);
-            let paths = selection.omitted.keys().map(|path| shown(path));
-            assert_eq!(Vec::from_iter(paths).join(" "), omitted, "{command}");
+            assert_eq!(selection.lines().collect::<Vec<_>>().join(" "), chosen);
+            let paths = selection.omitted.keys().map(|path| printable_path(path));
+            assert_eq!(paths.collect::<Vec<_>>().join(" "), omitted, "{command}");
         }
     }
 
@@ -363,7 +390,7 @@ pub(super) mod tests {
         let selection = select(&root, &command, "").unwrap();
         assert_eq!(selection.command[..2], ["/bin/chat", "-c=./a.json"]);
         assert!(Path::new(&selection.command[2]).is_absolute());
-        assert_eq!(Vec::from_iter(selection.lines()), ["a.json"]);
+        assert_eq!(selection.lines().collect::<Vec<_>>(), ["a.json"]);
         assert!(selection.omitted.contains_key(Path::new(".")));
     }
 

@@ -1,5 +1,5 @@
-//! Waits for the replicas of a user's program, and says why they do not serve. Each agent asks its own replicas, so the user's
-//! machine need not reach them.
+//! Waits for the replicas of a user's program, and says why they do not serve. Each agent asks its
+//! own replicas, so the user's machine need not reach them.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -15,10 +15,10 @@ use crate::check::interface::quoted;
 use crate::hosts::protocol::{Request, Step};
 use crate::hosts::{HostIndex, Hosts};
 
-/// How often to ask the agents. Each question reads the ends of the logs.
+/// How often to poll the agents. Each poll reads the tails of the logs.
 const POLL: Duration = Duration::from_millis(50);
 
-const MISSING: &str = "Interpreters and libraries must be installed on the hosts. Only the files listed by --explain (of `bench` or `stress`) \
+const MISSING_FILES_ADVICE: &str = "Interpreters and libraries must be installed on the hosts. Only the files listed by --explain (of `bench` or `stress`) \
  are uploaded. The key `files` of the system file adds more.";
 
 /// A starting replica, as its agent sees it.
@@ -28,7 +28,7 @@ pub(in crate::hosts) struct StartupStatus {
     listen: SocketAddr,
     /// The exit status, if the replica has ended.
     exit: Option<String>,
-    /// Whether its status says that it leads; none without an answer.
+    /// Whether it reports that it is the leader; `None` if it does not respond.
     leads: Option<bool>,
     /// The end of its log.
     output: String,
@@ -39,7 +39,7 @@ pub(in crate::hosts) async fn inspect(
     cluster: &LocalCluster,
     address: Option<IpAddr>,
 ) -> Vec<StartupStatus> {
-    let mut sightings = Vec::new();
+    let mut replicas = Vec::new();
     for replica in cluster.replicas() {
         // Behind NAT, a host may not reach its own public address.
         let public = replica.url.trim_start_matches("http://").parse();
@@ -47,8 +47,11 @@ pub(in crate::hosts) async fn inspect(
         let statuses = Inspector::new(&[format!("http://{listen}")])
             .statuses()
             .await;
-        let exit = cluster.exits().into_iter().find(|it| it.0 == replica.id);
-        sightings.push(StartupStatus {
+        let exit = cluster
+            .exits()
+            .into_iter()
+            .find(|(id, _)| *id == replica.id);
+        replicas.push(StartupStatus {
             id: replica.id,
             listen,
             exit: exit.map(|(_, status)| status.to_string()),
@@ -56,44 +59,70 @@ pub(in crate::hosts) async fn inspect(
             output: cluster.last_log_lines(replica.id),
         });
     }
-    sightings
+    replicas
 }
 
-/// Waits until all replicas on the `serving` hosts answer, and one leads.
+/// Waits until all replicas on `replica_hosts` respond, and one of them is the leader.
 pub(in crate::hosts) async fn wait_until_ready(
     hosts: &Hosts,
-    serving: &[HostIndex],
+    replica_hosts: &[HostIndex],
 ) -> Result<(), LocalError> {
-    let (deadline, limit) = (Instant::now() + START_LIMIT, START_LIMIT.as_secs());
+    let deadline = Instant::now() + START_LIMIT;
     loop {
-        let answers =
-            hosts.ask_all::<Vec<StartupStatus>>(serving, |_| Request::Control(Step::Inspect))?;
-        let of_hosts = serving.iter().zip(&answers);
-        let all =
-            Vec::from_iter(of_hosts.flat_map(|(host, own)| own.iter().map(move |it| (*host, it))));
-        let failure = |(host, it): (HostIndex, &StartupStatus), what: &str, advice: &str| {
-            let why = format!("replica {} {what}\n{}{advice}", it.id, quoted(&it.output));
-            Err(LocalError::NotServing(hosts.failed(host, why).to_string()))
-        };
-        if let Some((ended, exit)) = all.iter().find_map(|it| Some((*it, it.1.exit.as_ref()?))) {
-            return failure(ended, &format!("exited ({exit})"), MISSING);
-        }
-        let is_late = Instant::now() >= deadline;
-        match all.iter().find(|(_, it)| it.leads.is_none()) {
-            None if all.iter().any(|(_, it)| it.leads == Some(true)) => return Ok(()),
-            _ if !is_late => sleep(POLL).await,
-            Some(&silent) => {
-                let listen = silent.1.listen;
-                let what =
-                    format!("does not respond to GET /v1/status at {listen} after {limit} s");
-                return failure(silent, &what, &binding_advice("{listen}"));
-            }
-            None => {
-                let what = format!("is not leader after {limit} s, nor is any other replica");
-                return failure(all[0], &what, &binding_advice("{peer_listen}"));
+        let responses = hosts
+            .ask_all::<Vec<StartupStatus>>(replica_hosts, |_| Request::Control(Step::Inspect))?;
+        let mut replicas = Vec::new();
+        for (&host, statuses) in replica_hosts.iter().zip(&responses) {
+            for status in statuses {
+                if let Some(exit) = &status.exit {
+                    let problem = format!("exited ({exit})");
+                    return Err(startup_error(
+                        hosts,
+                        host,
+                        status,
+                        &problem,
+                        MISSING_FILES_ADVICE,
+                    ));
+                }
+                replicas.push((host, status));
             }
         }
+        let unresponsive = replicas.iter().find(|(_, status)| status.leads.is_none());
+        let has_leader = replicas
+            .iter()
+            .any(|(_, status)| status.leads == Some(true));
+        if unresponsive.is_none() && has_leader {
+            return Ok(());
+        }
+        if Instant::now() < deadline {
+            sleep(POLL).await;
+            continue;
+        }
+
+        let limit = START_LIMIT.as_secs();
+        if let Some(&(host, status)) = unresponsive {
+            let listen = status.listen;
+            let problem = format!("does not respond to GET /v1/status at {listen} after {limit} s");
+            let advice = binding_advice("{listen}");
+            return Err(startup_error(hosts, host, status, &problem, &advice));
+        }
+        let (host, status) = replicas[0];
+        let problem = format!("is not leader after {limit} s, nor is any other replica");
+        let advice = binding_advice("{peer_listen}");
+        return Err(startup_error(hosts, host, status, &problem, &advice));
     }
+}
+
+fn startup_error(
+    hosts: &Hosts,
+    host: HostIndex,
+    status: &StartupStatus,
+    problem: &str,
+    advice: &str,
+) -> LocalError {
+    let output = quoted(&status.output);
+    let why = format!("replica {} {problem}\n{output}{advice}", status.id);
+    LocalError::NotServing(hosts.failed(host, why).to_string())
 }
 
 fn binding_advice(placeholder: &str) -> String {
