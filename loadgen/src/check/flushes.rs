@@ -1,5 +1,6 @@
-//! Finds out whether a system syncs a write before it acknowledges it: one client writes, and the disk's flushes are
-//! counted. The disk counts those of other programs too, so they are also counted while nobody writes.
+//! Detects whether a system fsyncs a write before it acknowledges it: one client writes, and the
+//! disk's flushes are counted. The counter includes other programs' flushes, so it is also read
+//! over an idle period.
 
 use std::fs;
 use std::io::{self, Write as _};
@@ -13,18 +14,18 @@ use telegraft_generator::engine::recorder::Window;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// The number of rounds. In each the client writes, and then waits for as long.
+/// In each round the client writes, and then stays idle for the same time.
 const ROUNDS: usize = 5;
 /// The writes of a round, one after the other.
 const WRITES: u32 = 10;
 /// A round with a slow cluster ends after this time, with fewer writes.
 const LONGEST_ROUND: Duration = Duration::from_millis(300);
-/// Up to this many flushes per write, other programs' flushes cannot change the answer.
-const LITTLE_NOISE: f64 = 0.25;
+/// Up to this many idle flushes per write, background load cannot change the result.
+const TOLERATED_IDLE_FLUSHES: f64 = 0.25;
 /// The size of each message, in bytes.
 const MESSAGE_BYTES: usize = 128;
-/// The number of test syncs that show whether the disk counts flushes.
-const OWN_SYNCS: u64 = 10;
+/// The number of fsyncs that test whether the disk counts flushes.
+const TEST_FSYNCS: u64 = 10;
 
 /// A disk that counts its flushes.
 #[derive(Clone, Debug)]
@@ -34,15 +35,15 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// Returns the disk that `directory` is on. Returns `None` for a disk without flushes, such as one in memory or with a
-    /// write-through cache.
+    /// Returns the disk that `directory` is on. Returns `None` for a disk without flushes, such as
+    /// one in memory or with a write-through cache.
     pub(crate) async fn find(directory: &Path) -> Option<Self> {
         let directory = directory.to_owned();
-        let found = spawn_blocking(move || Disk::under(&directory)).await;
+        let found = spawn_blocking(move || Disk::find_blocking(&directory)).await;
         found.ok()?.ok()?
     }
 
-    fn under(directory: &Path) -> io::Result<Option<Self>> {
+    fn find_blocking(directory: &Path) -> io::Result<Option<Self>> {
         let device = stat(directory)?.st_dev;
         let mut path = PathBuf::from(format!(
             "/sys/dev/block/{}:{}",
@@ -60,11 +61,13 @@ impl Disk {
             return Ok(None);
         };
         let mut file = tempfile::tempfile_in(directory)?;
-        for _ in 0..OWN_SYNCS {
+        for _ in 0..TEST_FSYNCS {
             file.write_all(b"sync")?;
             file.sync_data()?;
         }
-        let counted = disk.flushes().is_some_and(|now| now >= before + OWN_SYNCS);
+        let counted = disk
+            .flushes()
+            .is_some_and(|now| now >= before + TEST_FSYNCS);
         Ok(counted.then_some(disk))
     }
 
@@ -80,15 +83,18 @@ impl Disk {
         self.flushes()?.checked_sub(before)
     }
 
-    /// Sends messages as `user`, and returns the disk's flushes for each. They go to a room of their own, so that the load does
-    /// not read them. `None` if other programs cause too many flushes, or a message is not acknowledged.
+    /// Sends messages as `user`, and returns the disk's flushes for each. They go to a room of
+    /// their own, so that the load does not read them. `None` if other programs cause too many
+    /// flushes, or a message is not acknowledged.
     pub(crate) async fn flushes_per_write(&self, client: &mut Client, user: u32) -> Option<f64> {
         let room_id = client.create_room(user).await.ok()?;
         // The creator is a member, so these messages will be in its inbox.
         client.world().state(user).joined.push(room_id);
         let mut rounds = [Round::default(); ROUNDS];
         for round in &mut rounds {
-            let (began, before, mut writes) = (Instant::now(), self.flushes()?, 0);
+            let began = Instant::now();
+            let before = self.flushes()?;
+            let mut writes = 0;
             while writes == 0 || (writes < WRITES && began.elapsed() <= LONGEST_ROUND) {
                 client.send_to(user, room_id, MESSAGE_BYTES).await.ok()?;
                 writes += 1;
@@ -114,15 +120,16 @@ struct Round {
     idle: f64,
 }
 
-/// Returns the flushes per write after subtracting those of the idle time. Returns `None` if the idle flushes are too many for
-/// a reliable answer.
+/// Returns the flushes per write after subtracting those of the idle time. Returns `None` if the
+/// idle flushes are too many for a reliable result.
 ///
-/// A system that syncs does so in every round, and other programs can only add flushes. So the round with the fewest counts.
+/// A system that fsyncs does so in every round, and other programs can only add flushes. So the
+/// minimum over the rounds is the best estimate.
 fn caused_by_writes(rounds: [Round; ROUNDS]) -> Option<f64> {
-    let busy = rounds.iter().map(|it| it.busy).reduce(f64::min)?;
-    let idle = rounds.iter().map(|it| it.idle).sum::<f64>() / ROUNDS as f64;
+    let busy = rounds.iter().map(|round| round.busy).reduce(f64::min)?;
+    let idle = rounds.iter().map(|round| round.idle).sum::<f64>() / ROUNDS as f64;
     let rounded = ((busy - idle).max(0.0) * 1e3).round() / 1e3;
-    (idle <= LITTLE_NOISE.max(busy / 3.0)).then_some(rounded)
+    (idle <= TOLERATED_IDLE_FLUSHES.max(busy / 3.0)).then_some(rounded)
 }
 
 #[cfg(test)]
@@ -131,10 +138,10 @@ mod tests {
 
     #[test]
     fn the_flushes_of_other_programs_do_not_count_as_syncs() {
-        let even = |busy, idle| caused_by_writes([Round { busy, idle }; ROUNDS]);
-        assert_eq!(even(3.0, 0.5), Some(2.5));
-        assert_eq!(even(0.0, 0.125), Some(0.0));
-        assert_eq!(even(5.0, 4.0), None);
+        let constant_rounds = |busy, idle| caused_by_writes([Round { busy, idle }; ROUNDS]);
+        assert_eq!(constant_rounds(3.0, 0.5), Some(2.5));
+        assert_eq!(constant_rounds(0.0, 0.125), Some(0.0));
+        assert_eq!(constant_rounds(5.0, 4.0), None);
     }
 
     #[test]

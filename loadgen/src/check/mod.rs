@@ -1,10 +1,10 @@
-//! Checks of a run.
+//! Checks of the system under test, which the jobs run before or after the load.
 //!
 //! | file | question |
 //! |---|---|
-//! | `interface/` | Does the program of a system file answer as it should, before any load? |
-//! | `flushes.rs` | Does the system sync a write before it acknowledges it? |
-//! | `status_time.rs` | How long does an answer take that needs no consensus, and does it wait for a delayed ACK? |
+//! | `interface/` | Does the program of a system file implement the HTTP interface? |
+//! | `flushes.rs` | Does the system fsync a write before it acknowledges it? |
+//! | `status_time.rs` | What is the latency without consensus? Does a delayed ACK add to it? |
 
 pub(crate) mod flushes;
 pub mod interface;

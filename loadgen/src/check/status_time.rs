@@ -1,24 +1,24 @@
-//! Times the status requests of an idle replica, and finds answers that wait for a delayed ACK.
+//! Times the status requests of an idle replica, and detects responses that wait for a delayed ACK.
 //!
-//! With Nagle's algorithm, a server that writes head and body apart holds the body back until the client has acknowledged the head.
-//! Linux delays that ACK by 40 ms once requests and answers alternate, but not in the first answer of a connection. So such a server
-//! answers sooner on a new connection than on an open one, which no other cause explains.
+//! With Nagle's algorithm, a server that writes headers and body separately holds the body back
+//! until the client has acknowledged the headers. Linux delays that ACK by 40 ms once requests and
+//! responses alternate, but not for the first response of a connection. So such a server responds
+//! sooner on a new connection than on an open one, which no other cause explains.
 
 use std::time::Duration;
 
 use telegraft_cluster::client::ReplicaClient;
 use tokio::time::Instant;
 
-/// The requests on new connections, and on an open one.
+/// The number of samples on new connections, and again on an open one.
 const REQUESTS: usize = 5;
-/// The time limit of each.
-const LIMIT: Duration = Duration::from_secs(1);
+const TIMEOUT: Duration = Duration::from_secs(1);
 /// The shortest delay of an ACK. It is 40 ms, less a tick of the kernel's clock.
-const SHORTEST_DELAY: Duration = Duration::from_millis(35);
+const MIN_ACK_DELAY: Duration = Duration::from_millis(35);
 /// A new connection must be faster by this much. It also pays for its handshake.
-const LEAST_GAIN: Duration = Duration::from_millis(20);
+const MIN_GAIN: Duration = Duration::from_millis(20);
 
-/// How a replica has answered.
+/// The latency of a replica's status requests.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StatusTime {
     /// The median on an open connection.
@@ -29,31 +29,37 @@ pub(crate) struct StatusTime {
 impl StatusTime {
     /// Returns `None` if a request fails.
     pub(crate) async fn measure(url: &str) -> Option<StatusTime> {
-        let (mut on_new, mut on_open) = ([Duration::ZERO; REQUESTS], [Duration::ZERO; REQUESTS]);
-        for each in &mut on_new {
-            *each = time(&ReplicaClient::new(LIMIT), url).await?;
+        let mut on_new = [Duration::ZERO; REQUESTS];
+        let mut on_open = [Duration::ZERO; REQUESTS];
+        for sample in &mut on_new {
+            *sample = time_request(&ReplicaClient::new(TIMEOUT), url).await?;
         }
-        let client = ReplicaClient::new(LIMIT);
-        time(&client, url).await?;
-        for each in &mut on_open {
-            *each = time(&client, url).await?;
+        let client = ReplicaClient::new(TIMEOUT);
+        time_request(&client, url).await?;
+        for sample in &mut on_open {
+            *sample = time_request(&client, url).await?;
         }
-        Some(StatusTime::of(on_new, on_open))
+        Some(StatusTime::from_samples(on_new, on_open))
     }
 
-    fn of(mut on_new: [Duration; REQUESTS], mut on_open: [Duration; REQUESTS]) -> StatusTime {
+    fn from_samples(
+        mut on_new: [Duration; REQUESTS],
+        mut on_open: [Duration; REQUESTS],
+    ) -> StatusTime {
         on_new.sort_unstable();
         on_open.sort_unstable();
-        // A busy machine only adds time, so the quickest answers count. But a client that was late for one request gets no delay in it.
+        // A busy machine only adds time, so compare the fastest samples. On the open connection
+        // take the second fastest, because the ACK is not delayed if the client sent one request
+        // late.
         let waited = on_open[1];
         StatusTime {
             median: on_open[REQUESTS / 2],
-            waits_for_ack: waited >= SHORTEST_DELAY.max(on_new[0] + LEAST_GAIN),
+            waits_for_ack: waited >= MIN_ACK_DELAY.max(on_new[0] + MIN_GAIN),
         }
     }
 }
 
-async fn time(client: &ReplicaClient, url: &str) -> Option<Duration> {
+async fn time_request(client: &ReplicaClient, url: &str) -> Option<Duration> {
     let began = Instant::now();
     client.get(url, "/v1/status").await.ok()?;
     Some(began.elapsed())
@@ -66,8 +72,9 @@ mod tests {
     #[test]
     fn a_slow_server_and_a_busy_machine_are_no_delayed_ack() {
         let waits = |on_new: [u64; REQUESTS], on_open: [u64; REQUESTS]| {
-            let [on_new, on_open] = [on_new, on_open].map(|it| it.map(Duration::from_millis));
-            StatusTime::of(on_new, on_open).waits_for_ack
+            let on_new = on_new.map(Duration::from_millis);
+            let on_open = on_open.map(Duration::from_millis);
+            StatusTime::from_samples(on_new, on_open).waits_for_ack
         };
         assert!(waits([9, 3, 60, 2, 4], [44, 1, 44, 48, 44]));
         assert!(!waits([52; REQUESTS], [50; REQUESTS]));

@@ -1,4 +1,5 @@
-//! Carries faults out, knows which ones go on, and records them.
+//! Injects faults into a cluster, tracks the active ones, and records them as events. A workload's
+//! planned faults and the nemesis of `stress` use it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::launch::{Launcher, together};
 /// How often to check whether a replica listens.
 const LISTEN_POLL: Duration = Duration::from_millis(50);
 
-/// Why a fault cannot be carried out, or ended.
+/// Why a fault cannot be injected or healed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum FaultError {
@@ -40,12 +41,12 @@ pub enum FaultError {
     /// The links cannot be changed or counted.
     #[error("cannot control the links: {0}")]
     Links(#[source] LocalError),
-    /// The fault that was due at this time needs to know the leader.
+    /// The fault that was scheduled for this time needs a leader, and there was none.
     #[error(
         "no replica led from {0:?} until the end, so the fault at that time could not choose its target: use a longer --duration"
     )]
     NoLeader(Duration),
-    /// A fault is for a follower.
+    /// The fault targets a follower, and none is running.
     #[error("a fault targets a follower, but no follower is running")]
     NoFollower,
 }
@@ -54,24 +55,24 @@ fn cannot(action: &'static str, id: NodeId) -> impl FnOnce(LocalError) -> FaultE
     move |source| FaultError::Replica { action, id, source }
 }
 
-/// Learns of each event at once.
-type Witness<'a> = Box<dyn Fn(EventKind, NodeId, &str) + Send + Sync + 'a>;
+/// A callback that gets each event as it is recorded.
+type Observer<'a> = Box<dyn Fn(EventKind, NodeId, &str) + Send + Sync + 'a>;
 
-/// A cluster with the faults that go on. The caller records why a fault begins, and the injector records its end.
+/// A cluster with its active faults. The caller records the start of a fault, and the injector
+/// records its end.
 pub(crate) struct Injector<'a> {
-    /// What the cluster's distance adds to a time limit.
+    /// Added to timeouts, to allow for the network latency of a distant cluster.
     pub(crate) margin: Duration,
     pub(crate) cluster: &'a mut dyn Launcher,
     run_id: String,
-    /// The times of events count from here.
+    /// Event times are relative to this instant.
     from: Instant,
-    witness: Option<Witness<'a>>,
+    observer: Option<Observer<'a>>,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
-    full: BTreeSet<NodeId>,
+    full_disks: BTreeSet<NodeId>,
     /// The faults of all links that are not healthy.
     links: BTreeMap<Link, LinkFault>,
-    /// What was recorded so far.
     pub(crate) events: Vec<EventRow>,
 }
 
@@ -82,21 +83,21 @@ impl<'a> Injector<'a> {
             cluster,
             run_id: run_id.to_owned(),
             from,
-            witness: None,
+            observer: None,
             down: BTreeSet::new(),
             paused: BTreeSet::new(),
-            full: BTreeSet::new(),
+            full_disks: BTreeSet::new(),
             links: BTreeMap::new(),
             events: Vec::new(),
         }
     }
 
-    /// Tells `witness` of each event. It learns of a start before the new process can answer.
-    pub(crate) fn witnessed_by(
+    /// Passes each event to `observer`. It gets a `Start` event before the new process can respond.
+    pub(crate) fn with_observer(
         mut self,
-        witness: impl Fn(EventKind, NodeId, &str) + Send + Sync + 'a,
+        observer: impl Fn(EventKind, NodeId, &str) + Send + Sync + 'a,
     ) -> Self {
-        self.witness = Some(Box::new(witness));
+        self.observer = Some(Box::new(observer));
         self
     }
 
@@ -107,17 +108,19 @@ impl<'a> Injector<'a> {
 
     /// Records an event that has happened earlier.
     pub(crate) fn record_at(&mut self, at: Instant, kind: EventKind, id: NodeId, detail: &str) {
-        if let Some(witness) = &self.witness {
-            witness(kind, id, detail);
+        if let Some(observer) = &self.observer {
+            observer(kind, id, detail);
         }
-        let row = event_row(&self.run_id, (self.from, at), kind, id, detail);
+        let row = event_row(&self.run_id, self.from, at, kind, id, detail);
         self.events.push(row);
     }
 
     /// Returns the replicas that no fault has killed or paused.
     pub(crate) fn running(&self) -> Vec<Replica> {
         let mut replicas = self.cluster.replicas();
-        replicas.retain(|each| !self.down.contains(&each.id) && !self.paused.contains(&each.id));
+        replicas.retain(|replica| {
+            !self.down.contains(&replica.id) && !self.paused.contains(&replica.id)
+        });
         replicas
     }
 
@@ -128,10 +131,11 @@ impl<'a> Injector<'a> {
 
     /// Whether any disk is full.
     pub(crate) fn has_full_disk(&self) -> bool {
-        !self.full.is_empty()
+        !self.full_disks.is_empty()
     }
 
-    /// Kills replicas in the same moment, so that none of them goes on serving. An error names the first.
+    /// Kills replicas in the same moment, so that none of them goes on serving. An error names the
+    /// first.
     pub(crate) async fn kill(&mut self, ids: &[NodeId]) -> Result<(), FaultError> {
         let killed = self.cluster.kill(ids).await;
         killed.map_err(cannot("kill", ids.first().copied().unwrap_or_default()))?;
@@ -139,7 +143,8 @@ impl<'a> Injector<'a> {
         Ok(())
     }
 
-    /// Waits until these replicas listen for clients, or have ended. A runtime may drop SIGTERM while it boots, as Erlang's does.
+    /// Waits until these replicas listen for clients, or have ended. A runtime may drop SIGTERM
+    /// while it boots, as Erlang's does.
     pub(crate) async fn wait_until_listening(&self, ids: &[NodeId]) {
         let has_ended = |id| self.cluster.ended().iter().any(|(ended, _)| *ended == id);
         let mut replicas = self.running();
@@ -179,7 +184,7 @@ impl<'a> Injector<'a> {
         Ok(())
     }
 
-    /// Lets a replica go on, if it is still paused.
+    /// Resumes a replica, if it is still paused.
     pub(crate) async fn resume(&mut self, id: NodeId) -> Result<(), FaultError> {
         if self.paused.remove(&id) {
             self.cluster
@@ -194,13 +199,13 @@ impl<'a> Injector<'a> {
     pub(crate) fn fill_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
         let filled = self.cluster.set_disk_full(id, true);
         filled.map_err(cannot("fill the disk of", id))?;
-        self.full.insert(id);
+        self.full_disks.insert(id);
         Ok(())
     }
 
     /// Frees a replica's disk, if it is still full.
     pub(crate) fn free_disk(&mut self, id: NodeId) -> Result<(), FaultError> {
-        if self.full.remove(&id) {
+        if self.full_disks.remove(&id) {
             let freed = self.cluster.set_disk_full(id, false);
             freed.map_err(cannot("free the disk of", id))?;
             self.record(EventKind::Free, id, "");
@@ -208,8 +213,8 @@ impl<'a> Injector<'a> {
         Ok(())
     }
 
-    /// Sets each link to the sum of the faults that hit it, and mends all others. If one link fails, it sets the rest and
-    /// returns the first error, so that the cluster can still heal.
+    /// Sets each link to the sum of the faults that hit it, and heals all others. If one link
+    /// fails, it sets the rest and returns the first error, so that the cluster can still heal.
     pub(crate) fn set_links(
         &mut self,
         faults: impl IntoIterator<Item = (Link, LinkFault)>,
@@ -221,20 +226,26 @@ impl<'a> Injector<'a> {
             *sum = together(*sum, fault);
         }
         wanted.retain(|link, fault| self.links.get(link).copied().unwrap_or_default() != *fault);
-        let changes = wanted.iter().map(|(link, fault)| (link.0, link.1, *fault));
-        let outcome = self.cluster.set_links(&Vec::from_iter(changes));
-        // After an error, no link is known to be mended.
-        wanted.retain(|_, fault| outcome.is_ok() || *fault != LinkFault::default());
+        let changes: Vec<_> = wanted
+            .iter()
+            .map(|(&(from, to), &fault)| (from, to, fault))
+            .collect();
+        let outcome = self.cluster.set_links(&changes);
+        if outcome.is_err() {
+            // After an error, no link is known to be healed.
+            wanted.retain(|_, fault| *fault != LinkFault::default());
+        }
         self.links.extend(wanted);
         self.links.retain(|_, fault| *fault != LinkFault::default());
         outcome.map_err(FaultError::Links)
     }
 }
 
-/// Returns a row of `events.csv` for an event `at` a moment. Its time counts `from` another one.
+/// Returns a row of `events.csv`. Its time is `at`, relative to `from`.
 pub(crate) fn event_row(
     run_id: &str,
-    (from, at): (Instant, Instant),
+    from: Instant,
+    at: Instant,
     kind: EventKind,
     replica: NodeId,
     detail: &str,

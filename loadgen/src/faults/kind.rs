@@ -18,7 +18,8 @@ pub(crate) enum ReplicaSelector {
     /// The largest minority, of more than one replica.
     #[strum(to_string = "a minority")]
     Minority,
-    /// One replica more than the largest minority. The leader is spared and has no majority to lead.
+    /// One replica more than the largest minority. The leader is spared and has no majority to
+    /// lead.
     #[strum(to_string = "a majority")]
     Majority,
     /// All replicas.
@@ -52,7 +53,8 @@ pub(crate) enum Shape {
     /// Two parts, with the leader in the larger one.
     #[strum(to_string = "leader on the larger side")]
     LeaderInMajority,
-    /// Each replica reaches two neighbours: it is in a majority, but no two replicas in the same one.
+    /// Each replica reaches two neighbours: it is in a majority, but no two replicas in the same
+    /// one.
     #[strum(to_string = "a ring")]
     Ring,
     /// Two parts, and one replica that reaches both.
@@ -109,7 +111,7 @@ pub(crate) enum Action {
     Throttle {
         /// The links that are hit.
         on: LinkSelector,
-        /// The bandwidth in bytes a second.
+        /// The bandwidth in bytes per second.
         bytes_per_s: u64,
     },
     /// Loses frames.
@@ -162,9 +164,9 @@ impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let per_cent = |share: f64| share * 100.0;
         match self {
-            Action::Kill(whom) => write!(f, "kill -9 of {whom}"),
-            Action::Pause(whom) => write!(f, "pause of {whom}"),
-            Action::Restart(whom) => write!(f, "restart of {whom}"),
+            Action::Kill(selector) => write!(f, "kill -9 of {selector}"),
+            Action::Pause(selector) => write!(f, "pause of {selector}"),
+            Action::Restart(selector) => write!(f, "restart of {selector}"),
             Action::Partition { shape, style } => {
                 write!(f, "partition: {shape}, {style}")
             }
@@ -184,8 +186,8 @@ impl fmt::Display for Action {
             Action::Reorder { on, share } => {
                 write!(f, "reordering on {on}: {:.0} %", per_cent(*share))
             }
-            Action::DiskFull(whom) => write!(f, "full disk of {whom}"),
-            Action::Members(whom) => write!(f, "removal of {whom}"),
+            Action::DiskFull(selector) => write!(f, "full disk of {selector}"),
+            Action::Members(selector) => write!(f, "removal of {selector}"),
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Faults of a cluster under load.
+//! Fault injection for a cluster under load, used by benchmark runs and by `stress`.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `injector.rs` | carries faults out, and records them |
+//! | `injector.rs` | injects faults, and records them |
 //! | `planned.rs` | the `[[faults]]` of a workload, at their times |
 //! | `kind.rs`, `schedule.rs` | the faults of a stress run, drawn from a seed |
 //! | `targets.rs` | the replicas and links that such a fault hits |
@@ -17,7 +17,7 @@ pub(crate) mod targets;
 
 pub(crate) use injector::{FaultError, Injector, event_row};
 
-/// The beginning or the end of a fault, by its index in the list of all.
+/// The start or the end of the fault with this index in its schedule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum FaultEdge {
     Ends(usize),

@@ -1,4 +1,4 @@
-//! Carries out a workload's faults during the load, and measures the cluster's processor time.
+//! Injects a workload's faults during the load, and measures the cluster's CPU time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,11 +16,12 @@ use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 use super::{FaultEdge, FaultError, Injector};
 use crate::launch::{Launcher, ResourceUsage};
 
-/// How long a fault near the end of the window may take to find the leader, with the default election timeout.
-const FIND_LEADER: Duration = Duration::from_secs(1);
+/// How long a fault near the end of the window may take to find the leader, with the default
+/// election timeout.
+const FIND_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 /// A fault that begins this much after its time is reported as late.
 const LATE: Duration = Duration::from_millis(100);
-/// How often to ask who leads, or whether a replica that was started again serves.
+/// How often to poll for a leader, or for a restarted replica to become ready.
 const POLL: Duration = Duration::from_millis(10);
 /// The faults of a leader that last until another replica takes over.
 const NEED_AN_ELECTION: [FaultAction; 3] = [
@@ -32,11 +33,12 @@ const NEED_AN_ELECTION: [FaultAction; 3] = [
 /// What happened to the cluster during the load.
 #[derive(Debug)]
 pub(crate) struct Injected {
-    /// What the cluster has used in the window.
+    /// The cluster's resource usage in the measurement window.
     pub(crate) used: ResourceUsage,
     /// When faults hit replicas, each with the time of the next fault or the window's end.
     pub(crate) hits: Vec<(Instant, Instant)>,
-    /// The longest time from a fault of the leader until another replica said that it leads; `None` unless one always did.
+    /// The longest time from a fault of the leader until another replica led; `None` unless every
+    /// such fault led to a new leader.
     pub(crate) new_leader: Option<Duration>,
     /// The replicas that are down. They have to be restarted before the audit.
     pub(crate) down: Vec<NodeId>,
@@ -49,15 +51,16 @@ pub(crate) struct Injected {
 }
 
 /// Waits until `moment`. Returns false if the load is stopped first.
-async fn reached(moment: Instant, stop: &Stop) -> bool {
+async fn sleep_unless_stopped(moment: Instant, stop: &Stop) -> bool {
     stop.unless_stopped(sleep_until(moment)).await.is_some()
 }
 
-/// Carries the faults out at their times in the window, and measures the processor time until the
-/// window ends or the load is stopped. Hosts measure by themselves only if the window `is_fixed`, because they wait for its end.
+/// Injects the faults at their times in the window, and measures the CPU time until the window ends
+/// or the load is stopped. Remote hosts measure their own usage only if the window `is_fixed`,
+/// because their agents wait until its planned end.
 ///
 /// # Errors
-/// When a fault cannot be carried out.
+/// When a fault cannot be injected.
 pub(crate) async fn inject(
     driver: &'static dyn Driver,
     cluster: &mut dyn Launcher,
@@ -67,10 +70,12 @@ pub(crate) async fn inject(
     slowness: u32,
     stop: &Stop,
 ) -> Result<Injected, FaultError> {
-    let on_hosts = is_fixed
-        .then(|| cluster.measure_hosts(window.from, window.to))
-        .flatten();
-    let mut running = reached(window.from, stop).await;
+    let on_hosts = if is_fixed {
+        cluster.measure_hosts(window.from, window.to)
+    } else {
+        None
+    };
+    let mut running = sleep_unless_stopped(window.from, stop).await;
     let cpu_before = if on_hosts.is_none() {
         cluster.cpu_s()
     } else {
@@ -79,43 +84,47 @@ pub(crate) async fn inject(
     let mut injection = Injection {
         driver,
         injector: Injector::new(cluster, run_id, window.from),
-        current: BTreeMap::new(),
-        outsiders: BTreeSet::new(),
+        active: BTreeMap::new(),
+        non_voters: BTreeSet::new(),
         waiting: JoinSet::new(),
         elections: JoinSet::new(),
     };
-    let (mut moments, mut notes) = (Vec::new(), Vec::new());
-    // With a new replica, the events are about response times, and not about the time without a write.
+    let mut fault_starts = Vec::new();
+    let mut notes = Vec::new();
+    // A membership change is measured by response times and not by the outage, so such a run has no
+    // `hits`.
     let changes_members = faults.iter().any(|fault| fault.action.changes_members());
     let begins =
-        (0..faults.len()).map(|nth| (window.from + faults[nth].at, FaultEdge::Begins(nth)));
-    let mut turns: BTreeSet<(Instant, FaultEdge)> = begins.collect();
-    while let Some((moment, turn)) = turns.pop_first() {
+        (0..faults.len()).map(|index| (window.from + faults[index].at, FaultEdge::Begins(index)));
+    let mut edges: BTreeSet<(Instant, FaultEdge)> = begins.collect();
+    while let Some((moment, edge)) = edges.pop_first() {
         // A fault that would end after the window ends with it.
-        running = running && reached(moment.min(window.to), stop).await;
-        let nth = match turn {
-            _ if !running => break,
-            FaultEdge::Begins(nth) => nth,
-            FaultEdge::Ends(nth) => {
-                injection.end(nth).await?;
+        running = running && sleep_unless_stopped(moment.min(window.to), stop).await;
+        if !running {
+            break;
+        }
+        let index = match edge {
+            FaultEdge::Begins(index) => index,
+            FaultEdge::Ends(index) => {
+                injection.end(index).await?;
                 continue;
             }
         };
-        let fault = &faults[nth];
+        let fault = &faults[index];
         // While no replica leads, the fault waits, and earlier ones end on time.
-        let last_chance = window
+        let deadline = window
             .to
-            .max(Instant::now() + FIND_LEADER * slowness + injection.injector.margin);
-        let ends = turns
+            .max(Instant::now() + FIND_LEADER_TIMEOUT * slowness + injection.injector.margin);
+        let ends = edges
             .iter()
-            .find(|(_, turn)| matches!(turn, FaultEdge::Ends(_)));
+            .find(|(_, edge)| matches!(edge, FaultEdge::Ends(_)));
         let next_end = ends.map(|(at, _)| *at).filter(|at| *at < window.to);
-        let finding = timeout_at(next_end.unwrap_or(last_chance), injection.target(fault.to));
+        let finding = timeout_at(next_end.unwrap_or(deadline), injection.target(fault.to));
         let target = match (stop.unless_stopped(finding).await, next_end) {
             (None, _) => break,
             (Some(Ok(target)), _) => target?,
             (Some(Err(_)), Some(next_end)) => {
-                turns.insert((next_end, turn));
+                edges.insert((next_end, edge));
                 continue;
             }
             (Some(Err(_)), None) => return Err(FaultError::NoLeader(fault.at)),
@@ -128,13 +137,13 @@ pub(crate) async fn inject(
             }
         }
         let began = Instant::now();
-        moments.extend((!changes_members).then_some(began));
-        turns.extend(
-            fault
-                .lasts
-                .map(|lasts| (began + lasts, FaultEdge::Ends(nth))),
-        );
-        let id = injection.begin(nth, fault, target).await?;
+        if !changes_members {
+            fault_starts.push(began);
+        }
+        if let Some(lasts) = fault.lasts {
+            edges.insert((began + lasts, FaultEdge::Ends(index)));
+        }
+        let id = injection.begin(index, fault, target).await?;
         if fault.to == FaultTarget::Leader && NEED_AN_ELECTION.contains(&fault.action) {
             injection.watch_election(began);
         }
@@ -142,7 +151,7 @@ pub(crate) async fn inject(
         notes.push(format!("{} replica {id} at {at}", fault.action.label()));
     }
     if running {
-        reached(window.to, stop).await;
+        sleep_unless_stopped(window.to, stop).await;
     }
     let ended_at = Instant::now().clamp(window.from, window.to);
     let used = match on_hosts {
@@ -152,19 +161,19 @@ pub(crate) async fn inject(
             hosts: Vec::new(),
         },
     };
-    // The clients' last operations go on, so a killed replica stays down for now.
-    for (nth, (action, _)) in injection.current.clone() {
+    // The clients' last operations are still in flight, so a killed replica stays down for now.
+    for (index, (action, _)) in injection.active.clone() {
         if action != FaultAction::Kill {
-            injection.end(nth).await?;
+            injection.end(index).await?;
         }
     }
     let members = injection.members();
     let ids = members.iter().map(|member| member.id);
-    let ends = moments.iter().skip(1).copied().chain([ended_at]);
+    let ends = fault_starts.iter().skip(1).copied().chain([ended_at]);
     Ok(Injected {
         used,
         new_leader: injection.longest_election(),
-        hits: moments.iter().copied().zip(ends).collect(),
+        hits: fault_starts.iter().copied().zip(ends).collect(),
         down: ids.filter(|id| injection.injector.is_down(*id)).collect(),
         members,
         events: injection.injector.events,
@@ -172,18 +181,24 @@ pub(crate) async fn inject(
     })
 }
 
-/// A cluster with the faults that go on.
+/// The state of [`inject`].
 struct Injection<'a> {
     driver: &'static dyn Driver,
     injector: Injector<'a>,
     /// The faults that have not ended, by their indexes, each with the replica that it has hit.
-    current: BTreeMap<usize, (FaultAction, NodeId)>,
+    active: BTreeMap<usize, (FaultAction, NodeId)>,
     /// The replicas that others have replaced, and new ones that do not vote yet.
-    outsiders: BTreeSet<NodeId>,
-    /// Wait for a replica that joins, or that is started again. Each returns its event.
-    waiting: JoinSet<(Instant, EventKind, NodeId)>,
+    non_voters: BTreeSet<NodeId>,
+    /// Each task waits until a new replica votes, or until a restarted one is ready.
+    waiting: JoinSet<ReplicaEvent>,
     /// Each task waits for a new leader, and returns the time since its fault.
     elections: JoinSet<Duration>,
+}
+
+struct ReplicaEvent {
+    at: Instant,
+    kind: EventKind,
+    id: NodeId,
 }
 
 impl Injection<'_> {
@@ -199,47 +214,57 @@ impl Injection<'_> {
     fn watch_election(&mut self, fault_at: Instant) {
         // An earlier task would take this election for its own.
         self.elections.abort_all();
-        let (driver, (_, urls)) = (self.driver, self.healthy());
+        let driver = self.driver;
+        let (_, urls) = self.healthy();
         self.elections.spawn(async move {
             while driver.leader(&urls).await.is_none() {
-                // Back off: a short fault causes no election, and the polls must not load the cluster.
+                // Back off: a short fault causes no election, and the polls must not load the
+                // cluster.
                 sleep(POLL + fault_at.elapsed() / 50).await;
             }
             fault_at.elapsed()
         });
     }
 
+    /// Returns `None` if an election is unfinished or its task was aborted.
     fn longest_election(&mut self) -> Option<Duration> {
         let mut longest = None;
         while !self.elections.is_empty() {
-            longest = longest.max(Some(self.elections.try_join_next()?.ok()?));
+            let election = self.elections.try_join_next()?.ok()?;
+            longest = longest.max(Some(election));
         }
         longest
     }
 
-    /// Waits until there is a leader, and finds the replica that has a role then.
+    /// Waits until there is a leader, and returns a replica that has `role` at that time.
     async fn target(&self, role: FaultTarget) -> Result<NodeId, FaultError> {
         let (candidates, urls) = self.healthy();
         let leader = loop {
             match self.driver.leader(&urls).await {
-                Some(nth) => break candidates[nth].id,
+                Some(index) => break candidates[index].id,
                 None => sleep(POLL).await,
             }
         };
-        let mut ids = candidates.iter().map(|each| each.id);
+        let mut ids = candidates.iter().map(|replica| replica.id);
         match role {
             FaultTarget::Leader => Ok(leader),
             FaultTarget::Follower => ids
-                .find(|id| *id != leader && !self.outsiders.contains(id))
+                .find(|id| *id != leader && !self.non_voters.contains(id))
                 .ok_or(FaultError::NoFollower),
         }
     }
 
-    /// Begins a fault on the replica `id`. Returns that one, or the new one if the fault only adds a replica.
-    async fn begin(&mut self, nth: usize, fault: &Fault, id: NodeId) -> Result<NodeId, FaultError> {
+    /// Begins a fault on the replica `id`. Returns `id`, or the new replica's id if the fault only
+    /// adds one.
+    async fn begin(
+        &mut self,
+        index: usize,
+        fault: &Fault,
+        id: NodeId,
+    ) -> Result<NodeId, FaultError> {
         let role = &fault.to.to_string();
         let began = Instant::now();
-        self.current.insert(nth, (fault.action, id));
+        self.active.insert(index, (fault.action, id));
         match fault.action {
             FaultAction::Kill => {
                 self.injector.record(EventKind::Kill, id, role);
@@ -265,7 +290,7 @@ impl Injection<'_> {
             }
             FaultAction::Replace => {
                 self.injector.kill(&[id]).await?;
-                self.outsiders.insert(id);
+                self.non_voters.insert(id);
                 let added = self.add(Some(id))?;
                 self.injector
                     .record_at(began, EventKind::Replace, added, role);
@@ -275,9 +300,9 @@ impl Injection<'_> {
         Ok(id)
     }
 
-    /// Ends a fault: starts the replica again, lets it go on, or mends its links.
-    async fn end(&mut self, nth: usize) -> Result<(), FaultError> {
-        match self.current.remove(&nth) {
+    /// Ends a fault: restarts or resumes the replica, or heals its links.
+    async fn end(&mut self, index: usize) -> Result<(), FaultError> {
+        match self.active.remove(&index) {
             Some((FaultAction::Kill, id)) => self.start(id).await,
             Some((FaultAction::Pause, id)) => self.injector.resume(id).await,
             Some((FaultAction::Partition, id)) => {
@@ -290,11 +315,11 @@ impl Injection<'_> {
 
     /// Returns the replicas that a partition has cut off.
     fn cut_off(&self) -> impl Iterator<Item = NodeId> {
-        let current = self.current.values();
-        current.filter_map(|(action, id)| (*action == FaultAction::Partition).then_some(*id))
+        let active = self.active.values();
+        active.filter_map(|(action, id)| (*action == FaultAction::Partition).then_some(*id))
     }
 
-    /// Cuts all links of the replicas that are cut off, without an error at either end, and mends the others.
+    /// Silently drops all traffic of the partitioned replicas, and heals the other links.
     fn set_cuts(&mut self) -> Result<(), FaultError> {
         let mut cuts = Vec::new();
         for id in self.cut_off() {
@@ -315,10 +340,14 @@ impl Injection<'_> {
         let replica = self.injector.cluster.add().map_err(FaultError::Add)?;
         let admitted = self.driver.admit(&others, &replica, replaced);
         let admitted = admitted.ok_or(FaultError::FixedMembers)?;
-        self.outsiders.insert(replica.id);
+        self.non_voters.insert(replica.id);
         self.waiting.spawn(async move {
             admitted.await;
-            (Instant::now(), EventKind::Vote, replica.id)
+            ReplicaEvent {
+                at: Instant::now(),
+                kind: EventKind::Vote,
+                id: replica.id,
+            }
         });
         Ok(replica.id)
     }
@@ -328,7 +357,7 @@ impl Injection<'_> {
         self.injector.start(id).await?;
         let mut replicas = self.injector.cluster.replicas().into_iter();
         let url = replicas
-            .find(|each| each.id == id)
+            .find(|replica| replica.id == id)
             .expect("it was started")
             .url;
         let driver = self.driver;
@@ -336,26 +365,30 @@ impl Injection<'_> {
             while !driver.serves(&url).await {
                 sleep(POLL).await;
             }
-            (Instant::now(), EventKind::Ready, id)
+            ReplicaEvent {
+                at: Instant::now(),
+                kind: EventKind::Ready,
+                id,
+            }
         });
         Ok(())
     }
 
     /// Returns the replicas that have all messages, or will have them soon.
     fn members(&mut self) -> Vec<Replica> {
-        while let Some(Ok((at, kind, id))) = self.waiting.try_join_next() {
+        while let Some(Ok(ReplicaEvent { at, kind, id })) = self.waiting.try_join_next() {
             if kind == EventKind::Vote {
-                self.outsiders.remove(&id);
+                self.non_voters.remove(&id);
             }
             self.injector.record_at(at, kind, id, "");
         }
         let mut members = self.injector.cluster.replicas();
-        members.retain(|each| !self.outsiders.contains(&each.id));
+        members.retain(|replica| !self.non_voters.contains(&replica.id));
         members
     }
 }
 
-/// Says when a fault began.
+/// Formats a fault's start time, with the actual time if it was late.
 fn time_text(planned: Duration, actual: Duration) -> String {
     if actual < planned + LATE {
         return format!("{planned:?}");

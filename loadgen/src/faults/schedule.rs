@@ -1,8 +1,8 @@
 //! Draws the schedule of faults from a seed, so that a run can be repeated.
 //!
-//! The schedule begins with one fault of each kind, in random order. Later faults are drawn by weight.
-//! After a storm of several faults comes a quiet window. The schedule names the targets of a fault by
-//! role. The nemesis chooses the replicas when the fault begins.
+//! The schedule begins with one fault of each kind, in random order. Later faults are drawn by
+//! weight. After a storm of several faults comes a quiet window. The schedule names the targets of
+//! a fault by role. The nemesis chooses the replicas when the fault begins.
 
 mod variants;
 
@@ -18,7 +18,7 @@ use variants::{Variant, variants};
 use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
 
 /// The time before the first fault, in which all clients begin.
-pub(crate) const LEAD: Duration = Duration::from_secs(1);
+pub(crate) const LEAD_IN: Duration = Duration::from_secs(1);
 /// The time after the last fault.
 pub(crate) const TAIL: Duration = Duration::from_secs(1);
 /// The shortest and the longest time from the beginning of a fault to that of the next.
@@ -27,9 +27,11 @@ const GAP: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(3
 const SHORTEST_GAP: Duration = Duration::from_millis(500);
 /// The highest number of faults at the same time.
 pub(crate) const MAX_AT_ONCE: usize = 3;
-/// The smallest number of faults in a storm, and the largest random addition to it.
-const STORM: (u64, u64) = (4, 6);
-/// The shortest and the longest quiet window after a storm. It has time for an election and some progress.
+/// The number of faults in a storm is between these two.
+const MIN_STORM_FAULTS: u64 = 4;
+const MAX_STORM_FAULTS: u64 = 10;
+/// The shortest and the longest quiet window after a storm. It has time for an election and some
+/// progress.
 const QUIET: (Duration, Duration) = (Duration::from_millis(2_000), Duration::from_millis(4_000));
 /// The shortest time from the end of a full disk to the next one. Each costs two segments on every
 /// replica.
@@ -79,15 +81,28 @@ pub(crate) struct Schedule {
     pub faults: Vec<ScheduledFault>,
 }
 
-/// Whether a cluster of so many replicas can have this kind of fault. One replica alone has no links, and stays a member.
+/// Whether a cluster of so many replicas can have this kind of fault. One replica alone has no
+/// links, and stays a member.
 pub(crate) fn possible(kind: FaultKind, replicas: usize) -> bool {
     replicas > 1 || !(kind.is_of_links() || kind == FaultKind::Members)
 }
 
 /// Returns the length of the shortest run that has time for each of the kinds.
 pub(crate) fn shortest(kinds: &[FaultKind]) -> Duration {
-    let each = kinds.iter().map(|kind| kind.lengths().0 + SHORTEST_GAP);
-    LEAD + each.sum::<Duration>() + TAIL
+    LEAD_IN + time_needed(kinds) + TAIL
+}
+
+/// Returns the time for one fault of each kind in sequence, with the shortest lengths and gaps.
+fn time_needed(kinds: &[FaultKind]) -> Duration {
+    kinds
+        .iter()
+        .map(|kind| min_length(*kind) + SHORTEST_GAP)
+        .sum()
+}
+
+fn min_length(kind: FaultKind) -> Duration {
+    let (min, _) = kind.lengths();
+    min
 }
 
 /// Rounds a time up.
@@ -118,64 +133,70 @@ fn names(kinds: &[FaultKind]) -> String {
 }
 
 impl Schedule {
-    /// Draws a schedule that may begin up to `delay` late. It begins with one fault of each of the `first` kinds, and these
-    /// fit into the run in any case. The later ones fit if it begins in time.
+    /// Draws a schedule that may begin up to `delay` late. It begins with one fault of each of the
+    /// `first` kinds, and these fit into the run in any case. The later ones fit if it begins in
+    /// time.
     ///
     /// # Errors
     /// When the run is too short for each kind to happen.
     pub(crate) fn draw(
-        request: &ScheduleOptions,
+        options: &ScheduleOptions,
         first: &[FaultKind],
         delay: Duration,
     ) -> Result<Schedule, TooShort> {
-        let least = shortest(&request.kinds);
-        if request.duration < least {
+        let min_duration = shortest(&options.kinds);
+        if options.duration < min_duration {
             return Err(TooShort {
-                duration: request.duration,
-                kinds: request.kinds.clone(),
-                shortest: least,
+                duration: options.duration,
+                kinds: options.kinds.clone(),
+                shortest: min_duration,
             });
         }
-        let mut maker = ScheduleBuilder {
-            draws: Draws::new(request.seed, STREAM, 0),
-            replicas: request.replicas,
-            end: request.duration.saturating_sub(delay + TAIL),
+        let mut builder = ScheduleBuilder {
+            draws: Draws::new(options.seed, STREAM, 0),
+            replicas: options.replicas,
+            end: options.duration.saturating_sub(delay + TAIL),
             faults: Vec::new(),
-            unended: Vec::new(),
+            active: Vec::new(),
             next_full_disk: Duration::ZERO,
             bags: BTreeMap::new(),
-            left_of_storm: 0,
+            faults_until_quiet: 0,
         };
-        maker.left_of_storm = maker.storm();
+        builder.faults_until_quiet = builder.draw_storm_size();
         let mut order = first.to_vec();
-        maker.draws.shuffle(&mut order);
-        for (nth, kind) in order.iter().enumerate() {
-            let rest = order[nth + 1..].iter();
-            let rest = rest.map(|kind| kind.lengths().0 + SHORTEST_GAP).sum();
-            let placed = maker.place(*kind, rest);
+        builder.draws.shuffle(&mut order);
+        for (index, kind) in order.iter().enumerate() {
+            let reserve = time_needed(&order[index + 1..]);
+            let placed = builder.try_add(*kind, reserve);
             assert!(placed, "the shortest run has time for each kind");
         }
-        maker.end = request.duration - TAIL;
-        while let Some(kind) = maker.next_kind(&request.kinds) {
-            if !maker.place(kind, Duration::ZERO) {
+        builder.end = options.duration - TAIL;
+        while let Some(kind) = builder.next_kind(&options.kinds) {
+            if !builder.try_add(kind, Duration::ZERO) {
                 break;
             }
         }
         Ok(Schedule {
-            duration: request.duration,
-            faults: maker.faults,
+            duration: options.duration,
+            faults: builder.faults,
         })
     }
 
-    /// Returns the faults for a load of which only `left` remains. The first `required` ones stay as they are. The others
-    /// are shortened or left out.
+    /// Returns the faults for a load of which only `left` remains. The first `required` ones stay
+    /// as they are. The others are shortened or left out.
     pub(crate) fn within(&self, left: Duration, required: usize) -> Vec<ScheduledFault> {
         let (required, others) = self.faults.split_at(required);
-        let others = others.iter().filter_map(|fault| {
-            let lasts = fault.lasts.min(left.checked_sub(fault.at + TAIL)?);
-            (lasts >= fault.action.kind().lengths().0).then_some(ScheduledFault { lasts, ..*fault })
-        });
-        required.iter().copied().chain(others).collect()
+        let mut faults = required.to_vec();
+        for fault in others {
+            let Some(available) = left.checked_sub(fault.at + TAIL) else {
+                continue;
+            };
+            let lasts = fault.lasts.min(available);
+            if lasts >= min_length(fault.action.kind()) {
+                faults.push(ScheduledFault { lasts, ..*fault });
+            }
+        }
+        faults
     }
 
     /// Multiplies all its times.
@@ -187,8 +208,8 @@ impl Schedule {
         }
     }
 
-    /// Makes all partitions silent.
-    pub(crate) fn cut_in_silence(&mut self) {
+    /// Makes all partitions drop packets instead of resetting connections.
+    pub(crate) fn make_partitions_silent(&mut self) {
         for fault in &mut self.faults {
             if let Action::Partition { style, .. } = &mut fault.action {
                 *style = Style::Silent;
@@ -214,25 +235,25 @@ struct ScheduleBuilder {
     /// The time by which all faults have ended.
     end: Duration,
     faults: Vec<ScheduledFault>,
-    /// The faults that go on when the last one begins, and that one. No later fault can overlap the others.
-    unended: Vec<ScheduledFault>,
+    /// The last fault, and those that are still active when it begins. Only these can overlap a
+    /// later fault.
+    active: Vec<ScheduledFault>,
     /// The earliest time for another full disk.
     next_full_disk: Duration,
-    /// For each kind, the variants that have not been drawn in the current round. Each variant comes once
-    /// in a round.
+    /// For each kind, the variants that have not been drawn in the current round. Each variant
+    /// comes once in a round.
     bags: BTreeMap<FaultKind, Vec<Variant>>,
     /// The number of faults until the next quiet window.
-    left_of_storm: u64,
+    faults_until_quiet: u64,
 }
 
 impl ScheduleBuilder {
-    /// Draws the number of faults in a storm.
-    fn storm(&mut self) -> u64 {
-        STORM.0 + self.draws.below(STORM.1 + 1)
+    fn draw_storm_size(&mut self) -> u64 {
+        MIN_STORM_FAULTS + self.draws.below(MAX_STORM_FAULTS - MIN_STORM_FAULTS + 1)
     }
 
-    /// Draws a time between two others in whole milliseconds, all with the same probability.
-    fn between(&mut self, (from, to): (Duration, Duration)) -> Duration {
+    /// Draws a duration uniformly from an inclusive range, in whole milliseconds.
+    fn draw_duration(&mut self, (from, to): (Duration, Duration)) -> Duration {
         let millis = to.saturating_sub(from).as_millis();
         let millis = u64::try_from(millis).expect("runs are bounded");
         from + Duration::from_millis(self.draws.below(millis + 1))
@@ -240,55 +261,59 @@ impl ScheduleBuilder {
 
     /// Draws the kind of the next fault by weight; none if no kind is allowed now.
     fn next_kind(&mut self, kinds: &[FaultKind]) -> Option<FaultKind> {
-        let disk_may = self.busy_until() >= self.next_full_disk;
+        let allows_full_disk = self.busy_until() >= self.next_full_disk;
         let kinds: Vec<FaultKind> = kinds
             .iter()
             .copied()
-            .filter(|kind| *kind != FaultKind::DiskFull || disk_may)
+            .filter(|kind| *kind != FaultKind::DiskFull || allows_full_disk)
             .collect();
         let sum: u64 = kinds.iter().map(|kind| weight(*kind)).sum();
         if sum == 0 {
             return None;
         }
         let mut drawn = self.draws.below(sum);
-        kinds.into_iter().find(|kind| {
-            let weight = weight(*kind);
-            let found = drawn < weight;
-            drawn = drawn.saturating_sub(weight);
-            found
-        })
+        for kind in kinds {
+            if drawn < weight(kind) {
+                return Some(kind);
+            }
+            drawn -= weight(kind);
+        }
+        None
     }
 
     /// Returns when all faults so far have ended.
     fn busy_until(&self) -> Duration {
-        let ends = self.unended.iter().map(ScheduledFault::ends);
+        let ends = self.active.iter().map(ScheduledFault::ends);
         ends.max().unwrap_or(Duration::ZERO)
     }
 
-    /// Adds a fault that leaves the time `rest` after it. Returns false if there is not enough time.
-    fn place(&mut self, kind: FaultKind, rest: Duration) -> bool {
+    /// Adds a fault that leaves the time `reserve` after it. Returns false if there is not enough
+    /// time.
+    fn try_add(&mut self, kind: FaultKind, reserve: Duration) -> bool {
         let (shortest, longest) = kind.lengths();
-        let action = self.action(kind);
+        let action = self.draw_action(kind);
         let busy_until = self.busy_until();
-        let (gap, quiet) = (self.between(GAP), self.between(QUIET));
-        let over = |start: Duration| (start + shortest).max(busy_until) + rest;
+        let gap = self.draw_duration(GAP);
+        let quiet = self.draw_duration(QUIET);
+        let earliest_end = |start: Duration| (start + shortest).max(busy_until) + reserve;
         let mut start = match self.faults.last() {
-            None => LEAD,
-            Some(_) if self.left_of_storm == 0 => busy_until + quiet,
+            None => LEAD_IN,
+            Some(_) if self.faults_until_quiet == 0 => busy_until + quiet,
             Some(before) => self.first_fit(&action, before.at + gap),
         };
-        if over(start) > self.end {
-            // There is no time for a quiet window or a random gap: begin soon after all others have ended.
-            start = start.min(busy_until.max(LEAD) + SHORTEST_GAP);
+        if earliest_end(start) > self.end {
+            // There is no time for a quiet window or a random gap: begin soon after all others have
+            // ended.
+            start = start.min(busy_until.max(LEAD_IN) + SHORTEST_GAP);
         }
-        let Some(slack) = self.end.checked_sub(over(start)) else {
+        let Some(slack) = self.end.checked_sub(earliest_end(start)) else {
             return false;
         };
-        if self.left_of_storm == 0 {
-            self.left_of_storm = self.storm();
+        if self.faults_until_quiet == 0 {
+            self.faults_until_quiet = self.draw_storm_size();
         }
-        self.left_of_storm -= 1;
-        let lasts = self.between((shortest, longest.min(shortest + slack)));
+        self.faults_until_quiet -= 1;
+        let lasts = self.draw_duration((shortest, longest.min(shortest + slack)));
         let draw = self.draws.u64();
         let fault = ScheduledFault {
             at: start,
@@ -299,18 +324,20 @@ impl ScheduleBuilder {
         if kind == FaultKind::DiskFull {
             self.next_full_disk = fault.ends() + BETWEEN_FULL_DISKS;
         }
-        self.unended.retain(|before| before.ends() > start);
-        self.unended.push(fault);
+        self.active.retain(|before| before.ends() > start);
+        self.active.push(fault);
         self.faults.push(fault);
         true
     }
 
-    /// Returns the first time from `start` on at which `action` may begin, considering the faults that go
-    /// on then.
+    /// Returns the first time from `start` on at which the active faults allow `action` to begin.
     fn first_fit(&self, action: &Action, mut start: Duration) -> Duration {
         loop {
-            let current: Vec<&ScheduledFault> =
-                self.unended.iter().filter(|f| f.ends() > start).collect();
+            let current: Vec<&ScheduledFault> = self
+                .active
+                .iter()
+                .filter(|fault| fault.ends() > start)
+                .collect();
             let actions = current.iter().map(|fault| &fault.action);
             if fits(actions, action, self.replicas) {
                 return start;
@@ -321,33 +348,29 @@ impl ScheduleBuilder {
     }
 
     /// Draws the parameters of a fault.
-    fn action(&mut self, kind: FaultKind) -> Action {
+    fn draw_action(&mut self, kind: FaultKind) -> Action {
         let variant = self.variant(kind);
         let style = match self.draws.below(2) {
             0 => Style::Reset,
             _ => Style::Silent,
         };
-        let share = |draws: &mut Draws, from: u64, to: u64| {
-            // Draw whole per cent, because that is what is printed.
-            (from + draws.below(to - from + 1)) as f64 / 100.0
-        };
         let draws = &mut self.draws;
         match (kind, variant) {
-            (FaultKind::Kill, Variant::Of(whom)) => Action::Kill(whom),
-            (FaultKind::Pause, Variant::Of(whom)) => Action::Pause(whom),
-            (FaultKind::Restart, Variant::Of(whom)) => Action::Restart(whom),
-            (FaultKind::DiskFull, Variant::Of(whom)) => Action::DiskFull(whom),
-            (FaultKind::Members, Variant::Of(whom)) => Action::Members(whom),
+            (FaultKind::Kill, Variant::Replicas(selector)) => Action::Kill(selector),
+            (FaultKind::Pause, Variant::Replicas(selector)) => Action::Pause(selector),
+            (FaultKind::Restart, Variant::Replicas(selector)) => Action::Restart(selector),
+            (FaultKind::DiskFull, Variant::Replicas(selector)) => Action::DiskFull(selector),
+            (FaultKind::Members, Variant::Replicas(selector)) => Action::Members(selector),
             (FaultKind::Partition, Variant::Cut(shape)) => Action::Partition {
                 shape,
                 style: match shape {
-                    // With a reset the leader would notice the cut, and would send nothing until a new
-                    // connection is accepted.
+                    // With a reset the leader would notice the cut, and would send nothing until a
+                    // new connection is accepted.
                     Shape::LeaderDeaf => Style::Silent,
                     _ => style,
                 },
             },
-            (FaultKind::Delay, Variant::On(on)) => {
+            (FaultKind::Delay, Variant::Links(on)) => {
                 let millis = 5 + draws.below(116);
                 Action::Delay {
                     on,
@@ -355,21 +378,21 @@ impl ScheduleBuilder {
                     jitter: Duration::from_millis(draws.below(millis + 1)),
                 }
             }
-            (FaultKind::Throttle, Variant::On(on)) => Action::Throttle {
+            (FaultKind::Throttle, Variant::Links(on)) => Action::Throttle {
                 on,
                 bytes_per_s: (8 + draws.below(121)) << 10,
             },
-            (FaultKind::Loss, Variant::On(on)) => Action::Loss {
+            (FaultKind::Loss, Variant::Links(on)) => Action::Loss {
                 on,
-                share: share(draws, 5, 30),
+                share: draw_share(draws, 5, 30),
             },
-            (FaultKind::Duplicate, Variant::On(on)) => Action::Duplicate {
+            (FaultKind::Duplicate, Variant::Links(on)) => Action::Duplicate {
                 on,
-                share: share(draws, 10, 50),
+                share: draw_share(draws, 10, 50),
             },
-            (FaultKind::Reorder, Variant::On(on)) => Action::Reorder {
+            (FaultKind::Reorder, Variant::Links(on)) => Action::Reorder {
                 on,
-                share: share(draws, 10, 50),
+                share: draw_share(draws, 10, 50),
             },
             _ => unreachable!("{kind} has no variant {variant:?}"),
         }
@@ -394,42 +417,56 @@ impl ScheduleBuilder {
     }
 }
 
-/// Whether a `new` fault may begin while the `current` ones go on. Allowed are at most [`MAX_AT_ONCE`]
-/// faults, each of another kind. Those that stop or remove replicas must leave a majority together, or only one
-/// of them may go on. A full disk allows no other fault, because only a load that makes progress can
-/// fill it.
+/// Draws a probability in whole per cent, because that is what is printed.
+fn draw_share(draws: &mut Draws, min_percent: u64, max_percent: u64) -> f64 {
+    (min_percent + draws.below(max_percent - min_percent + 1)) as f64 / 100.0
+}
+
+/// Whether a `new` fault may begin while the `current` ones are active. At most [`MAX_AT_ONCE`]
+/// faults may overlap, each of a different kind. Faults that stop or remove replicas may overlap
+/// only if they leave a majority. A full disk allows no other fault, because only a load that makes
+/// progress can fill it.
 pub(crate) fn fits<'a>(
     current: impl IntoIterator<Item = &'a Action>,
     new: &Action,
     replicas: usize,
 ) -> bool {
-    let stops = |action: &Action| match action {
-        Action::Kill(whom) | Action::Pause(whom) | Action::Restart(whom) => match whom {
-            ReplicaSelector::Leader | ReplicaSelector::Follower => 1,
-            ReplicaSelector::Minority | ReplicaSelector::Majority | ReplicaSelector::All => {
-                replicas
-            }
-        },
-        Action::Members(_) => 1,
-        _ => 0,
-    };
-    let few = ((replicas - 1) / 2).max(1);
-    let (mut count, mut stopped) = (0, 0);
+    let mut count = 0;
+    let mut stopped = 0;
     for action in current {
-        let alone = |action: &Action| matches!(action, Action::DiskFull(_));
-        if alone(action) || alone(new) || action.kind() == new.kind() {
+        let has_full_disk = [action.kind(), new.kind()].contains(&FaultKind::DiskFull);
+        if has_full_disk || action.kind() == new.kind() {
             return false;
         }
         count += 1;
-        stopped += stops(action);
+        stopped += stopped_replicas(action, replicas);
     }
-    let more = stops(new);
-    count < MAX_AT_ONCE && (more == 0 || stopped == 0 || stopped + more <= few)
+    let minority = ((replicas - 1) / 2).max(1);
+    let newly_stopped = stopped_replicas(new, replicas);
+    count < MAX_AT_ONCE
+        && (newly_stopped == 0 || stopped == 0 || stopped + newly_stopped <= minority)
+}
+
+/// Returns an upper bound on the number of replicas that an action stops or removes.
+fn stopped_replicas(action: &Action, replicas: usize) -> usize {
+    match action {
+        Action::Kill(selector) | Action::Pause(selector) | Action::Restart(selector) => {
+            match selector {
+                ReplicaSelector::Leader | ReplicaSelector::Follower => 1,
+                ReplicaSelector::Minority | ReplicaSelector::Majority | ReplicaSelector::All => {
+                    replicas
+                }
+            }
+        }
+        Action::Members(_) => 1,
+        _ => 0,
+    }
 }
 
 impl fmt::Display for ScheduledFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (at, lasts) = (self.at.as_secs_f64(), self.lasts.as_secs_f64());
+        let at = self.at.as_secs_f64();
+        let lasts = self.lasts.as_secs_f64();
         write!(f, "{at:9.3} s  for {lasts:6.3} s  {}", self.action)
     }
 }
@@ -439,7 +476,7 @@ impl fmt::Display for Schedule {
         for fault in &self.faults {
             writeln!(f, "{fault}")?;
         }
-        let over = self.duration.as_secs_f64();
-        write!(f, "{over:9.3} s  all faults are healed")
+        let end = self.duration.as_secs_f64();
+        write!(f, "{end:9.3} s  all faults are healed")
     }
 }

@@ -11,7 +11,7 @@ use crate::faults::schedule::{
     MAX_AT_ONCE, Schedule, ScheduleOptions, ScheduledFault, fits, shortest,
 };
 
-fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> ScheduleOptions {
+fn options(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> ScheduleOptions {
     ScheduleOptions {
         seed,
         duration: Duration::from_secs(seconds),
@@ -20,9 +20,9 @@ fn request(seed: u64, seconds: u64, replicas: usize, kinds: &[FaultKind]) -> Sch
     }
 }
 
-fn draw(request: &ScheduleOptions) -> Schedule {
-    let drawn = Schedule::draw(request, &request.kinds, Duration::ZERO);
-    drawn.unwrap_or_else(|why| panic!("seed {}: {why}", request.seed))
+fn draw(options: &ScheduleOptions) -> Schedule {
+    let drawn = Schedule::draw(options, &options.kinds, Duration::ZERO);
+    drawn.unwrap_or_else(|why| panic!("seed {}: {why}", options.seed))
 }
 
 fn kinds(schedule: &Schedule) -> BTreeSet<FaultKind> {
@@ -30,15 +30,15 @@ fn kinds(schedule: &Schedule) -> BTreeSet<FaultKind> {
     faults.map(|fault| fault.action.kind()).collect()
 }
 
-/// Asserts that the faults are in order and inside the run, and that never too many go on at once.
-fn check(schedule: &Schedule, request: &ScheduleOptions) {
-    let seed = request.seed;
+/// Asserts that the faults are in order and inside the run, and that not too many overlap.
+fn assert_valid(schedule: &Schedule, options: &ScheduleOptions) {
+    let seed = options.seed;
     let faults = &schedule.faults;
     assert!(
         faults.is_sorted_by_key(|fault| fault.at),
         "seed {seed}: {schedule}"
     );
-    for (nth, fault) in faults.iter().enumerate() {
+    for (index, fault) in faults.iter().enumerate() {
         let (shortest, longest) = fault.action.kind().lengths();
         assert!(
             (shortest..=longest).contains(&fault.lasts),
@@ -48,9 +48,9 @@ fn check(schedule: &Schedule, request: &ScheduleOptions) {
             fault.at >= Duration::from_secs(1),
             "seed {seed}: {schedule}"
         );
-        let end = request.duration - Duration::from_secs(1);
+        let end = options.duration - Duration::from_secs(1);
         assert!(fault.ends() <= end, "seed {seed}: {schedule}");
-        let current: Vec<&ScheduledFault> = faults[..nth]
+        let current: Vec<&ScheduledFault> = faults[..index]
             .iter()
             .filter(|before| before.ends() > fault.at)
             .collect();
@@ -60,23 +60,23 @@ fn check(schedule: &Schedule, request: &ScheduleOptions) {
         );
         let actions = current.iter().map(|fault| &fault.action);
         assert!(
-            fits(actions, &fault.action, request.replicas),
+            fits(actions, &fault.action, options.replicas),
             "seed {seed}: {fault:?} begins during {current:?}"
         );
     }
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn each_kind_happens_and_never_too_many_at_once() {
     for seed in 0..300 {
         for replicas in [1, 2, 3, 5, 7] {
             let possible = |kind: &FaultKind| crate::faults::schedule::possible(*kind, replicas);
             let all: Vec<_> = FaultKind::ALL.into_iter().filter(possible).collect();
             for seconds in [30, 60, 600] {
-                let request = request(seed, seconds, replicas, &all);
-                let schedule = draw(&request);
-                check(&schedule, &request);
+                let options = options(seed, seconds, replicas, &all);
+                let schedule = draw(&options);
+                assert_valid(&schedule, &options);
                 let want: BTreeSet<FaultKind> = all.iter().copied().collect();
                 assert_eq!(kinds(&schedule), want, "seed {seed}: {schedule}");
             }
@@ -87,18 +87,18 @@ fn each_kind_happens_and_never_too_many_at_once() {
 #[test]
 fn the_shortest_run_has_each_kind_and_shorter_ones_are_refused() {
     for count in 1..=FaultKind::ALL.len() {
-        let some = &FaultKind::ALL[..count];
-        let least = shortest(some);
+        let subset = &FaultKind::ALL[..count];
+        let min_duration = shortest(subset);
         for seed in 0..100 {
-            let mut request = request(seed, 0, 5, some);
-            request.duration = least;
-            let schedule = draw(&request);
-            check(&schedule, &request);
+            let mut options = options(seed, 0, 5, subset);
+            options.duration = min_duration;
+            let schedule = draw(&options);
+            assert_valid(&schedule, &options);
             assert_eq!(kinds(&schedule).len(), count, "seed {seed}: {schedule}");
-            request.duration = least - Duration::from_millis(1);
-            let refused = Schedule::draw(&request, &request.kinds, Duration::ZERO)
+            options.duration = min_duration - Duration::from_millis(1);
+            let refused = Schedule::draw(&options, &options.kinds, Duration::ZERO)
                 .expect_err("the run is too short");
-            assert_eq!(refused.shortest, least);
+            assert_eq!(refused.shortest, min_duration);
         }
     }
 }
@@ -108,10 +108,10 @@ fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
     let first = [FaultKind::Restart, FaultKind::Delay, FaultKind::DiskFull];
     let left = shortest(&first);
     for seed in 0..100 {
-        let request = request(seed, 60, 3, &FaultKind::ALL);
-        let schedule = Schedule::draw(&request, &first, request.duration - left);
+        let options = options(seed, 60, 3, &FaultKind::ALL);
+        let schedule = Schedule::draw(&options, &first, options.duration - left);
         let schedule = schedule.expect("a minute is enough");
-        check(&schedule, &request);
+        assert_valid(&schedule, &options);
         assert!(
             schedule.faults.len() > first.len(),
             "seed {seed}: {schedule}"
@@ -120,11 +120,11 @@ fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
             duration: left,
             faults: schedule.within(left, first.len()),
         };
-        check(
+        assert_valid(
             &late,
             &ScheduleOptions {
                 duration: left,
-                ..request
+                ..options
             },
         );
         assert!(
@@ -137,7 +137,7 @@ fn the_first_kinds_fit_after_the_longest_fixed_sequence() {
 #[test]
 fn each_kind_begins_with_its_hardest_variant() {
     for seed in 0..100 {
-        let schedule = draw(&request(seed, 30, 3, &FaultKind::ALL));
+        let schedule = draw(&options(seed, 30, 3, &FaultKind::ALL));
         let first = |kind| {
             let mut actions = schedule.faults.iter().map(|fault| fault.action);
             actions.find(|action| action.kind() == kind)
@@ -160,16 +160,16 @@ fn each_kind_begins_with_its_hardest_variant() {
 
 #[test]
 fn the_schedule_depends_on_the_seed_only() {
-    let of = |seed| draw(&request(seed, 60, 5, &FaultKind::ALL));
-    assert_eq!(of(7), of(7));
-    assert_ne!(of(7), of(8));
-    assert_eq!(of(7).to_string(), of(7).to_string());
+    let with_seed = |seed| draw(&options(seed, 60, 5, &FaultKind::ALL));
+    assert_eq!(with_seed(7), with_seed(7));
+    assert_ne!(with_seed(7), with_seed(8));
+    assert_eq!(with_seed(7).to_string(), with_seed(7).to_string());
 }
 
 #[test]
 fn a_long_run_has_every_variant_many_faults_and_quiet_windows() {
-    let request = request(11, 600, 5, &FaultKind::ALL);
-    let schedule = draw(&request);
+    let options = options(11, 600, 5, &FaultKind::ALL);
+    let schedule = draw(&options);
     let shapes: BTreeSet<String> = schedule
         .faults
         .iter()
@@ -213,10 +213,10 @@ fn the_history_counts_the_beginnings_of_faults_but_not_their_ends() {
 
 #[test]
 fn making_partitions_silent_changes_nothing_else() {
-    let drawn = draw(&request(3, 60, 3, &[FaultKind::Partition, FaultKind::Kill]));
+    let drawn = draw(&options(3, 60, 3, &[FaultKind::Partition, FaultKind::Kill]));
     let reset = |schedule: &Schedule| schedule.to_string().matches("connections reset").count();
     let mut silent = drawn.clone();
-    silent.cut_in_silence();
+    silent.make_partitions_silent();
     assert!(reset(&drawn) > 0 && reset(&silent) == 0, "{drawn}");
     let text = drawn
         .to_string()
@@ -226,7 +226,7 @@ fn making_partitions_silent_changes_nothing_else() {
 
 #[test]
 fn a_schedule_is_printed_as_one_line_for_each_fault() {
-    let schedule = draw(&request(3, 20, 3, &[FaultKind::Partition, FaultKind::Loss]));
+    let schedule = draw(&options(3, 20, 3, &[FaultKind::Partition, FaultKind::Loss]));
     let text = schedule.to_string();
     assert!(
         text.contains("partition: ") && text.contains("loss on "),

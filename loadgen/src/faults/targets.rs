@@ -16,14 +16,15 @@ pub(crate) type Link = (NodeId, NodeId);
 
 /// The state of the cluster when a fault begins, from which its targets are chosen.
 #[derive(Clone, Debug)]
-pub(crate) struct Choice {
+pub(crate) struct TargetPicker {
     /// All replicas.
     pub(crate) all: Vec<NodeId>,
     /// The replicas that run.
     pub(crate) up: Vec<NodeId>,
     /// The leader, if it is known.
     pub(crate) leader: Option<NodeId>,
-    /// Whether no fault of this kind has had an effect yet. A partition then cuts links that are in use.
+    /// Whether no fault of this kind has had an effect yet. A partition then cuts links that are in
+    /// use.
     pub(crate) first: bool,
     /// The fault's seed for random choices.
     pub(crate) draw: u64,
@@ -39,15 +40,15 @@ pub(crate) struct Target {
     pub(crate) leader: Option<NodeId>,
 }
 
-impl Choice {
+impl TargetPicker {
     /// Chooses the replicas or links that an action hits.
     pub(crate) fn target(&self, action: Action) -> Target {
         let hit = match action {
-            Action::Kill(whom)
-            | Action::Pause(whom)
-            | Action::Restart(whom)
-            | Action::DiskFull(whom)
-            | Action::Members(whom) => self.replicas(whom),
+            Action::Kill(selector)
+            | Action::Pause(selector)
+            | Action::Restart(selector)
+            | Action::DiskFull(selector)
+            | Action::Members(selector) => self.replicas(selector),
             _ => Vec::new(),
         };
         Target {
@@ -58,7 +59,8 @@ impl Choice {
         }
     }
 
-    /// Cuts `part` off from the other replicas in silence. `action` describes this partition.
+    /// Partitions `part` from the other replicas by silently dropping frames. `action` describes
+    /// this partition.
     pub(crate) fn cut_off(&self, part: &[NodeId], action: Action) -> Target {
         let links = both_ways(&self.all, |a, b| part.contains(&a) != part.contains(&b));
         let cut = LinkFault::cut(LinkCut::Silent);
@@ -74,8 +76,9 @@ impl Choice {
         Draws::new(self.draw, STREAM, 0)
     }
 
-    /// Returns the leader, or a random replica of `among` if the leader is not known or not among them.
-    fn leader_or(&self, among: &[NodeId]) -> Option<NodeId> {
+    /// Returns the leader, or a random replica of `among` if the leader is not known or not among
+    /// them.
+    fn leader_or_random(&self, among: &[NodeId]) -> Option<NodeId> {
         match self.leader.filter(|leader| among.contains(leader)) {
             Some(leader) => Some(leader),
             None if among.is_empty() => None,
@@ -83,27 +86,29 @@ impl Choice {
         }
     }
 
-    /// Returns the running replicas that have the role `whom`; none if there are none.
-    pub(crate) fn replicas(&self, whom: ReplicaSelector) -> Vec<NodeId> {
-        let few = (self.all.len() - 1) / 2;
+    /// Returns the running replicas that have the role `selector`; none if there are none.
+    pub(crate) fn replicas(&self, selector: ReplicaSelector) -> Vec<NodeId> {
+        let minority = (self.all.len() - 1) / 2;
         let mut drawn = self.up.clone();
         self.draws().shuffle(&mut drawn);
-        let many = match whom {
-            ReplicaSelector::Leader => return self.leader_or(&self.up).into_iter().collect(),
+        let count = match selector {
+            ReplicaSelector::Leader => {
+                return self.leader_or_random(&self.up).into_iter().collect();
+            }
             ReplicaSelector::Follower => {
                 drawn.retain(|id| Some(*id) != self.leader);
                 1
             }
-            ReplicaSelector::Minority => few,
+            ReplicaSelector::Minority => minority,
             ReplicaSelector::Majority => {
-                // Put the leader last, so that it is spared: alone, it has open writes that it cannot
-                // commit, but that a successor may commit.
+                // Put the leader last, so that it is spared: alone, it has open writes that it
+                // cannot commit, but that a successor may commit.
                 drawn.sort_by_key(|id| Some(*id) == self.leader);
                 self.all.len() / 2 + 1
             }
             ReplicaSelector::All => self.all.len(),
         };
-        drawn.truncate(many);
+        drawn.truncate(count);
         drawn.sort_unstable();
         drawn
     }
@@ -117,7 +122,10 @@ impl Choice {
                 ..
             } => fault = LinkFault::cut(LinkCut::Reset),
             Action::Partition { .. } => fault = LinkFault::cut(LinkCut::Silent),
-            Action::Delay { delay, jitter, .. } => (fault.delay, fault.jitter) = (delay, jitter),
+            Action::Delay { delay, jitter, .. } => {
+                fault.delay = delay;
+                fault.jitter = jitter;
+            }
             Action::Throttle { bytes_per_s, .. } => fault.bytes_per_s = Some(bytes_per_s),
             Action::Loss { share, .. } => fault.loss = share,
             Action::Duplicate { share, .. } => fault.duplicate = share,
@@ -130,7 +138,7 @@ impl Choice {
             | Action::Throttle { on, .. }
             | Action::Loss { on, .. }
             | Action::Duplicate { on, .. }
-            | Action::Reorder { on, .. } => self.which(on),
+            | Action::Reorder { on, .. } => self.selected_links(on),
             Action::Kill(_)
             | Action::Pause(_)
             | Action::Restart(_)
@@ -140,66 +148,68 @@ impl Choice {
         links.into_iter().map(|link| (link, fault)).collect()
     }
 
-    /// Returns the links that `which` names.
-    fn which(&self, which: LinkSelector) -> BTreeSet<Link> {
-        let Some(leader) = self.leader_or(&self.all) else {
+    fn selected_links(&self, selector: LinkSelector) -> BTreeSet<Link> {
+        let Some(leader) = self.leader_or_random(&self.all) else {
             return BTreeSet::new();
         };
-        match which {
+        match selector {
             LinkSelector::All => both_ways(&self.all, |_, _| true),
             LinkSelector::OfLeader => both_ways(&self.all, |a, b| a == leader || b == leader),
             LinkSelector::One => {
-                let other = self.other(leader);
+                let other = self.random_follower(leader);
                 BTreeSet::from([(leader, other), (other, leader)])
             }
         }
     }
 
     /// Returns a random replica other than `leader`, if possible one that runs.
-    fn other(&self, leader: NodeId) -> NodeId {
-        let not = |ids: &[NodeId]| -> Vec<NodeId> {
-            ids.iter().copied().filter(|id| *id != leader).collect()
+    fn random_follower(&self, leader: NodeId) -> NodeId {
+        let has_running_follower = self.up.iter().any(|id| *id != leader);
+        let mut followers = if has_running_follower {
+            self.up.clone()
+        } else {
+            self.all.clone()
         };
-        let (up, all) = (not(&self.up), not(&self.all));
-        let among = if up.is_empty() { all } else { up };
-        among[self.draws().place(among.len())]
+        followers.retain(|id| *id != leader);
+        followers[self.draws().place(followers.len())]
     }
 
     /// Returns the links that a partition cuts.
     fn cuts(&self, shape: Shape) -> BTreeSet<Link> {
-        let leader = self.leader_or(&self.all).expect("a cluster has replicas");
-        let few = (self.all.len() - 1) / 2;
+        let leader = self
+            .leader_or_random(&self.all)
+            .expect("a cluster has replicas");
+        let minority = (self.all.len() - 1) / 2;
         let mut others: Vec<NodeId> = self.all.clone();
         others.retain(|id| *id != leader);
         self.draws().shuffle(&mut others);
         // Cuts all links between `part` and the rest, except those of the bridge.
         let between = |part: &[NodeId], bridge: Option<NodeId>| {
             both_ways(&self.all, |a, b| {
-                let in_part = (part.contains(&a), part.contains(&b));
-                in_part.0 != in_part.1 && bridge != Some(a) && bridge != Some(b)
+                let crosses = part.contains(&a) != part.contains(&b);
+                crosses && bridge != Some(a) && bridge != Some(b)
             })
         };
         match shape {
             Shape::LeaderAlone => between(&[leader], None),
             Shape::LeaderInMinority => {
-                let mut part = others[..few - 1].to_vec();
+                let mut part = others[..minority - 1].to_vec();
                 part.push(leader);
                 between(&part, None)
             }
-            Shape::LeaderInMajority => between(&others[..few], None),
+            Shape::LeaderInMajority => between(&others[..minority], None),
             Shape::Ring => {
                 let mut ring = others;
                 ring.push(leader);
-                let place = |id| ring.iter().position(|other| *other == id);
+                let position = |id| ring.iter().position(|other| *other == id).unwrap_or(0);
                 both_ways(&self.all, |a, b| {
-                    let (a, b) = (place(a).unwrap_or(0), place(b).unwrap_or(0));
-                    let apart = a.abs_diff(b);
-                    apart != 1 && apart != ring.len() - 1
+                    let distance = position(a).abs_diff(position(b));
+                    distance != 1 && distance != ring.len() - 1
                 })
             }
             Shape::Bridge => {
-                // If the bridge is the leader, the cut links are hardly used. So for the first partition
-                // choose a follower.
+                // If the bridge is the leader, the cut links are hardly used. So for the first
+                // partition choose a follower.
                 let follower = if self.first { others.pop() } else { None };
                 let mut all = others;
                 all.push(leader);
@@ -210,15 +220,20 @@ impl Choice {
             }
             Shape::LeaderUnheard => others.into_iter().map(|to| (leader, to)).collect(),
             Shape::LeaderDeaf => others.into_iter().map(|from| (from, leader)).collect(),
-            Shape::OneLink => self.which(LinkSelector::One),
+            Shape::OneLink => self.selected_links(LinkSelector::One),
         }
     }
 }
 
-/// Returns the links, in both directions, between all pairs for which `take` is true.
-pub(crate) fn both_ways(all: &[NodeId], take: impl Fn(NodeId, NodeId) -> bool) -> BTreeSet<Link> {
+/// Returns the links, in both directions, between all pairs for which `is_included` is true.
+pub(crate) fn both_ways(
+    all: &[NodeId],
+    is_included: impl Fn(NodeId, NodeId) -> bool,
+) -> BTreeSet<Link> {
     let pairs = all.iter().flat_map(|a| all.iter().map(|b| (*a, *b)));
-    pairs.filter(|&(a, b)| a != b && take(a, b)).collect()
+    pairs
+        .filter(|&(a, b)| a != b && is_included(a, b))
+        .collect()
 }
 
 /// Formats links: `2→1 2→3` for single directions, `1–2` for both.
@@ -241,8 +256,8 @@ mod tests {
     use super::*;
     use crate::launch::together;
 
-    fn choice(replicas: u64, leader: Option<u64>, draw: u64) -> Choice {
-        Choice {
+    fn new_picker(replicas: u64, leader: Option<u64>, draw: u64) -> TargetPicker {
+        TargetPicker {
             all: (1..=replicas).collect(),
             up: (1..=replicas).collect(),
             leader,
@@ -252,27 +267,27 @@ mod tests {
     }
 
     /// Whether frames from `from` reach `to` directly.
-    fn heard(cuts: &BTreeSet<Link>, from: u64, to: u64) -> bool {
+    fn reaches(cuts: &BTreeSet<Link>, from: u64, to: u64) -> bool {
         from == to || !cuts.contains(&(from, to))
     }
 
     /// The number of replicas that `id` can exchange frames with, including itself.
-    fn in_touch(cuts: &BTreeSet<Link>, all: u64, id: u64) -> usize {
-        let touch = |other: &u64| heard(cuts, id, *other) && heard(cuts, *other, id);
-        (1..=all).filter(touch).count()
+    fn connected_count(cuts: &BTreeSet<Link>, all: u64, id: u64) -> usize {
+        let is_connected = |other: &u64| reaches(cuts, id, *other) && reaches(cuts, *other, id);
+        (1..=all).filter(is_connected).count()
     }
 
     #[test]
     fn partitions_have_their_shapes() {
         for draw in 0..50 {
-            let of = choice(5, Some(2), draw);
-            let cuts = of.cuts(Shape::LeaderAlone);
-            assert_eq!(in_touch(&cuts, 5, 2), 1);
-            assert_eq!(in_touch(&cuts, 5, 3), 4);
+            let picker = new_picker(5, Some(2), draw);
+            let cuts = picker.cuts(Shape::LeaderAlone);
+            assert_eq!(connected_count(&cuts, 5, 2), 1);
+            assert_eq!(connected_count(&cuts, 5, 3), 4);
             let sizes = |shape| {
-                let cuts = of.cuts(shape);
-                let leader = in_touch(&cuts, 5, 2);
-                let mut all: Vec<usize> = (1..=5).map(|id| in_touch(&cuts, 5, id)).collect();
+                let cuts = picker.cuts(shape);
+                let leader = connected_count(&cuts, 5, 2);
+                let mut all: Vec<usize> = (1..=5).map(|id| connected_count(&cuts, 5, id)).collect();
                 all.sort_unstable();
                 (leader, all)
             };
@@ -281,48 +296,49 @@ mod tests {
             assert_eq!(sizes(Shape::Ring), (3, vec![3; 5]));
             assert_eq!(sizes(Shape::Bridge).1, [3, 3, 3, 3, 5]);
             for replicas in [3, 5] {
-                let mut of = choice(replicas, Some(2), draw);
-                of.first = true;
-                let cuts = of.cuts(Shape::Bridge);
+                let mut picker = new_picker(replicas, Some(2), draw);
+                picker.first = true;
+                let cuts = picker.cuts(Shape::Bridge);
                 assert!(cuts.iter().any(|(from, _)| *from == 2), "{cuts:?}");
             }
             assert_eq!(sizes(Shape::OneLink), (4, vec![4, 4, 5, 5, 5]));
-            let unheard = of.cuts(Shape::LeaderUnheard);
-            assert!((1..=5).all(|to| to == 2 || !heard(&unheard, 2, to)));
-            assert!((1..=5).all(|from| heard(&unheard, from, 2) || from == 2));
-            let deaf = of.cuts(Shape::LeaderDeaf);
-            assert!((1..=5).all(|from| from == 2 || !heard(&deaf, from, 2)));
-            assert!((1..=5).all(|to| heard(&deaf, 2, to)));
+            let unheard = picker.cuts(Shape::LeaderUnheard);
+            assert!((1..=5).all(|to| to == 2 || !reaches(&unheard, 2, to)));
+            assert!((1..=5).all(|from| reaches(&unheard, from, 2) || from == 2));
+            let deaf = picker.cuts(Shape::LeaderDeaf);
+            assert!((1..=5).all(|from| from == 2 || !reaches(&deaf, from, 2)));
+            assert!((1..=5).all(|to| reaches(&deaf, 2, to)));
         }
     }
 
     #[test]
     fn roles_are_resolved_to_running_replicas() {
         for draw in 0..50 {
-            let mut of = choice(5, Some(4), draw);
-            assert_eq!(of.replicas(ReplicaSelector::Leader), [4]);
-            assert_ne!(of.replicas(ReplicaSelector::Follower), [4]);
-            assert_eq!(of.replicas(ReplicaSelector::Minority).len(), 2);
-            let majority = of.replicas(ReplicaSelector::Majority);
+            let mut picker = new_picker(5, Some(4), draw);
+            assert_eq!(picker.replicas(ReplicaSelector::Leader), [4]);
+            assert_ne!(picker.replicas(ReplicaSelector::Follower), [4]);
+            assert_eq!(picker.replicas(ReplicaSelector::Minority).len(), 2);
+            let majority = picker.replicas(ReplicaSelector::Majority);
             assert!(
                 majority.len() == 3 && !majority.contains(&4),
                 "{majority:?}"
             );
-            assert_eq!(of.replicas(ReplicaSelector::All), [1, 2, 3, 4, 5]);
+            assert_eq!(picker.replicas(ReplicaSelector::All), [1, 2, 3, 4, 5]);
             // If the leader is down, a running replica is hit instead.
-            of.up = vec![2, 5];
+            picker.up = vec![2, 5];
             assert!(
                 [[2], [5]].contains(
-                    &of.replicas(ReplicaSelector::Leader)
+                    &picker
+                        .replicas(ReplicaSelector::Leader)
                         .try_into()
                         .expect("one")
                 )
             );
-            assert_eq!(of.replicas(ReplicaSelector::All), [2, 5]);
-            of.up.clear();
+            assert_eq!(picker.replicas(ReplicaSelector::All), [2, 5]);
+            picker.up.clear();
             assert!(
-                of.replicas(ReplicaSelector::Leader).is_empty()
-                    && of.replicas(ReplicaSelector::All).is_empty()
+                picker.replicas(ReplicaSelector::Leader).is_empty()
+                    && picker.replicas(ReplicaSelector::All).is_empty()
             );
         }
     }

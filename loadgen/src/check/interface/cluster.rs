@@ -1,4 +1,5 @@
-//! The cluster of the check: waits for its replicas, and asks them.
+//! The client side of the interface check: waits for the replicas, finds the leader, and sends
+//! requests.
 
 use std::time::Duration;
 
@@ -9,26 +10,29 @@ use telegraft_generator::driver::telegraft::inspector::{Inspector, Status, Statu
 use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
 use tokio::time::{Instant, sleep};
 
-use super::exchange::{Exchange, Question};
+use super::exchange::{Exchange, Request};
 use super::routes::Room;
-use super::stall::{self, Wait};
-use super::{Mistake, Wrong};
+use super::stall::{self, StallDetector};
+use super::{Defect, Mistake};
 use crate::launch::Launcher as _;
 use crate::launch::local::Local;
 
 /// The pause before a replica is asked again.
 const POLL: Duration = Duration::from_millis(20);
-/// How long a leader may refuse requests, and how long the replicas may take to apply a few entries.
+/// How long a leader may refuse requests, and how long the replicas may take to apply a few
+/// entries.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// A single replica that has begun this many terms without leading will win no later election either.
-const LOST_TERMS: u64 = 5;
-/// A rise by so many terms shows repeated elections.
-const MANY_TERMS: u64 = 2;
-/// How often a replica is asked for its status if it gives none. A busy machine or an election can delay one answer.
+/// A single replica that has begun this many terms without leading will win no later election
+/// either.
+const MAX_LOST_ELECTIONS: u64 = 5;
+/// If the term rises by this much, the replicas are holding repeated elections.
+const REPEATED_ELECTION_TERMS: u64 = 2;
+/// The attempts to get a replica's status. A busy machine or an election can delay one response.
 pub(super) const STATUS_TRIES: u32 = 3;
 /// The pause between these tries, in which an election can end.
 const STATUS_PAUSE: Duration = Duration::from_secs(1);
-const STATUS: &str = r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
+const STATUS_EXAMPLE: &str =
+    r#"{"role": "leader", "term": 1, "applied_index": 0, "last_index": 0}"#;
 
 pub(super) struct Cluster<'a> {
     launcher: &'a Local,
@@ -37,15 +41,16 @@ pub(super) struct Cluster<'a> {
     pub(super) urls: Vec<String>,
     pub(super) leader: ReplicaIndex,
     term: u64,
-    /// The first term that a status has shown since the start or the last missing answer, and the highest.
+    /// The first and the highest term that were seen since the start, or since a replica last
+    /// stopped responding.
     terms: Option<(u64, u64)>,
 }
 
 /// Returns the first replica that has ended.
 pub(super) fn ended(launcher: &Local) -> Option<Mistake> {
     let (replica, status) = launcher.cluster.exits().into_iter().next()?;
-    let what = Wrong::Ended(status.to_string());
-    Some(Mistake { replica, what })
+    let defect = Defect::Ended(status.to_string());
+    Some(Mistake { replica, defect })
 }
 
 impl<'a> Cluster<'a> {
@@ -66,24 +71,25 @@ impl<'a> Cluster<'a> {
         Ok(cluster)
     }
 
-    async fn ask_once(&self, to: ReplicaIndex, question: &Question) -> Exchange {
-        question.ask(&self.connections, &self.routes, to).await
+    async fn ask_once(&self, to: ReplicaIndex, request: &Request) -> Exchange {
+        request.ask(&self.connections, &self.routes, to).await
     }
 
-    /// Asks a replica. If a leader change leaves the outcome unknown, this fails with [`Wrong::Deposed`], and the check starts again.
+    /// Asks a replica. If a leader change leaves the outcome unknown, this fails with
+    /// [`Defect::Deposed`], and the check starts again.
     pub(super) async fn ask(
         &self,
         to: ReplicaIndex,
-        question: &Question,
+        request: &Request,
     ) -> Result<Exchange, Mistake> {
-        let exchange = self.ask_once(to, question).await;
+        let exchange = self.ask_once(to, request).await;
         if !matches!(exchange.status(), Some(..500 | 503)) {
-            let all = Inspector::new(&self.urls).statuses().await;
+            let statuses = Inspector::new(&self.urls).statuses().await;
             let replica = self.leader as u64 + 1;
-            let has_stepped_down = all.get(&replica).is_some_and(|status| !status.leads());
-            if has_stepped_down || all.values().any(|status| status.term > self.term) {
-                let what = Wrong::Deposed;
-                return Err(Mistake { replica, what });
+            let has_stepped_down = statuses.get(&replica).is_some_and(|status| !status.leads());
+            if has_stepped_down || statuses.values().any(|status| status.term > self.term) {
+                let defect = Defect::Deposed;
+                return Err(Mistake { replica, defect });
             }
         }
         Ok(exchange)
@@ -93,11 +99,11 @@ impl<'a> Cluster<'a> {
     pub(super) async fn ask_until_served(
         &self,
         to: ReplicaIndex,
-        question: &Question,
+        request: &Request,
     ) -> Result<Exchange, Mistake> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            let exchange = self.ask(to, question).await?;
+            let exchange = self.ask(to, request).await?;
             if exchange.status() != Some(503) || Instant::now() >= deadline {
                 return Ok(exchange);
             }
@@ -105,16 +111,18 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer leads.
-    pub(super) async fn ask_leader(&mut self, question: &Question) -> Result<Exchange, Mistake> {
+    /// Asks the leader. A new leader may answer 503 for a moment, and so may one that no longer
+    /// leads.
+    pub(super) async fn ask_leader(&mut self, request: &Request) -> Result<Exchange, Mistake> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
-            let exchange = self.ask(self.leader, question).await?;
+            let exchange = self.ask(self.leader, request).await?;
             if exchange.has_timed_out() || matches!(exchange.status(), Some(500 | 504)) {
-                let all = Inspector::new(&self.urls).statuses().await;
-                let states = stall::describe(&all, &Vec::from_iter(1..=self.urls.len() as u64));
+                let statuses = Inspector::new(&self.urls).statuses().await;
+                let ids: Vec<_> = (1..=self.urls.len() as u64).collect();
+                let states = stall::describe(&statuses, &ids);
                 return Err(
-                    exchange.wrong(format_args!("success, because this replica leads{states}"))
+                    exchange.mismatch(format_args!("success, because this replica leads{states}"))
                 );
             }
             if exchange.status() != Some(503) || Instant::now() >= deadline {
@@ -125,30 +133,38 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Waits until each replica has applied its whole log, with the room's last message. Returns the lowest applied index.
+    /// Waits until each replica has applied its whole log, with the room's last message. Returns
+    /// the lowest applied index.
     pub(super) async fn settle(&mut self, room: &Room) -> Result<u64, Mistake> {
-        let mut wait = Wait::new(TIMEOUT);
+        let mut wait = StallDetector::new(TIMEOUT);
         loop {
-            let mut all = Statuses::new();
+            let mut statuses = Statuses::new();
             for (id, replica) in (1..).zip(0..self.urls.len()) {
-                all.insert(id, self.status(replica, wait.began + TIMEOUT).await?.1);
+                let (_, status) = self.status(replica, wait.began + TIMEOUT).await?;
+                statuses.insert(id, status);
             }
-            let lags =
-                |it: &Status| it.applied_index < room.index || it.applied_index != it.last_index;
-            let Some((&replica, _)) = all.iter().find(|(_, it)| lags(it)) else {
-                return Ok(all.values().map(|it| it.applied_index).min().unwrap_or(0));
+            let lags = |status: &Status| {
+                status.applied_index < room.index || status.applied_index != status.last_index
             };
-            if wait.is_over(&all) {
-                let states = wait.explain(&all, &Vec::from_iter(all.keys().copied()));
+            let Some((&replica, _)) = statuses.iter().find(|(_, status)| lags(status)) else {
+                return Ok(statuses
+                    .values()
+                    .map(|status| status.applied_index)
+                    .min()
+                    .unwrap_or(0));
+            };
+            if wait.has_stalled(&statuses) {
+                let ids: Vec<_> = statuses.keys().copied().collect();
+                let states = wait.explain(&statuses, &ids);
                 let index = room.index;
-                let what =
-                    Wrong::Stalled(format!("\n  the last send got the index {index}{states}"));
-                return Err(Mistake { replica, what });
+                let defect =
+                    Defect::Stalled(format!("\n  the last send got the index {index}{states}"));
+                return Err(Mistake { replica, defect });
             }
-            if let Some((id, term)) = wait.reader(&all) {
+            if let Some((id, term)) = wait.leader_to_read(&statuses) {
                 let leader = usize::try_from(id - 1).expect("replicas are few");
-                let answer = self.ask_once(leader, &room.read("limit=1")).await;
-                wait.read_in = (answer.status() == Some(200)).then_some(term);
+                let exchange = self.ask_once(leader, &room.read_request("limit=1")).await;
+                wait.last_read_term = (exchange.status() == Some(200)).then_some(term);
             }
             sleep(POLL).await;
         }
@@ -157,42 +173,48 @@ impl<'a> Cluster<'a> {
     async fn find_leader(&mut self, deadline: Instant) -> Result<(), Mistake> {
         let mut first_term = None;
         loop {
+            let mut exchanges = Vec::new();
             let mut statuses = Vec::new();
             for replica in 0..self.urls.len() {
-                statuses.push(self.status(replica, deadline).await?);
+                let (exchange, status) = self.status(replica, deadline).await?;
+                exchanges.push(exchange);
+                statuses.push(status);
             }
-            let mut leaders: Vec<_> = statuses.iter().enumerate().collect();
-            leaders.retain(|(_, (_, status))| status.leads());
-            leaders.sort_by_key(|(_, (_, status))| status.term);
-            if let [.., (one, (_, first)), (_, (exchange, second))] = leaders[..] {
-                exchange.expect(
-                    first.term != second.term,
+            let mut leaders: Vec<ReplicaIndex> = (0..statuses.len())
+                .filter(|replica| statuses[*replica].leads())
+                .collect();
+            leaders.sort_by_key(|replica| statuses[*replica].term);
+            if let [.., previous, newest] = leaders[..] {
+                exchanges[newest].expect(
+                    statuses[previous].term != statuses[newest].term,
                     format_args!(
                         "one leader in a term, but replica {} leads in term {} too. If the program does not \
                          replicate yet, add --replicas 1",
-                        one + 1,
-                        first.term
+                        previous + 1,
+                        statuses[previous].term
                     ),
                 )?;
             }
-            if let Some((leader, (_, status))) = leaders.last() {
-                (self.leader, self.term) = (*leader, status.term);
+            if let Some(&leader) = leaders.last() {
+                self.leader = leader;
+                self.term = statuses[leader].term;
                 return Ok(());
             }
-            let term = statuses[0].1.term;
-            let is_in_vain = term.saturating_sub(*first_term.get_or_insert(term)) >= LOST_TERMS;
-            if statuses.len() == 1 && (is_in_vain || Instant::now() >= deadline) {
-                let what = Wrong::NoLeaderAlone;
-                return Err(Mistake { replica: 1, what });
+            let term = statuses[0].term;
+            let first_term = *first_term.get_or_insert(term);
+            let keeps_losing = term.saturating_sub(first_term) >= MAX_LOST_ELECTIONS;
+            if statuses.len() == 1 && (keeps_losing || Instant::now() >= deadline) {
+                let defect = Defect::NoLeaderAlone;
+                return Err(Mistake { replica: 1, defect });
             }
             if Instant::now() >= deadline {
                 let limit = START_LIMIT.as_secs();
-                let rise = self.rise().map(|(first, last)| {
+                let term_rise = self.term_rise().map(|(first, last)| {
                     format!(". The term rose from {first} to {last}, so no candidate gets a majority of the votes in time")
                 });
-                return Err(statuses[0].0.wrong(format_args!(
+                return Err(exchanges[0].mismatch(format_args!(
                     "the role \"leader\" at one replica, but none has it after {limit} s{}",
-                    rise.unwrap_or_default()
+                    term_rise.unwrap_or_default()
                 )));
             }
             sleep(POLL).await;
@@ -205,12 +227,13 @@ impl<'a> Cluster<'a> {
     }
 
     /// Returns the first and the highest term, if they show repeated elections.
-    fn rise(&self) -> Option<(u64, u64)> {
+    fn term_rise(&self) -> Option<(u64, u64)> {
         self.terms
-            .filter(|(first, last)| last - first >= MANY_TERMS)
+            .filter(|(first, last)| last - first >= REPEATED_ELECTION_TERMS)
     }
 
-    /// Returns a replica's status. It may take until `deadline` to listen, and may answer 503 until then.
+    /// Returns a replica's status. It may take until `deadline` to listen, and may answer 503 until
+    /// then.
     async fn status(
         &mut self,
         replica: ReplicaIndex,
@@ -221,14 +244,16 @@ impl<'a> Cluster<'a> {
             if let Some(ended) = ended(self.launcher) {
                 return Err(ended);
             }
-            let exchange = self.ask_once(replica, &Question::get("/v1/status")).await;
-            let is_starting = exchange.is_unsent() || exchange.status() == Some(503);
+            let exchange = self.ask_once(replica, &Request::get("/v1/status")).await;
+            let is_starting = exchange.was_refused() || exchange.status() == Some(503);
             // A server that gives up waiting for its own Raft answers 504.
-            if matches!(exchange.status(), None | Some(504)) && !exchange.is_unsent() {
-                // Only the elections from now on can explain the missing answers.
-                self.terms.take_if(|_| unanswered == 0);
+            if matches!(exchange.status(), None | Some(504)) && !exchange.was_refused() {
+                if unanswered == 0 {
+                    // Only the elections from now on can explain the missing responses.
+                    self.terms = None;
+                }
                 let others = Inspector::new(&self.urls).statuses().await;
-                if let Some(term) = others.values().map(|it| it.term).max() {
+                if let Some(term) = others.values().map(|status| status.term).max() {
                     self.note_term(term);
                 }
                 unanswered += 1;
@@ -236,25 +261,25 @@ impl<'a> Cluster<'a> {
                     sleep(STATUS_PAUSE).await;
                     continue;
                 }
-                return Err(match self.rise() {
+                return Err(match self.term_rise() {
                     Some((first, last)) => Mistake {
                         replica: replica as u64 + 1,
-                        what: Wrong::RisingTerms { first, last },
+                        defect: Defect::RisingTerms { first, last },
                     },
-                    None => exchange.wrong(format_args!(
-                        "200 {STATUS}, in one of {STATUS_TRIES} attempts"
+                    None => exchange.mismatch(format_args!(
+                        "200 {STATUS_EXAMPLE}, in one of {STATUS_TRIES} attempts"
                     )),
                 });
             }
             if is_starting && Instant::now() < deadline {
                 sleep(POLL).await;
-            } else if exchange.is_unsent() {
+            } else if exchange.was_refused() {
                 return Err(Mistake {
                     replica: replica as u64 + 1,
-                    what: Wrong::NotListening(self.routes.address(replica).to_owned()),
+                    defect: Defect::NotListening(self.routes.address(replica).to_owned()),
                 });
             } else {
-                let status: Status = exchange.body(200, STATUS)?;
+                let status: Status = exchange.body(200, STATUS_EXAMPLE)?;
                 let is_misspelt = status.role.eq_ignore_ascii_case("leader") && !status.leads();
                 exchange.expect(!is_misspelt, "the role \"leader\" in lower case")?;
                 self.note_term(status.term);

@@ -1,4 +1,4 @@
-//! A request with its answer, and what is expected of it.
+//! Sends one request of the interface check, and compares the response with what is expected.
 
 use std::fmt::Display;
 
@@ -17,11 +17,11 @@ use telegraft_generator::driver::telegraft::routes::{ReplicaIndex, Routes};
 use telegraft_generator::driver::{ATTEMPT_LIMIT, Trouble};
 use tokio::time::timeout;
 
-use super::{Mistake, Wrong};
+use super::{Defect, Mistake};
 
 /// A request of the check.
 #[derive(Clone, Debug)]
-pub(super) struct Question {
+pub(super) struct Request {
     pub(super) method: Method,
     pub(super) path: String,
     pub(super) body: Option<Value>,
@@ -29,9 +29,9 @@ pub(super) struct Question {
     pub(super) key: Option<String>,
 }
 
-impl Question {
+impl Request {
     pub(super) fn new(method: Method, path: impl Into<String>, body: Option<Value>) -> Self {
-        Question {
+        Request {
             method,
             path: path.into(),
             body,
@@ -40,10 +40,10 @@ impl Question {
     }
 
     pub(super) fn get(path: impl Into<String>) -> Self {
-        Question::new(Method::GET, path, None)
+        Request::new(Method::GET, path, None)
     }
 
-    /// Sends it as the load would: on a connection that is kept open.
+    /// Sends the request as the load generator would: on a keep-alive connection.
     pub(super) async fn ask(
         &self,
         connections: &Connections,
@@ -53,58 +53,60 @@ impl Question {
         let mut request = routes.request(to, &self.path);
         *request.method_mut() = self.method.clone();
         let address = routes.address(to);
-        let mut shown = format!("{} http://{address}{}", self.method, self.path);
+        let mut description = format!("{} http://{address}{}", self.method, self.path);
         if let Some(body) = &self.body {
             let json = HeaderValue::from_static("application/json");
             request.headers_mut().insert(CONTENT_TYPE, json);
             *request.body_mut() = Full::new(body.to_string().into());
-            shown += &format!(" {body}");
+            description += &format!(" {body}");
         }
         if let Some(key) = &self.key {
             let value = HeaderValue::try_from(key).expect("digits and a slash are visible");
             request.headers_mut().insert(IDEMPOTENCY_HEADER, value);
-            shown += &format!(" with Idempotency-Key: {key}");
+            description += &format!(" with Idempotency-Key: {key}");
         }
         let exchange = connections.exchange(routes.server(to), request);
-        let answer = timeout(ATTEMPT_LIMIT, exchange).await;
+        let response = timeout(ATTEMPT_LIMIT, exchange).await;
         Exchange {
             replica: to as NodeId + 1,
-            request: shown,
-            answer: answer.unwrap_or(Err(Trouble::Timeout)),
+            request: description,
+            response: response.unwrap_or(Err(Trouble::Timeout)),
         }
     }
 }
 
-/// A request with its answer.
+/// A request with its response.
 #[derive(Debug)]
 pub(super) struct Exchange {
     replica: NodeId,
     request: String,
-    answer: Result<(response::Parts, Bytes), Trouble>,
+    response: Result<(response::Parts, Bytes), Trouble>,
 }
 
 impl Exchange {
     pub(super) fn status(&self) -> Option<u16> {
-        Some(self.answer.as_ref().ok()?.0.status.as_u16())
+        let (head, _) = self.response.as_ref().ok()?;
+        Some(head.status.as_u16())
     }
 
-    /// Whether the replica took no connection.
-    pub(super) fn is_unsent(&self) -> bool {
-        matches!(self.answer, Err(Trouble::Refused))
+    /// Whether the connection was refused.
+    pub(super) fn was_refused(&self) -> bool {
+        matches!(self.response, Err(Trouble::Refused))
     }
 
     pub(super) fn has_timed_out(&self) -> bool {
-        matches!(self.answer, Err(Trouble::Timeout))
+        matches!(self.response, Err(Trouble::Timeout))
     }
 
     /// The value of the header that names the leader.
     pub(super) fn named_leader(&self) -> Option<String> {
-        let named = self.answer.as_ref().ok()?.0.headers.get(LEADER_HEADER)?;
+        let (head, _) = self.response.as_ref().ok()?;
+        let named = head.headers.get(LEADER_HEADER)?;
         Some(excerpt(named.as_bytes()))
     }
 
-    pub(super) fn wrong(&self, expected: impl Display) -> Mistake {
-        let answer = match &self.answer {
+    pub(super) fn mismatch(&self, expected: impl Display) -> Mistake {
+        let response = match &self.response {
             Ok((head, body)) => format!("{} {}", head.status.as_u16(), excerpt(body)),
             Err(Trouble::Refused) => "none: the connection was refused".to_owned(),
             Err(Trouble::Timeout) => format!(
@@ -116,9 +118,9 @@ impl Exchange {
         };
         Mistake {
             replica: self.replica,
-            what: Wrong::Answer {
+            defect: Defect::WrongResponse {
                 request: self.request.clone(),
-                answer: answer.trim_end().to_owned(),
+                response: response.trim_end().to_owned(),
                 expected: expected.to_string(),
             },
         }
@@ -128,7 +130,7 @@ impl Exchange {
         if is_met {
             Ok(())
         } else {
-            Err(self.wrong(expected))
+            Err(self.mismatch(expected))
         }
     }
 
@@ -138,11 +140,11 @@ impl Exchange {
         status: u16,
         shape: &str,
     ) -> Result<T, Mistake> {
-        let body = match &self.answer {
+        let body = match &self.response {
             Ok((head, body)) if head.status == status => body,
-            _ => return Err(self.wrong(format_args!("{status} {shape}"))),
+            _ => return Err(self.mismatch(format_args!("{status} {shape}"))),
         };
         serde_json::from_slice(body)
-            .map_err(|error| self.wrong(format_args!("{status} {shape}, but: {error}")))
+            .map_err(|error| self.mismatch(format_args!("{status} {shape}, but: {error}")))
     }
 }

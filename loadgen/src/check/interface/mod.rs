@@ -1,9 +1,9 @@
-//! Checks the program of a system file before any load: starts a cluster of its own, and makes a few requests, one after the
-//! other. It ends at the first wrong answer.
+//! Checks the program of a system file before any load: starts a cluster of its own, and makes a
+//! few requests, one after the other. It ends at the first wrong response.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `exchange.rs` | a request with its answer, and what is expected of it |
+//! | `exchange.rs` | a request with its response, and what is expected of it |
 //! | `cluster.rs` | waiting for the replicas, and asking the leader |
 //! | `routes.rs` | the three routes that every program has |
 //! | `optional.rs` | the optional parts |
@@ -34,11 +34,12 @@ use telegraft_generator::driver::{FileProgram, START_LIMIT};
 use super::status_time::StatusTime;
 use crate::launch::{Launcher as _, local};
 
-/// The most checks of a program. A busy machine can depose a leader, which then need not answer its open request.
+/// The check is retried, because a busy machine can depose a leader, which then need not respond to
+/// its pending request.
 const MAX_TRIES: usize = 5;
 
 /// How long a crashed replica may take to end.
-const DYING: Duration = Duration::from_millis(100);
+const EXIT_GRACE: Duration = Duration::from_millis(100);
 
 /// How the replicas of a job reach each other.
 #[derive(Clone, Copy, Debug)]
@@ -81,13 +82,13 @@ pub enum InterfaceError {
     #[error(
         "replica {} {}\n{}{}The logs and the data of all replicas are in {}",
         mistake.replica,
-        mistake.what,
+        mistake.defect,
         quoted(output),
         output_hint(output),
         kept.display()
     )]
     Replica {
-        /// Which one, and what it does.
+        /// The replica, and what it did wrong.
         mistake: Box<Mistake>,
         /// The end of its log.
         output: String,
@@ -97,12 +98,13 @@ pub enum InterfaceError {
 }
 
 impl InterfaceError {
-    /// Returns the cluster's directory, if the error is only that a single replica does not elect itself.
+    /// Returns the cluster's directory, if the error is only that a single replica does not elect
+    /// itself.
     pub(crate) fn data_of_lone_replica(&self) -> Option<&Path> {
         let InterfaceError::Replica { mistake, kept, .. } = self else {
             return None;
         };
-        matches!(mistake.what, Wrong::NoLeaderAlone).then_some(kept)
+        matches!(mistake.defect, Defect::NoLeaderAlone).then_some(kept)
     }
 }
 
@@ -110,11 +112,11 @@ impl InterfaceError {
 #[derive(Debug)]
 pub struct Mistake {
     replica: NodeId,
-    what: Wrong,
+    defect: Defect,
 }
 
 #[derive(Debug, thiserror::Error)]
-enum Wrong {
+enum Defect {
     #[error("has exited ({0}). It must stay in the foreground until it gets a signal")]
     Ended(String),
     #[error(
@@ -141,11 +143,11 @@ enum Wrong {
     #[error("does not reach applied_index = last_index, although nothing is being sent:{0}")]
     Stalled(String),
     #[error(
-        "gave a wrong response\n  request   {request}\n  response  {answer}\n  expected  {expected}"
+        "gave a wrong response\n  request   {request}\n  response  {response}\n  expected  {expected}"
     )]
-    Answer {
+    WrongResponse {
         request: String,
-        answer: String,
+        response: String,
         expected: String,
     },
 }
@@ -166,15 +168,18 @@ pub(crate) fn quoted(output: &str) -> String {
     if output.is_empty() {
         return "It has printed nothing.\n".to_owned();
     }
-    let lines = output.lines().map(|it| format!("  | {}\n", printable(it)));
+    let lines = output
+        .lines()
+        .map(|line| format!("  | {}\n", printable(line)));
     format!("The end of its output:\n{}", lines.collect::<String>())
 }
 
-/// Starts a program without waiting for it. The check waits by itself, so that it can say what is missing.
+/// Starts a program without waiting for it. The check waits by itself, so that it can say what is
+/// missing.
 #[derive(Debug)]
-struct Unwaited(&'static SystemFile);
+struct ProgramWithoutReadyCheck(&'static SystemFile);
 
-impl Program for Unwaited {
+impl Program for ProgramWithoutReadyCheck {
     fn command(&self, members: &[Replica], member: &Replica) -> io::Result<Command> {
         FileProgram(self.0.clone()).command(members, member)
     }
@@ -184,8 +189,8 @@ impl Program for Unwaited {
     }
 }
 
-/// Checks a cluster of the file's program. `binary` is `telegraft`. The cluster's directory stays only after a mistake.
-/// Returns whether the answers wait for a delayed ACK.
+/// Checks a cluster of the file's program. `binary` is `telegraft`. The cluster's directory is kept
+/// only if a replica fails the check. Returns whether the responses wait for a delayed ACK.
 pub(crate) async fn check(
     file: &'static SystemFile,
     replicas: usize,
@@ -195,7 +200,7 @@ pub(crate) async fn check(
     for _ in 1..MAX_TRIES {
         match check_once(file, replicas, links, binary).await {
             Err(InterfaceError::Replica { mistake, kept, .. })
-                if matches!(mistake.what, Wrong::Deposed) =>
+                if matches!(mistake.defect, Defect::Deposed) =>
             {
                 let _ = fs::remove_dir_all(kept);
             }
@@ -219,7 +224,7 @@ async fn check_once(
             PeerLinks::Proxied => Links::Faulty { seed: 0 },
             PeerLinks::Unchecked(links) => links,
         },
-        program: Some(Arc::new(Unwaited(file))),
+        program: Some(Arc::new(ProgramWithoutReadyCheck(file))),
         ..LocalOptions::new(binary, directory.path())
     };
     let launcher = local::start(options, Extras::default(), LinkFault::default()).await?;
@@ -228,24 +233,25 @@ async fn check_once(
         let mut cluster = Cluster::wait_for(&launcher).await?;
         // A runtime may use the given addresses only to discover its peers.
         carried_at_start = launcher.carried_bytes();
-        let people = optional::people(&mut cluster, file.promises()).await?;
-        let mut room = routes::check(&mut cluster, people).await?;
+        let accounts = optional::create_accounts(&mut cluster, file.promises()).await?;
+        let mut room = routes::check(&mut cluster, accounts).await?;
         optional::check(&mut cluster, &mut room, file.promises()).await?;
         Ok::<_, Mistake>(StatusTime::measure(&cluster.urls[cluster.leader]).await)
     };
     let mistake = match checked.await {
-        Ok(status) => {
+        Ok(timing) => {
             let is_bypassed = replicas > 1 && launcher.carried_bytes() == carried_at_start;
             launcher.kill_all().await?;
             if is_bypassed && matches!(links, PeerLinks::Proxied) {
                 return Err(InterfaceError::BypassedProxies);
             }
-            return Ok(status.is_some_and(|it| it.waits_for_ack));
+            return Ok(timing.is_some_and(|timing| timing.waits_for_ack));
         }
         Err(mistake) => mistake,
     };
-    // A replica that has crashed explains the answers. Its connections may close a moment before it has ended.
-    tokio::time::sleep(DYING).await;
+    // A crash explains a wrong response, so report the crash instead. A replica's connections may
+    // close a moment before it has exited.
+    tokio::time::sleep(EXIT_GRACE).await;
     let mistake = cluster::ended(&launcher).unwrap_or(mistake);
     Err(InterfaceError::Replica {
         output: launcher.cluster.last_log_lines(mistake.replica),

@@ -6,19 +6,20 @@ use telegraft_cluster::http::api::{MessagePage, MessageSent};
 
 use super::Mistake;
 use super::cluster::Cluster;
-use super::exchange::{Exchange, Question};
+use super::exchange::{Exchange, Request};
 
-const SENT: &str = r#"{"room_id": …, "seq": …, "index": …}"#;
-const PAGE: &str = r#"{"messages": [{"seq": …, "author": …, "body": …}, …], "applied_index": …}"#;
+const SENT_EXAMPLE: &str = r#"{"room_id": …, "seq": …, "index": …}"#;
+const PAGE_EXAMPLE: &str =
+    r#"{"messages": [{"seq": …, "author": …, "body": …}, …], "applied_index": …}"#;
 
 /// The ids of a user, and of two rooms of which it is a member.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct People {
+pub(super) struct Accounts {
     pub(super) user: u64,
     pub(super) rooms: [u64; 2],
 }
 
-/// A room as it must be.
+/// The expected state of a room.
 #[derive(Debug)]
 pub(super) struct Room {
     pub(super) id: u64,
@@ -35,44 +36,49 @@ impl Room {
     }
 
     /// Returns the request that sends its next message.
-    pub(super) fn send(&self) -> Question {
+    pub(super) fn send_request(&self) -> Request {
         let body = json!({"author": self.author, "body": self.text(self.count + 1)});
         let path = format!("/v1/rooms/{}/messages", self.id);
-        Question::new(Method::POST, path, Some(body))
+        Request::new(Method::POST, path, Some(body))
     }
 
-    /// Checks the answer to [`send`](Self::send), and counts the message.
-    pub(super) fn sent(&mut self, exchange: &Exchange) -> Result<MessageSent, Mistake> {
-        let sent: MessageSent = exchange.body(201, SENT)?;
-        let (id, seq, before) = (self.id, self.count + 1, self.index);
+    /// Checks the response to [`send_request`](Self::send_request), and counts the message.
+    pub(super) fn check_sent(&mut self, exchange: &Exchange) -> Result<MessageSent, Mistake> {
+        let sent: MessageSent = exchange.body(201, SENT_EXAMPLE)?;
+        let id = self.id;
+        let seq = self.count + 1;
+        let before = self.index;
         exchange.expect(sent.room_id == id, format_args!("room_id {id}"))?;
         let expected = format_args!("seq {seq}: it counts the messages of each room from 1");
         exchange.expect(sent.seq == seq, expected)?;
         let expected =
             format_args!("an index above {before}: it orders the messages of all rooms, from 1");
         exchange.expect(sent.index > before, expected)?;
-        (self.count, self.index) = (seq, sent.index);
+        self.count = seq;
+        self.index = sent.index;
         Ok(sent)
     }
 
-    pub(super) fn read(&self, query: &str) -> Question {
-        Question::get(format!("/v1/rooms/{}/messages?{query}", self.id))
+    pub(super) fn read_request(&self, query: &str) -> Request {
+        Request::get(format!("/v1/rooms/{}/messages?{query}", self.id))
     }
 
     /// Checks that a page has exactly the messages with these `seqs`.
-    pub(super) fn page(
+    pub(super) fn check_page(
         &self,
         exchange: &Exchange,
         seqs: impl Iterator<Item = u64>,
         why: &str,
     ) -> Result<(), Mistake> {
-        let page: MessagePage<'_> = exchange.body(200, PAGE)?;
+        let page: MessagePage<'_> = exchange.body(200, PAGE_EXAMPLE)?;
         let seqs: Vec<u64> = seqs.collect();
-        let shown = page.messages.iter().map(|message| message.seq);
+        let actual_seqs = page.messages.iter().map(|message| message.seq);
         let expected = format_args!("the messages with the seqs {seqs:?}: {why}");
-        exchange.expect(shown.eq(seqs.iter().copied()), expected)?;
+        exchange.expect(actual_seqs.eq(seqs.iter().copied()), expected)?;
         for message in &page.messages {
-            let (seq, author, text) = (message.seq, self.author, self.text(message.seq));
+            let seq = message.seq;
+            let author = self.author;
+            let text = self.text(seq);
             let expected = format_args!("author {author} and body {text:?} at seq {seq}");
             exchange.expect(message.author == author && message.body == text, expected)?;
         }
@@ -83,31 +89,33 @@ impl Room {
     }
 
     /// Checks that a page has all messages.
-    pub(super) fn whole(&self, exchange: &Exchange) -> Result<(), Mistake> {
-        self.page(exchange, 1..=self.count, "all of them are acknowledged")
+    pub(super) fn check_all_messages(&self, exchange: &Exchange) -> Result<(), Mistake> {
+        self.check_page(exchange, 1..=self.count, "all of them are acknowledged")
     }
 }
 
-/// Returns the room that has most messages afterwards.
-pub(super) async fn check(cluster: &mut Cluster<'_>, people: People) -> Result<Room, Mistake> {
-    let [mut other, mut room] = people.rooms.map(|id| Room {
+/// Checks sends and reads. Returns the second room, which then has all messages but one.
+pub(super) async fn check(cluster: &mut Cluster<'_>, accounts: Accounts) -> Result<Room, Mistake> {
+    let [mut other, mut room] = accounts.rooms.map(|id| Room {
         id,
-        author: people.user,
+        author: accounts.user,
         count: 0,
         index: 0,
     });
-    let empty = cluster.ask_leader(&room.read("after=0&limit=10")).await?;
+    let empty = cluster
+        .ask_leader(&room.read_request("after=0&limit=10"))
+        .await?;
     let expected = r#"200 {"messages": [], "applied_index": …}: a room without messages is empty"#;
     empty.expect(empty.status() == Some(200), expected)?;
-    room.page(
+    room.check_page(
         &empty,
         0..0,
         "nothing was sent, and the data directory is new",
     )?;
-    other.sent(&cluster.ask_leader(&other.send()).await?)?;
+    other.check_sent(&cluster.ask_leader(&other.send_request()).await?)?;
     room.index = other.index;
     for _ in 0..3 {
-        room.sent(&cluster.ask_leader(&room.send()).await?)?;
+        room.check_sent(&cluster.ask_leader(&room.send_request()).await?)?;
     }
     let newest = "without `after`, the newest ones, oldest first";
     for (query, seqs, why) in [
@@ -123,26 +131,30 @@ pub(super) async fn check(cluster: &mut Cluster<'_>, people: People) -> Result<R
             "it may ignore `consistency`",
         ),
     ] {
-        room.page(&cluster.ask_leader(&room.read(query)).await?, seqs, why)?;
+        room.check_page(
+            &cluster.ask_leader(&room.read_request(query)).await?,
+            seqs,
+            why,
+        )?;
     }
-    followers(cluster, &mut room).await?;
+    check_followers(cluster, &mut room).await?;
     Ok(room)
 }
 
 /// Checks that each follower catches up, and that it serves a request or refuses it with 503.
-async fn followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mistake> {
+async fn check_followers(cluster: &mut Cluster<'_>, room: &mut Room) -> Result<(), Mistake> {
     let leader = cluster.leader;
-    for follower in (0..cluster.urls.len()).filter(|each| *each != leader) {
-        let sent = cluster.ask(follower, &room.send()).await?;
+    for follower in (0..cluster.urls.len()).filter(|replica| *replica != leader) {
+        let sent = cluster.ask(follower, &room.send_request()).await?;
         if !is_refusal(cluster, &sent)? {
-            room.sent(&sent)?;
+            room.check_sent(&sent)?;
         }
         cluster.settle(room).await?;
         let page = cluster
-            .ask(follower, &room.read("after=0&limit=1000"))
+            .ask(follower, &room.read_request("after=0&limit=1000"))
             .await?;
         if !is_refusal(cluster, &page)? {
-            room.whole(&page)?;
+            room.check_all_messages(&page)?;
         }
     }
     cluster.settle(room).await.map(drop)

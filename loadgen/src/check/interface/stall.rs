@@ -1,4 +1,5 @@
-//! Tells from the replicas' status whether a cluster has stalled, and reports what the polls have shown.
+//! Detects from the replicas' status that a cluster has stalled, and diagnoses the cause. The
+//! interface check and `stress` use it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,12 +10,13 @@ use telegraft_generator::driver::telegraft::inspector::{Status, Statuses, leader
 use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
 
-/// How long a leader may take to lower nextIndex by one. Figure 2 allows one step for each heartbeat, which no status shows.
-const STEP_BACK: Duration = Duration::from_millis(200);
-/// How much longer a wait may last because the cluster moves, or may be stepping back.
+/// How long a leader may take to lower nextIndex by one. Figure 2 allows one step for each
+/// heartbeat, which no status shows.
+const BACKTRACK_STEP: Duration = Duration::from_millis(200);
+/// The most that progress, or the leader's backtracking of nextIndex, can extend a wait.
 const LONGEST_EXTENSION: Duration = Duration::from_secs(60);
-/// How long a cluster must stand still before its leader is asked to read.
-const BEFORE_READ: Duration = Duration::from_secs(1);
+/// How long a cluster must make no progress before its leader gets a read.
+const IDLE_BEFORE_READ: Duration = Duration::from_secs(1);
 
 pub(crate) const WRONG_LAST_INDEX: &str = "The status has a wrong last_index, or the replica has lost entries. last_index is the \
                                            index of the log's last entry, committed or not, and counts a snapshot's entries too.";
@@ -27,97 +29,134 @@ const NO_COMMIT: &str = "The leader does not commit or apply an entry that all t
 const NO_APPLY: &str = "A heartbeat does not advance commitIndex (Raft paper, Figure 2, AppendEntries, 5), or a follower has \
                         stopped applying committed entries.";
 
-/// A wait that goes on while the replicas apply entries.
-pub(crate) struct Wait {
+/// A timeout that is extended while the replicas apply entries.
+pub(crate) struct StallDetector {
     stall_timeout: Duration,
     pub(crate) began: Instant,
-    /// The end of the longest log at the first poll. Later entries are not progress, because the wait's own requests add them.
-    goal: Option<u64>,
-    /// The highest sum of the applied indexes, and when it was reached.
-    progress: (u64, Instant),
-    /// The poll that last showed another role, term or applied index, and its time.
-    change: (Statuses, Instant),
+    /// The end of the longest log at the first poll. Later entries are not progress, because the
+    /// wait's own requests add them.
+    target_index: Option<u64>,
+    /// The highest sum of the replicas' applied indexes.
+    applied_sum: u64,
+    progressed_at: Instant,
+    /// The last poll in which a role, term or applied index had changed.
+    last_change: Statuses,
+    changed_at: Instant,
     /// The terms that have had a leader.
     led_terms: BTreeSet<u64>,
-    /// The last term whose leader has answered a read of [`reader`](Self::reader).
-    pub(crate) read_in: Option<u64>,
+    /// The last term in which the [`leader_to_read`](Self::leader_to_read) has served a read.
+    pub(crate) last_read_term: Option<u64>,
 }
 
-impl Wait {
-    /// `stall_timeout` is how long nothing may move.
-    pub(crate) fn new(stall_timeout: Duration) -> Wait {
-        Wait {
+impl StallDetector {
+    /// `stall_timeout` is how long the cluster may make no progress.
+    pub(crate) fn new(stall_timeout: Duration) -> StallDetector {
+        StallDetector {
             stall_timeout,
             began: Instant::now(),
-            goal: None,
-            progress: (0, Instant::now()),
-            change: (Statuses::new(), Instant::now()),
+            target_index: None,
+            applied_sum: 0,
+            progressed_at: Instant::now(),
+            last_change: Statuses::new(),
+            changed_at: Instant::now(),
             led_terms: BTreeSet::new(),
-            read_in: None,
+            last_read_term: None,
         }
     }
 
-    /// Notes a poll, and returns whether further waiting is in vain.
-    pub(crate) fn is_over(&mut self, statuses: &Statuses) -> bool {
-        let state = |(id, it): (&NodeId, &Status)| (*id, it.leads(), it.term, it.applied_index);
-        let before = self.change.0.iter().map(state);
-        if !statuses.iter().map(state).eq(before) {
-            self.change = (statuses.clone(), Instant::now());
+    /// Records a poll, and returns whether the cluster has stalled.
+    pub(crate) fn has_stalled(&mut self, statuses: &Statuses) -> bool {
+        if !is_same_state(&self.last_change, statuses) {
+            self.last_change = statuses.clone();
+            self.changed_at = Instant::now();
         }
-        self.led_terms.extend(leader(statuses).map(|it| it.1));
-        self.goal = (self.goal).or(statuses.values().map(|it| it.last_index).max());
-        let applied = statuses
+        if let Some((_, term)) = leader(statuses) {
+            self.led_terms.insert(term);
+        }
+        if self.target_index.is_none() {
+            self.target_index = statuses.values().map(|status| status.last_index).max();
+        }
+        let target_index = self.target_index.unwrap_or(0);
+        let applied_sum = statuses
             .values()
-            .map(|it| it.applied_index.min(self.goal.unwrap_or(0)));
-        let applied = applied.fold(0, u64::saturating_add);
-        if applied > self.progress.0 {
-            self.progress = (applied, Instant::now());
+            .map(|status| status.applied_index.min(target_index))
+            .fold(0, u64::saturating_add);
+        if applied_sum > self.applied_sum {
+            self.applied_sum = applied_sum;
+            self.progressed_at = Instant::now();
         }
-        let steps = leader(statuses).and_then(|(id, term)| {
-            let end = statuses[&id].last_index;
-            let behind = statuses.values();
-            let behind = behind.filter(|it| it.term == term && it.last_index != end);
-            behind.map(|it| end.saturating_sub(it.applied_index)).max()
-        });
-        let way_back = STEP_BACK * u16::try_from(steps.unwrap_or(0)).unwrap_or(u16::MAX).into();
-        let extension = self.progress.1 - self.began + way_back;
+        let extension = self.progressed_at - self.began + backtracking_time(statuses);
         self.began.elapsed() >= self.stall_timeout + extension.min(LONGEST_EXTENSION)
     }
 
     /// Returns for how long the replicas have had one leader without applying an entry.
     pub(crate) fn leader_idle(&self) -> Duration {
-        leader(&self.change.0).map_or(Duration::ZERO, |_| self.change.1.elapsed())
+        if leader(&self.last_change).is_some() {
+            self.changed_at.elapsed()
+        } else {
+            Duration::ZERO
+        }
     }
 
-    /// Describes the whole wait, whose last poll of the replicas `ids` gave `statuses`. ⚠ A single poll may show any passing
-    /// state, so only a state that has lasted for half of the timeout points to a cause.
+    /// Describes the whole wait, whose last poll of the replicas `ids` gave `statuses`. ⚠ A single
+    /// poll may show a transient state, so only a state that has lasted for half of the timeout
+    /// points to a cause.
     pub(crate) fn explain(&self, statuses: &Statuses, ids: &[NodeId]) -> String {
-        let (all, still) = (self.began.elapsed(), self.change.1.elapsed());
-        let cause = cause(&self.change.0, statuses, ids);
+        let waited = self.began.elapsed();
+        let unchanged = self.changed_at.elapsed();
+        let cause = if unchanged >= self.stall_timeout / 2 {
+            diagnose(&self.last_change, statuses, ids)
+        } else {
+            None
+        };
         format!(
             "\n  In {:.0} s, {} had a leader. No role, term or applied_index changed in the last {:.0} s.{}{}",
-            all.as_secs_f64(),
+            waited.as_secs_f64(),
             counted(self.led_terms.len(), "term"),
-            still.as_secs_f64(),
+            unchanged.as_secs_f64(),
             describe(statuses, ids),
-            conclusion(cause.filter(|_| still >= self.stall_timeout / 2))
+            conclusion(cause)
         )
     }
 
-    /// Returns a leader and its term if it should be asked to read. One that appends no entry at its election commits the
-    /// entries of earlier terms only then (Raft paper, §8).
-    pub(crate) fn reader(&self, statuses: &Statuses) -> Option<(NodeId, u64)> {
-        let is_still = self.progress.1.elapsed() >= BEFORE_READ;
-        leader(statuses).filter(|(_, term)| is_still && self.read_in != Some(*term))
+    /// Returns the leader and its term if the caller should send it a read. A leader that appends
+    /// no entry at its election commits the entries of earlier terms only when it gets a request
+    /// (Raft paper, §8).
+    pub(crate) fn leader_to_read(&self, statuses: &Statuses) -> Option<(NodeId, u64)> {
+        if self.progressed_at.elapsed() < IDLE_BEFORE_READ {
+            return None;
+        }
+        leader(statuses).filter(|(_, term)| self.last_read_term != Some(*term))
     }
+}
+
+/// Whether two polls show the same replicas, leaders, terms and applied indexes.
+fn is_same_state(before: &Statuses, after: &Statuses) -> bool {
+    let state = |status: &Status| (status.leads(), status.term, status.applied_index);
+    before.keys().eq(after.keys()) && before.values().map(state).eq(after.values().map(state))
+}
+
+/// Returns how long the leader may need to lower nextIndex until it matches each follower's log.
+fn backtracking_time(statuses: &Statuses) -> Duration {
+    let Some((id, term)) = leader(statuses) else {
+        return Duration::ZERO;
+    };
+    let log_end = statuses[&id].last_index;
+    let steps = statuses
+        .values()
+        .filter(|status| status.term == term && status.last_index != log_end)
+        .map(|status| log_end.saturating_sub(status.applied_index))
+        .max()
+        .unwrap_or(0);
+    BACKTRACK_STEP * u16::try_from(steps).unwrap_or(u16::MAX).into()
 }
 
 /// Describes each replica in a line.
 pub(crate) fn describe(statuses: &Statuses, ids: &[NodeId]) -> String {
     let lines = ids.iter().map(|id| match statuses.get(id) {
-        Some(it) => format!(
+        Some(status) => format!(
             "\n  replica {id} is {} in term {}, with applied_index {} and last_index {}",
-            it.role, it.term, it.applied_index, it.last_index
+            status.role, status.term, status.applied_index, status.last_index
         ),
         None => format!("\n  replica {id} does not respond"),
     });
@@ -132,28 +171,45 @@ pub(crate) fn conclusion(cause: Option<&str>) -> String {
     }
 }
 
-/// Returns the cause of a standstill, if its `first` and `last` poll show one. Between them, only the logs have changed.
-fn cause(first: &Statuses, last: &Statuses, ids: &[NodeId]) -> Option<&'static str> {
-    let any = |is: &dyn Fn(&Status) -> bool| last.values().any(is);
+/// Returns the cause of a stall, if its `first` and `last` poll show one. Between them, only the
+/// logs have changed.
+fn diagnose(first: &Statuses, last: &Statuses, ids: &[NodeId]) -> Option<&'static str> {
     if last.len() < ids.len() {
         return Some(HANGS);
     }
-    if any(&|it| it.applied_index > it.last_index) {
+    if last
+        .values()
+        .any(|status| status.applied_index > status.last_index)
+    {
         return Some(WRONG_LAST_INDEX);
     }
-    // Many mistakes can prevent an election, keep the terms apart, or let an outdated replica lead.
-    let leader = &last[&leader(last)?.0];
-    let (end, applied) = (leader.last_index, leader.applied_index);
-    let is_stuck = |(then, now): (&Status, &Status)| then.last_index == now.last_index;
-    let mut logs = first.values().zip(last.values());
-    if any(&|it| it.term != leader.term || it.applied_index > end) {
-        None
-    } else if logs.any(|log| is_stuck(log) && log.1.last_index != end) {
+    // Many bugs can prevent an election, keep the terms apart, or let an outdated replica lead. So
+    // these states point to no cause.
+    let (leader_id, _) = leader(last)?;
+    let leader = &last[&leader_id];
+    if last
+        .values()
+        .any(|status| status.term != leader.term || status.applied_index > leader.last_index)
+    {
+        return None;
+    }
+    let has_stuck_log = first.values().zip(last.values()).any(|(then, now)| {
+        then.last_index == now.last_index && now.last_index != leader.last_index
+    });
+    let all_have_next_entry = last
+        .values()
+        .all(|status| status.last_index > leader.applied_index);
+    let has_lagging_follower = last
+        .values()
+        .any(|status| status.applied_index < leader.applied_index);
+    if has_stuck_log {
         Some(NO_REPAIR)
-    } else if !any(&|it| it.last_index <= applied) {
+    } else if all_have_next_entry {
         Some(NO_COMMIT)
+    } else if has_lagging_follower {
+        Some(NO_APPLY)
     } else {
-        any(&|it| it.applied_index < applied).then_some(NO_APPLY)
+        None
     }
 }
 
@@ -180,10 +236,10 @@ mod tests {
 
     /// Polls replicas 1 and 2 each second until the wait is over, and returns its report.
     async fn report(poll: impl Fn(u64) -> Vec<(u64, u64, u64)>) -> String {
-        let mut wait = Wait::new(Duration::from_secs(5));
+        let mut wait = StallDetector::new(Duration::from_secs(5));
         for second in 0..100 {
             let statuses = statuses(&poll(second));
-            if wait.is_over(&statuses) {
+            if wait.has_stalled(&statuses) {
                 return wait.explain(&statuses, &[1, 2]);
             }
             advance(Duration::from_secs(1)).await;
@@ -220,9 +276,10 @@ mod tests {
     }
 
     /// Polls each second, and returns the seconds after which a wait with a timeout of 5 s is over.
-    async fn seconds(follower: impl Fn(u64) -> (u64, u64, u64)) -> u64 {
-        let (mut wait, mut second) = (Wait::new(Duration::from_secs(5)), 0);
-        while !wait.is_over(&statuses(&[(2, 100, 100), follower(second)])) {
+    async fn seconds_until_stalled(follower: impl Fn(u64) -> (u64, u64, u64)) -> u64 {
+        let mut wait = StallDetector::new(Duration::from_secs(5));
+        let mut second = 0;
+        while !wait.has_stalled(&statuses(&[(2, 100, 100), follower(second)])) {
             advance(Duration::from_secs(1)).await;
             second += 1;
         }
@@ -231,9 +288,12 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_wait_lasts_while_a_follower_advances_or_may_be_stepping_back() {
-        assert_eq!(seconds(|_| (2, 99, 100)).await, 5);
-        assert_eq!(seconds(|second| (2, second.min(10), 100)).await, 15);
-        assert_eq!(seconds(|_| (2, 50, 50)).await, 15);
-        assert_eq!(seconds(|second| (2, second, 100)).await, 65);
+        assert_eq!(seconds_until_stalled(|_| (2, 99, 100)).await, 5);
+        assert_eq!(
+            seconds_until_stalled(|second| (2, second.min(10), 100)).await,
+            15
+        );
+        assert_eq!(seconds_until_stalled(|_| (2, 50, 50)).await, 15);
+        assert_eq!(seconds_until_stalled(|second| (2, second, 100)).await, 65);
     }
 }

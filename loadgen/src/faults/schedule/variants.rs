@@ -7,28 +7,24 @@ use crate::faults::kind::{LinkSelector, ReplicaSelector, Shape};
 /// The target of a fault, which distinguishes the faults of one kind.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Variant {
-    Of(ReplicaSelector),
+    Replicas(ReplicaSelector),
     Cut(Shape),
-    On(LinkSelector),
+    Links(LinkSelector),
 }
 
-/// Returns the variants of a kind that make sense with so many replicas, the hardest for the cluster
-/// first.
+/// Returns the variants of a kind that make sense with so many replicas, the hardest for the
+/// cluster first.
 pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
-    let few = (replicas - 1) / 2;
-    let whom = |all: &[ReplicaSelector]| {
-        let makes_sense = |whom: &ReplicaSelector| match whom {
-            ReplicaSelector::Leader => true,
-            ReplicaSelector::Follower => replicas > 1,
-            ReplicaSelector::Minority => few > 1,
-            ReplicaSelector::Majority => replicas > 2,
-            ReplicaSelector::All => replicas > 1,
-        };
-        let all = all.iter().copied().filter(makes_sense);
-        all.map(Variant::Of).collect()
+    let applicable = |selectors: &[ReplicaSelector]| {
+        selectors
+            .iter()
+            .copied()
+            .filter(|selector| is_applicable(*selector, replicas))
+            .map(Variant::Replicas)
+            .collect()
     };
     match kind {
-        FaultKind::Kill | FaultKind::Pause => whom(&[
+        FaultKind::Kill | FaultKind::Pause => applicable(&[
             ReplicaSelector::Leader,
             ReplicaSelector::Follower,
             ReplicaSelector::Minority,
@@ -36,16 +32,17 @@ pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
             ReplicaSelector::All,
         ]),
         FaultKind::Restart | FaultKind::Members => {
-            whom(&[ReplicaSelector::Leader, ReplicaSelector::Follower])
+            applicable(&[ReplicaSelector::Leader, ReplicaSelector::Follower])
         }
-        FaultKind::DiskFull => whom(&[
+        FaultKind::DiskFull => applicable(&[
             ReplicaSelector::Leader,
             ReplicaSelector::Follower,
             ReplicaSelector::All,
         ]),
         FaultKind::Partition => {
             let mut shapes = vec![
-                // The hardest: the followers receive all open writes, and the leader does not learn that.
+                // The hardest: the followers receive all open writes, and the leader does not learn
+                // that.
                 Shape::LeaderDeaf,
                 Shape::LeaderAlone,
                 Shape::LeaderUnheard,
@@ -55,14 +52,23 @@ pub(crate) fn variants(kind: FaultKind, replicas: usize) -> Vec<Variant> {
                 shapes.extend([Shape::LeaderInMajority, Shape::Bridge]);
             }
             if replicas > 3 {
-                // In a ring of three, each replica reaches both others, and a minority of three is one
-                // replica, which is `LeaderAlone`.
+                // In a ring of three, each replica reaches both others, and a minority of three is
+                // one replica, which is `LeaderAlone`.
                 shapes.extend([Shape::LeaderInMinority, Shape::Ring]);
             }
             shapes.into_iter().map(Variant::Cut).collect()
         }
         _ => [LinkSelector::OfLeader, LinkSelector::All, LinkSelector::One]
-            .map(Variant::On)
+            .map(Variant::Links)
             .to_vec(),
+    }
+}
+
+fn is_applicable(selector: ReplicaSelector, replicas: usize) -> bool {
+    match selector {
+        ReplicaSelector::Leader => true,
+        ReplicaSelector::Follower | ReplicaSelector::All => replicas > 1,
+        ReplicaSelector::Minority => (replicas - 1) / 2 > 1,
+        ReplicaSelector::Majority => replicas > 2,
     }
 }

@@ -9,30 +9,40 @@ use super::successes::UnderFaults;
 /// Returns what is missing in a history, one sentence each: the kinds of operations of which none
 /// succeeded, and digests if none were compared.
 pub(super) fn unchecked(check: &Verdict, replicas: usize, promises: Promises) -> Vec<String> {
-    let succeeded = |kind: Kind, consistency: Option<Consistency>| {
-        let of = check.operations.iter().filter(|of| of.kind == kind);
-        let of = of.filter(|of| consistency.is_none() || of.consistency == consistency);
-        of.map(|of| of.ok).sum::<u64>()
+    let mut missing = Vec::new();
+    let mut require_success = |name: &str, kind, consistency| {
+        if !has_succeeded(check, kind, consistency) {
+            missing.push(format!("no {name} succeeded, so none was checked"));
+        }
     };
-    let reads = Consistency::ALL.into_iter();
-    let reads = reads.filter(|consistency| offers(promises, *consistency));
-    let reads = reads.map(|of| (Kind::Read, Some(of), format!("{} read", of.name())));
-    let inbox = (Kind::Inbox, None, "inbox read".to_owned());
-    let kinds = [(Kind::Send, None, "send".to_owned())]
-        .into_iter()
-        .chain(reads)
-        .chain(promises.has(Promise::Inbox).then_some(inbox));
-    let mut missing: Vec<String> = kinds
-        .filter(|(kind, consistency, _)| succeeded(*kind, *consistency) == 0)
-        .map(|(_, _, name)| format!("no {name} succeeded, so none was checked"))
-        .collect();
+    require_success("send", Kind::Send, None);
+    for consistency in Consistency::ALL {
+        if offers(promises, consistency) {
+            let name = format!("{} read", consistency.name());
+            require_success(&name, Kind::Read, Some(consistency));
+        }
+    }
+    if promises.has(Promise::Inbox) {
+        require_success("inbox read", Kind::Inbox, None);
+    }
     if replicas > 1 && promises.has(Promise::Digest) && check.digests_compared == 0 {
         missing.push("no two replicas' digests were compared".to_owned());
     }
     missing
 }
 
-/// Returns a sentence for sends and one for reads, if none has succeeded between the first fault and the end of the load.
+/// Without a `consistency`, any operation of this kind qualifies.
+fn has_succeeded(check: &Verdict, kind: Kind, consistency: Option<Consistency>) -> bool {
+    check
+        .operations
+        .iter()
+        .filter(|counts| counts.kind == kind)
+        .filter(|counts| consistency.is_none() || counts.consistency == consistency)
+        .any(|counts| counts.ok > 0)
+}
+
+/// Returns a sentence for sends and one for reads, if none has succeeded between the first fault
+/// and the end of the load.
 pub(super) fn unchecked_under_faults(served: UnderFaults) -> impl Iterator<Item = String> {
     let kinds = [("send", served.send), ("read", served.read)].into_iter();
     kinds.filter(|(_, has_succeeded)| !has_succeeded).map(|(name, _)| {
@@ -53,7 +63,8 @@ mod tests {
         Consistency::Local,
     ];
 
-    /// Checks a history in which a message is sent and then read with every consistency except `without`.
+    /// Checks a history in which a message is sent and then read with every consistency except
+    /// `without`.
     fn history(without: Option<Consistency>) -> Verdict {
         let mut history = History::new();
         let id = "a".to_owned();
@@ -85,16 +96,18 @@ mod tests {
             consistency: Consistency::Local,
             replica: 1,
         };
-        let inboxed = Completion::Inbox {
+        let inbox_page = Completion::Inbox {
             values: vec![(1, 1, id)],
             applied_index: 5,
             cursor: 5,
         };
         history.member(0, 1, 7);
-        let reads = READS.into_iter().filter(|of| Some(*of) != without);
-        let reads = reads.map(|of| (read(of), page.clone()));
+        let reads = READS
+            .into_iter()
+            .filter(|consistency| Some(*consistency) != without);
+        let reads = reads.map(|consistency| (read(consistency), page.clone()));
         let operations = [(send, sent)].into_iter().chain(reads);
-        for (time, (op, completion)) in (1..).zip(operations.chain([(inbox, inboxed)])) {
+        for (time, (op, completion)) in (1..).zip(operations.chain([(inbox, inbox_page)])) {
             history.invoke(2 * time, 0, &op);
             history.complete(2 * time + 1, 0, &op, &completion);
         }

@@ -52,7 +52,8 @@ pub enum StressError {
 }
 
 impl StressError {
-    /// The error of a run that was ended at once. The history is missing if it was on the generator's host.
+    /// The error of a run that was ended at once. The history is missing if it was on the
+    /// generator's host.
     pub(super) fn interrupted(history: PathBuf) -> Self {
         if history.exists() {
             StressError::Unchecked(history)
@@ -109,7 +110,8 @@ pub enum Impossible {
     /// Network namespaces have no such fault.
     #[error("network namespaces support only partitions")]
     CutsOnly,
-    /// The system is that of a system file, and the fault needs Telegraft's frames, metrics or members.
+    /// The system is that of a system file, and the fault needs Telegraft's frames, metrics or
+    /// members.
     #[error(
         "this fault works only on Telegraft's own replicas. A system file allows kill, pause, restart, partition, delay and throttle"
     )]
@@ -125,13 +127,13 @@ pub enum Impossible {
     NoSmallDisks(LocalError),
 }
 
-/// What went wrong in a run, apart from promises that the cluster broke.
+/// What went wrong in a run, apart from consistency violations.
 #[derive(Debug, thiserror::Error)]
 pub enum RunFailure {
-    /// A fault could not be carried out, or ended.
+    /// A fault could not be injected or healed.
     #[error(transparent)]
     Fault(#[from] FaultError),
-    /// Replicas have ended by themselves too often.
+    /// Replicas have crashed too often.
     #[error("replicas exited unexpectedly {0} times")]
     Deaths(usize),
     /// The replicas' addresses cannot be used.
@@ -148,7 +150,7 @@ pub enum RunFailure {
         /// The state of each replica.
         replicas: String,
     },
-    /// A linked majority with a leader has served nobody during a fault.
+    /// A connected majority with a leader has served no client during a fault.
     #[error("{0}")]
     Stalled(String),
     /// A replica that was removed did not join again after the faults.
@@ -161,7 +163,7 @@ pub enum RunFailure {
         replica: u64,
         /// The path of the read.
         path: String,
-        /// What is wrong with the answer.
+        /// What is wrong with the response.
         reason: ReadError,
     },
     /// A healed replica does not give its digest.
@@ -197,10 +199,10 @@ pub enum ReadError {
     /// The request failed.
     #[error(transparent)]
     Request(#[from] Failed),
-    /// The answer is not the expected JSON.
+    /// The response is not the expected JSON.
     #[error("cannot parse the response: {0}")]
     Answer(#[from] serde_json::Error),
-    /// The cursor in the answer is not a log index.
+    /// The cursor in the response is not a log index.
     #[error("the cursor {0:?} is not a number")]
     Cursor(String),
 }

@@ -11,7 +11,8 @@ use super::plan::Plan;
 use crate::launch::Spec;
 
 pub(super) fn run_id(plan: &Plan) -> String {
-    let (system, replicas) = (plan.job.system, plan.job.replicas);
+    let system = plan.job.system;
+    let replicas = plan.job.replicas;
     format!("{system}-{replicas}-stress-s{}", plan.seed)
 }
 

@@ -1,8 +1,9 @@
 //! Writes the history while the run goes on.
 //!
-//! The time of a line is taken while the file is locked, so the lines are in the order of their times. An
-//! operation's beginning is written before its request is sent, and its end after the answer has arrived.
-//! So its recorded interval may be longer than the real one, by the waits for the lock, but never shorter.
+//! The time of a line is taken while the file is locked, so the lines are in the order of their
+//! times. An operation's invocation is written before its request is sent, and its completion after
+//! the response has arrived. So its recorded interval may be longer than the real one, by the waits
+//! for the lock, but never shorter.
 
 use std::fs::File;
 use std::io::{self, BufWriter};
@@ -20,7 +21,7 @@ use crate::hosts::lock;
 /// The size of the write buffer, in bytes.
 const BUFFER_BYTES: usize = 256 << 10;
 /// How long a line may stay in the buffer. A crash of this process loses no more than that.
-const LONGEST_WAIT: Duration = Duration::from_secs(1);
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The file of the history.
 #[derive(Debug)]
@@ -37,7 +38,7 @@ struct HistoryLines {
     /// None after the end, and after an error.
     writer: Option<Writer<BufWriter<File>>>,
     failed: Option<io::Error>,
-    flushed: Instant,
+    flushed_at: Instant,
 }
 
 impl Journal {
@@ -54,7 +55,7 @@ impl Journal {
             file: Mutex::new(HistoryLines {
                 writer: Some(Writer::with_retention(buffer, retain_messages)),
                 failed: None,
-                flushed: began,
+                flushed_at: began,
             }),
             processes: AtomicU64::new(0),
             stop,
@@ -76,7 +77,8 @@ impl Journal {
         self.write(|writer, now| writer.complete(now, process, op, completion));
     }
 
-    /// Writes the outcome of a send, with the replica that was asked last and the reason of a failure.
+    /// Writes the outcome of a send, with the replica that was asked last and the reason of a
+    /// failure.
     pub(super) fn complete_send(
         &self,
         process: u64,
@@ -140,17 +142,17 @@ impl Journal {
         }
     }
 
-    fn write(&self, line: impl FnOnce(&mut Writer<BufWriter<File>>, u64) -> io::Result<()>) {
+    fn write(&self, write_line: impl FnOnce(&mut Writer<BufWriter<File>>, u64) -> io::Result<()>) {
         let mut lines = lock(&self.file);
         let now = u64::try_from(self.began.elapsed().as_nanos()).expect("runs are bounded");
-        let is_due = lines.flushed.elapsed() >= LONGEST_WAIT;
+        let needs_flush = lines.flushed_at.elapsed() >= FLUSH_INTERVAL;
         let Some(writer) = &mut lines.writer else {
             return;
         };
-        let mut written = line(writer, now);
-        if is_due {
+        let mut written = write_line(writer, now);
+        if needs_flush {
             written = written.and_then(|()| writer.flush());
-            lines.flushed = Instant::now();
+            lines.flushed_at = Instant::now();
         }
         if let Err(error) = written {
             lines.failed = Some(error);

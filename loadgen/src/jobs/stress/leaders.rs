@@ -1,4 +1,5 @@
-//! Finds two leaders in one term, and a term that goes down, from the replicas' status. The history has only what clients see.
+//! Finds two leaders in one term, and a term that goes down, from the replicas' status. The history
+//! has only what clients see.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,24 +9,25 @@ use telegraft_generator::driver::telegraft::inspector::Statuses;
 use telegraft_history::USUAL_CAUSE;
 use tokio::time::Instant;
 
-/// ⚠ A replica counts as the leader of a term only after it has said so for this long, in each of at least [`FEWEST_POLLS`]
-/// polls. A correct program may show its old role with its new term, for example while it stores that term.
+/// ⚠ A replica counts as the leader of a term only after it has said so for this long, in each of
+/// at least [`MIN_POLLS`] polls. A correct program may show its old role with its new term, for
+/// example while it stores that term.
 pub(super) const CONFIRMATION: Duration = Duration::from_secs(1);
-const FEWEST_POLLS: u32 = 4;
-/// The number of terms whose leader is remembered: the highest.
-const REMEMBERED: usize = 1 << 10;
+const MIN_POLLS: u32 = 4;
+/// Only the leaders of the highest terms are remembered.
+const MAX_REMEMBERED_TERMS: usize = 1 << 10;
 
 /// The leaders that polls have shown.
 #[derive(Debug, Default)]
 pub(super) struct Leaders {
     claims: BTreeMap<NodeId, Claim>,
-    /// By term.
+    /// The first confirmed leader of each term.
     confirmed: BTreeMap<u64, NodeId>,
     first_term: Option<u64>,
     /// A program without terms shows the same number for ever.
     has_terms: bool,
     has_reported: bool,
-    /// The life and the term in each replica's last answer.
+    /// The incarnation and the term in each replica's last status.
     terms: BTreeMap<NodeId, (u64, u64)>,
 }
 
@@ -38,7 +40,7 @@ struct Claim {
 }
 
 impl Leaders {
-    /// Notes a poll. Describes the run's first two leaders of one term.
+    /// Records a poll. Returns a violation the first time that two replicas have led one term.
     pub(super) fn compare(&mut self, statuses: &Statuses, now: Instant) -> Option<String> {
         self.claims.retain(|id, claim| {
             let status = statuses.get(id);
@@ -46,33 +48,43 @@ impl Leaders {
         });
         for (&id, status) in statuses.iter().filter(|(_, status)| status.leads()) {
             let term = status.term;
-            self.has_terms |= *self.first_term.get_or_insert(term) != term;
+            let first_term = *self.first_term.get_or_insert(term);
+            self.has_terms |= first_term != term;
             let claim = self.claims.entry(id).or_insert(Claim {
                 term,
                 since: now,
                 polls: 0,
             });
             claim.polls += 1;
-            if claim.polls < FEWEST_POLLS || now - claim.since < CONFIRMATION {
+            if claim.polls < MIN_POLLS || now - claim.since < CONFIRMATION {
                 continue;
             }
             let first = *self.confirmed.entry(term).or_insert(id);
-            if self.confirmed.len() > REMEMBERED {
+            if self.confirmed.len() > MAX_REMEMBERED_TERMS {
                 self.confirmed.pop_first();
             }
             if first != id && self.has_terms && !self.has_reported {
                 self.has_reported = true;
-                return Some(rivals(first, id, term));
+                return Some(two_leaders_text(first, id, term));
             }
         }
         None
     }
 
-    /// Notes a replica's term, from a request that began after its last answer. ⚠ Only terms of one process are compared,
-    /// because a correct program may show a term before it has stored it.
-    pub(super) fn compare_term(&mut self, id: NodeId, life: u64, term: u64) -> Option<String> {
-        let (earlier_life, earlier) = self.terms.insert(id, (life, term))?;
-        (earlier_life == life && term < earlier).then(|| format!(
+    /// Records a replica's term, and returns a violation if it went down. The request must have
+    /// begun after the previous response. ⚠ Only terms of one process are compared, because a
+    /// correct program may show a term before it has stored it.
+    pub(super) fn compare_term(
+        &mut self,
+        id: NodeId,
+        incarnation: u64,
+        term: u64,
+    ) -> Option<String> {
+        let (earlier_incarnation, earlier) = self.terms.insert(id, (incarnation, term))?;
+        if earlier_incarnation != incarnation || term >= earlier {
+            return None;
+        }
+        Some(format!(
             "term-went-down: The status of replica {id} had term {earlier}, and later term {term}, without a restart.\n  \
              The rule: currentTerm never decreases.\n  \
              {USUAL_CAUSE} A replica takes the term of an old reply or request. It must compare that term with currentTerm \
@@ -81,7 +93,7 @@ impl Leaders {
     }
 }
 
-fn rivals(first: NodeId, second: NodeId, term: u64) -> String {
+fn two_leaders_text(first: NodeId, second: NodeId, term: u64) -> String {
     format!(
         "two-leaders: Replicas {first} and {second} both led term {term}. Each said so in its status for at least {} \
          s.\n  The rule: At most one leader is elected in a term.\n  {USUAL_CAUSE} A term or vote was not persisted, too \
@@ -96,29 +108,39 @@ mod tests {
 
     use super::*;
 
-    /// Polls every 100 ms. Each phase has its number of polls, and the replicas that lead with their terms.
-    fn is_accused(phases: &[(u32, &[(NodeId, u64)])]) -> bool {
-        let (mut leaders, mut now) = (Leaders::default(), Instant::now());
+    /// Polls every 100 ms. Each phase has its number of polls, and the replicas that lead with
+    /// their terms.
+    fn finds_two_leaders(phases: &[(u32, &[(NodeId, u64)])]) -> bool {
+        let mut leaders = Leaders::default();
+        let mut now = Instant::now();
         let status = |term| Status {
             role: "leader".to_owned(),
             term,
             applied_index: 0,
             last_index: 0,
         };
-        phases.iter().any(|(polls, leading)| {
-            let statuses = leading.iter().map(|(id, term)| (*id, status(*term)));
-            let statuses = statuses.collect();
-            (0..*polls).any(|_| {
+        for (polls, leading) in phases {
+            let statuses = leading
+                .iter()
+                .map(|(id, term)| (*id, status(*term)))
+                .collect();
+            for _ in 0..*polls {
                 now += Duration::from_millis(100);
-                leaders.compare(&statuses, now).is_some()
-            })
-        })
+                if leaders.compare(&statuses, now).is_some() {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     #[test]
     fn two_lasting_leaders_of_a_term_are_found_also_one_after_the_other() {
-        assert!(is_accused(&[(1, &[(1, 1)]), (11, &[(1, 2), (2, 2)])]));
-        assert!(is_accused(&[
+        assert!(finds_two_leaders(&[
+            (1, &[(1, 1)]),
+            (11, &[(1, 2), (2, 2)])
+        ]));
+        assert!(finds_two_leaders(&[
             (1, &[(1, 1)]),
             (11, &[(2, 2)]),
             (11, &[(3, 2)])
@@ -127,15 +149,16 @@ mod tests {
 
     #[test]
     fn a_short_claim_an_old_leader_and_a_program_without_terms_are_not_accused() {
-        let (old, new, both): (&[_], &[_], &[_]) =
-            (&[(1, 1), (2, 2)], &[(2, 2)], &[(1, 2), (2, 2)]);
-        assert!(!is_accused(&[
+        let old: &[_] = &[(1, 1), (2, 2)];
+        let new: &[_] = &[(2, 2)];
+        let both: &[_] = &[(1, 2), (2, 2)];
+        assert!(!finds_two_leaders(&[
             (30, old),
             (9, both),
             (1, new),
             (9, both),
             (30, new)
         ]));
-        assert!(!is_accused(&[(30, &[(1, 1)]), (30, &[(2, 1)])]));
+        assert!(!finds_two_leaders(&[(30, &[(1, 1)]), (30, &[(2, 1)])]));
     }
 }

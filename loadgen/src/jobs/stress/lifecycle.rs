@@ -1,8 +1,7 @@
-//! A stress run: starts a cluster, loads it under faults, waits until it has recovered, reads everything,
-//! and checks the history.
+//! A stress run: starts a cluster, loads it under faults, waits until it has recovered, reads
+//! everything, and checks the history.
 
 use std::fs;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,17 +16,18 @@ use super::journal::Journal;
 use super::load::Running;
 use super::plan::{OnHosts, Plan};
 use super::progress::StressProgress;
-use super::summary::Kept;
+use super::summary::KeptDirectories;
 use super::verdict::{self, Facts};
 use super::{Job, StressError, StressResult, files, rows, summary};
 use crate::jobs::{JobContext, JobError, generator};
 use crate::launch::pauses::Pauses;
 
-/// A run whose result directory is prepared. The generator's host makes the same plan of it.
+/// A run whose result directory is prepared. The generator's host derives the same [`Plan`] from
+/// it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct StressRun {
     pub(in crate::jobs) run_id: String,
-    /// The name of the system, which `job` loses on its way to the generator's host.
+    /// The name of the system, because `job.system` is not serialised.
     pub(in crate::jobs) system: String,
     job: Job,
     on_hosts: Option<OnHosts>,
@@ -36,10 +36,10 @@ pub(in crate::jobs) struct StressRun {
 impl StressRun {
     /// Checks a job that is a part of a suite.
     pub(in crate::jobs) fn of(job: Job) -> Result<StressRun, StressError> {
-        Plan::of_job(job).map(StressRun::planned)
+        Plan::from_job(job).map(StressRun::from_plan)
     }
 
-    fn planned(plan: Plan) -> StressRun {
+    fn from_plan(plan: Plan) -> StressRun {
         StressRun {
             run_id: files::run_id(&plan),
             system: plan.job.system.name().to_owned(),
@@ -58,38 +58,38 @@ impl StressRun {
 
     pub(in crate::jobs) async fn execute(
         mut self,
-        place: &JobContext,
+        context: &JobContext,
     ) -> Result<StressResult, StressError> {
-        if let Some(hosts) = &place.machines.hosts {
+        if let Some(hosts) = &context.machines.hosts {
             let system = hosts.system(&self.system);
             self.job.system = system.map_err(JobError::in_run(&self.run_id))?;
         }
-        execute(Plan::new(self.job, self.on_hosts)?, place).await
+        execute(Plan::new(self.job, self.on_hosts)?, context).await
     }
 }
 
-/// Describes the machines, and makes the run on that of the generator.
-pub(super) async fn run(plan: Plan, mut place: JobContext) -> Result<StressResult, StressError> {
-    let probed = place.probe(&plan.job.build, plan.job.duration).await?;
-    place.record(&probed)?;
-    if place.machines.are_hosts() {
-        let _ = fs::remove_dir(&place.data_dir);
+/// Records the machines' environment, and executes the run here or on the generator's host.
+pub(super) async fn run(plan: Plan, mut context: JobContext) -> Result<StressResult, StressError> {
+    let probed = context.probe(&plan.job.build, plan.job.duration).await?;
+    context.record(&probed)?;
+    if context.machines.are_hosts() {
+        let _ = fs::remove_dir(&context.data_dir);
     }
-    let outcome = if place.has_generator() {
-        let history = files::history(&plan, &place.results);
-        let work = StressRun::planned(plan);
-        match place
+    let outcome = if context.has_generator() {
+        let history = files::history(&plan, &context.results);
+        let work = StressRun::from_plan(plan);
+        match context
             .delegate(generator::Delegation::Stress(Box::new(work)), None)
             .await
         {
-            Err(_) if place.stop.is_stopped() => Err(StressError::interrupted(history)),
+            Err(_) if context.stop.is_stopped() => Err(StressError::interrupted(history)),
             other => other.map_err(StressError::from),
         }
     } else {
-        execute(plan, &place).await
+        execute(plan, &context).await
     };
-    match (outcome, place.machines.lost()) {
-        // A host that is lost after the verdict has cost nothing.
+    match (outcome, context.machines.lost()) {
+        // A host that is lost after a consistent verdict does not affect the result.
         (Ok(outcome), lost) if outcome.verdict.judgement != Judgement::Consistent => {
             Ok(StressResult {
                 lost_host: lost.map(|lost| lost.to_string()),
@@ -101,11 +101,12 @@ pub(super) async fn run(plan: Plan, mut place: JobContext) -> Result<StressResul
     }
 }
 
-async fn execute(plan: Plan, place: &JobContext) -> Result<StressResult, StressError> {
-    let (results, stop) = (&place.results, &place.stop);
+async fn execute(plan: Plan, context: &JobContext) -> Result<StressResult, StressError> {
+    let JobContext { results, stop, .. } = context;
     files::create_directories(results)?;
-    let (run_id, history) = (files::run_id(&plan), files::history(&plan, results));
-    let is_in_memory = plan.disk_bytes().is_some() || place.is_in_memory;
+    let run_id = files::run_id(&plan);
+    let history = files::history(&plan, results);
+    let is_in_memory = plan.disk_bytes().is_some() || context.is_in_memory;
     let durability = if is_in_memory {
         LogStorage::Tmpfs
     } else {
@@ -121,9 +122,9 @@ async fn execute(plan: Plan, place: &JobContext) -> Result<StressResult, StressE
     let journal = journal
         .map(Arc::new)
         .map_err(ResultsError::io("write", &history))?;
-    let starting = place
+    let starting = context
         .machines
-        .start(files::spec(&plan), None, &place.data_dir);
+        .start(files::spec(&plan), None, &context.data_dir);
     let Some(started) = stop.unless_stopped(starting).await else {
         return Err(StressError::Interrupted);
     };
@@ -132,11 +133,11 @@ async fn execute(plan: Plan, place: &JobContext) -> Result<StressResult, StressE
         Pauses::watch().map_err(|error| JobError::in_run(&run_id)(LoadError::Thread(error)))?;
     let running = Running {
         plan: &plan,
-        place,
+        context,
         journal,
         progress: &progress,
     };
-    let (mut loaded, history) = match running.load_and_check(&mut *cluster).await {
+    let (mut output, check) = match running.load_and_check(&mut *cluster).await {
         Ok(checked) => checked,
         Err(error) => {
             // The first error matters more than how the replicas end.
@@ -144,59 +145,73 @@ async fn execute(plan: Plan, place: &JobContext) -> Result<StressResult, StressE
             return Err(error);
         }
     };
-    let wrong = !loaded.live.wrong().is_empty() || !loaded.state.deaths.is_empty();
-    let is_data_wanted = !history.is_consistent() || wrong || !loaded.failures.is_empty();
+    let is_data_wanted = !check.is_consistent()
+        || !output.live.wrong().is_empty()
+        || !output.state.deaths.is_empty()
+        || !output.failures.is_empty();
     let hosts = cluster.hosts();
-    let both = |place: &PathBuf| Kept {
-        logs: place.clone(),
-        data: place.clone(),
-    };
-    let mut kept = hosts.is_empty().then(|| both(&place.data_dir));
-    match is_data_wanted.then(|| cluster.keep_data()) {
-        Some(Ok(Some(copies))) => kept.get_or_insert_with(|| both(&copies)).data = copies.clone(),
-        Some(Err(error)) => {
-            let why = format!("the replicas' data is not kept: {error}");
-            loaded.failures.push(why);
+    let mut kept = hosts.is_empty().then(|| KeptDirectories {
+        logs: context.data_dir.clone(),
+        data: context.data_dir.clone(),
+    });
+    if is_data_wanted {
+        match cluster.keep_data() {
+            Ok(Some(data)) => {
+                // Local logs stay where they are. On hosts, they move with the data.
+                let logs = if hosts.is_empty() {
+                    context.data_dir.clone()
+                } else {
+                    data.clone()
+                };
+                kept = Some(KeptDirectories { logs, data });
+            }
+            Ok(None) => {}
+            Err(error) => {
+                let why = format!("the replicas' data is not kept: {error}");
+                output.failures.push(why);
+            }
         }
-        Some(Ok(None)) | None => {}
     }
     if let Err(error) = cluster.stop().await {
-        loaded.failures.push(format!("stopping: {error}"));
+        output.failures.push(format!("stopping: {error}"));
     }
     let facts = Facts {
         plan: &plan,
         run_id: &run_id,
         durability,
         hosts,
-        loaded: &loaded,
+        output: &output,
     };
-    let verdict = facts.verdict(history);
+    let verdict = facts.verdict(check);
     verdict::write(results, &verdict)?;
-    let mut events = [loaded.events.as_slice(), &loaded.leaders].concat();
+    let mut events = [output.events.as_slice(), &output.leaders].concat();
     events.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     results.append_events(&events)?;
-    results.append_cluster(&loaded.seconds)?;
-    let paused = pauses.between(loaded.window.from, loaded.window.to);
+    results.append_cluster(&output.seconds)?;
+    let paused = pauses.between(output.window.from, output.window.to);
     // Write the rows last, so that a run with rows has all its files.
     rows::write(results, &facts, &verdict, paused)?;
     progress.finish();
     if verdict.is_well() {
         // Nothing needs the replicas' data any more.
-        let _ = fs::remove_dir_all(&place.data_dir);
+        let _ = fs::remove_dir_all(&context.data_dir);
     }
-    let elections = loaded.leaders.len();
-    let pause = Cause::Pause(paused.as_secs_f64());
-    let warning = (!paused.is_zero()).then(|| format!("\n⚠ During the load, {pause}."));
+    let elections = output.leaders.len();
+    let mut summary = summary::text(
+        &verdict,
+        &plan,
+        elections,
+        &output.live.refused_reads(),
+        results.path(),
+        kept.as_ref(),
+    );
+    if !paused.is_zero() {
+        let pause = Cause::Pause(paused.as_secs_f64());
+        summary += &format!("\n⚠ During the load, {pause}.");
+    }
     Ok(StressResult {
         directory: results.path().to_owned(),
-        summary: summary::text(
-            &verdict,
-            &plan,
-            elections,
-            &loaded.live.refused_reads(),
-            results.path(),
-            kept.as_ref(),
-        ) + &warning.unwrap_or_default(),
+        summary,
         verdict,
         lost_host: None,
     })

@@ -1,8 +1,8 @@
 //! A listener of a stress run. It subscribes to a room, and moves from replica to replica.
 //!
-//! Its pages are not in the history. A page may wait in a buffer, so the time at which the listener reads it says nothing
-//! about the replica. The listener checks its pages by itself: they have each message once, in order, and as it was
-//! acknowledged.
+//! Its pages are not in the history. A page may wait in a buffer, so the time at which the listener
+//! reads it says nothing about the replica. The listener checks its pages by itself: they have each
+//! message once, in order, and as it was acknowledged.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -28,12 +28,13 @@ const STREAM: u64 = 0x115e;
 const MAX_STAY_MS: u64 = 6_000;
 /// The pause before the next replica.
 const PAUSE: Duration = Duration::from_millis(50);
-/// The longest time for which a listener sometimes stays away, in milliseconds. Messages may be dropped meanwhile.
-const MAX_NAP_MS: u64 = 3_000;
+/// The longest time for which a listener sometimes stays away, in milliseconds. Messages may be
+/// dropped meanwhile.
+const MAX_OFFLINE_MS: u64 = 3_000;
 /// After this time without a page, the listener asks its replica whether there is a new message.
-const QUIET: Duration = Duration::from_millis(400);
-/// How often in a row a replica may show a message to a read, and not deliver it. A pause of the replica cannot cause more
-/// than one of these, because the replica has answered each read.
+const PAGE_TIMEOUT: Duration = Duration::from_millis(400);
+/// How often in a row a replica may show a message to a read, and not deliver it. A pause of the
+/// replica cannot cause more than one of these, because the replica has answered each read.
 const MAX_UNDELIVERED: u32 = 4;
 
 pub(super) struct Listener {
@@ -43,31 +44,38 @@ pub(super) struct Listener {
     draws: Draws,
     /// The seq of the last message that it has.
     after: u64,
-    /// Tells it that no more messages will come.
-    end: Stop,
+    no_more_messages: Stop,
 }
 
 impl Listener {
-    pub(super) fn new(world: Arc<StressWorld>, number: usize, caller: Caller, end: Stop) -> Self {
+    pub(super) fn new(
+        world: Arc<StressWorld>,
+        number: usize,
+        caller: Caller,
+        no_more_messages: Stop,
+    ) -> Self {
         Listener {
             draws: Draws::new(world.seed, STREAM, number as u64),
             world,
             number,
             caller,
             after: 0,
-            end,
+            no_more_messages,
         }
     }
 
     /// Listens until it has the room's last message.
     pub(super) async fn run(mut self) {
         while !self.is_at_end() {
-            let at = self.draws.place(self.caller.routes.count());
-            if let Err(ended) = self.stay(at).await
+            let replica = self.draws.place(self.caller.routes.count());
+            if let Err(ended) = self.listen_at(replica).await
                 && let Some(through) = pages::dropped_through(&ended)
             {
                 if !self.world.drops_messages || through <= self.after {
-                    self.wrong(at, &format!("{}, after seq {}", ended.failed, self.after));
+                    self.report_violation(
+                        replica,
+                        &format!("{}, after seq {}", ended.failed, self.after),
+                    );
                 }
                 self.after = self.after.max(through);
             }
@@ -79,17 +87,23 @@ impl Listener {
         &self.world.rooms[self.number % self.world.rooms.len()]
     }
 
-    fn parse(&self, at: ReplicaIndex, page: &Bytes) -> Result<Completion, ReadError> {
-        let source = (self.room().id, at as u64 + 1);
-        pages::read(page, &self.world.nonce, &self.world.live, source)
+    fn parse(&self, replica: ReplicaIndex, page: &Bytes) -> Result<Completion, ReadError> {
+        pages::read(
+            page,
+            &self.world.nonce,
+            &self.world.live,
+            self.room().id,
+            replica as u64 + 1,
+        )
     }
 
     fn is_at_end(&self) -> bool {
-        self.end.is_stopped() && self.after >= self.room().known.load(Ordering::Relaxed)
+        self.no_more_messages.is_stopped()
+            && self.after >= self.room().known.load(Ordering::Relaxed)
     }
 
     /// Subscribes at a replica, and takes its pages for a while.
-    async fn stay(&mut self, at: ReplicaIndex) -> Result<(), FailedTry> {
+    async fn listen_at(&mut self, replica: ReplicaIndex) -> Result<(), FailedTry> {
         let until = Instant::now() + Duration::from_millis(self.draws.below(MAX_STAY_MS));
         let consistency = [Consistency::Linearizable, Consistency::Local][self.draws.place(2)];
         let request = json!({
@@ -99,62 +113,65 @@ impl Listener {
             "consistency": consistency,
         });
         let subscribing = async {
-            let mut subscription = Subscription::open(&self.caller.routes, at, request).await?;
+            let mut subscription =
+                Subscription::open(&self.caller.routes, replica, request).await?;
             subscription.page().await.map(|first| (subscription, first))
         };
         let Ok(subscribed) = timeout(SILENCE_LIMIT, subscribing).await else {
             return Ok(());
         };
         let (mut subscription, first) = subscribed?;
-        // From the beginning, a subscription begins with the first message that is kept.
+        // A subscription from seq 0 starts at the oldest retained message.
         let may_skip = self.after == 0 && self.world.drops_messages;
-        self.take(at, &first, may_skip);
+        self.check_page(replica, &first, may_skip);
         let mut undelivered = 0;
         while !self.is_at_end() && (Instant::now() < until || undelivered > 0) {
-            if let Ok(page) = timeout(QUIET, subscription.page()).await {
-                self.take(at, &page?, false);
+            if let Ok(page) = timeout(PAGE_TIMEOUT, subscription.page()).await {
+                self.check_page(replica, &page?, false);
                 undelivered = 0;
-            } else if !self.has_news(at).await {
+            } else if !self.has_next_message(replica).await {
                 undelivered = 0;
             } else if undelivered < MAX_UNDELIVERED {
                 undelivered += 1;
             } else {
                 let next = self.after + 1;
-                self.wrong(
-                    at,
+                self.report_violation(
+                    replica,
                     &format!("reads show seq {next}, and the subscription does not deliver it"),
                 );
                 return Ok(());
             }
         }
         if self.draws.below(4) == 0 {
-            let nap = sleep(Duration::from_millis(self.draws.below(MAX_NAP_MS)));
-            self.end.unless_stopped(nap).await;
+            let offline = sleep(Duration::from_millis(self.draws.below(MAX_OFFLINE_MS)));
+            self.no_more_messages.unless_stopped(offline).await;
         }
         Ok(())
     }
 
     /// Whether the replica has applied the message that must come next.
-    async fn has_news(&self, at: ReplicaIndex) -> bool {
+    async fn has_next_message(&self, replica: ReplicaIndex) -> bool {
         let path = pages::read_path(self.room().id, self.after, 1, Consistency::Local, 0);
-        let (request, mut tries) = (Request::get(&path), Tries::default());
-        let answer = self.caller.once(&request, at, &mut tries).await;
-        let page = answer.ok().and_then(|it| self.parse(at, &it).ok());
-        matches!(page, Some(Completion::Read { values, .. }) if !values.is_empty())
+        let request = Request::get(&path);
+        let mut tries = Tries::default();
+        let Ok(page) = self.caller.once(&request, replica, &mut tries).await else {
+            return false;
+        };
+        let page = self.parse(replica, &page);
+        matches!(page, Ok(Completion::Read { values, .. }) if !values.is_empty())
     }
 
-    /// Checks a page.
-    fn take(&mut self, at: ReplicaIndex, page: &Bytes, mut may_skip: bool) {
-        let Ok(Completion::Read { values, .. }) = self.parse(at, page) else {
-            return self.wrong(at, "cannot parse a page");
+    fn check_page(&mut self, replica: ReplicaIndex, page: &Bytes, mut may_skip: bool) {
+        let Ok(Completion::Read { values, .. }) = self.parse(replica, page) else {
+            return self.report_violation(replica, "cannot parse a page");
         };
         for (seq, id) in values {
             let after = std::mem::replace(&mut self.after, seq);
             if seq != after + 1 && !may_skip {
-                self.wrong(at, &format!("seq {seq} follows seq {after}"));
+                self.report_violation(replica, &format!("seq {seq} follows seq {after}"));
             } else if let Some(other) = self.room().note(seq, &id) {
-                self.wrong(
-                    at,
+                self.report_violation(
+                    replica,
                     &format!("seq {seq} is {id:?}, and was {other:?} for a client or subscriber"),
                 );
             }
@@ -163,8 +180,9 @@ impl Listener {
         }
     }
 
-    fn wrong(&self, at: ReplicaIndex, what: &str) {
-        let (room, replica) = (self.room().id, at + 1);
+    fn report_violation(&self, replica: ReplicaIndex, what: &str) {
+        let room = self.room().id;
+        let replica = replica + 1;
         let text = || format!("a subscriber of room {room} at replica {replica}: {what}");
         self.world.live.add_wrong(text);
     }

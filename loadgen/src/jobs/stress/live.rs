@@ -1,4 +1,4 @@
-//! The state that the parts of a run share while it goes on.
+//! The state that the clients, the nemesis and the monitor share during a run.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,8 +34,8 @@ pub(super) struct LiveState {
     pub(super) delivered: AtomicU64,
     /// The number of retries.
     pub(super) retries: AtomicU64,
-    /// The number of large messages that clients still have to send, so that a replica notices its full
-    /// disk.
+    /// The number of large messages that clients still have to send, so that a replica notices its
+    /// full disk.
     pub(super) flood: AtomicU64,
     /// Whether a fault is about to begin. All clients then write without a pause.
     pub(super) rush: watch::Sender<bool>,
@@ -50,9 +50,9 @@ pub(super) struct LiveState {
     pub(super) statuses: Mutex<Statuses>,
     stamps: Mutex<Stamps>,
     leaders: Mutex<Leaders>,
-    /// Answers that no replica may give, whatever happens.
+    /// Responses that are wrong under any fault.
     wrong: Mutex<Findings>,
-    lives: Mutex<Incarnations>,
+    incarnations: Mutex<Incarnations>,
 }
 
 /// A room or a user's inbox that clients read, by its id.
@@ -62,15 +62,15 @@ pub(super) enum Readable {
     Inbox(u64),
 }
 
-/// The sources that each process of a replica knows. A replica that is restarted has a new process, or
-/// *life*.
+/// What is known about each incarnation of a replica. Each restart begins a new incarnation.
 #[derive(Debug, Default)]
 struct Incarnations {
-    /// The number of restarts of each replica, which is the number of its current life.
+    /// The number of restarts of each replica, which is the number of its current incarnation.
     starts: HashMap<u64, u64>,
-    /// The last life in which a replica has answered for a source.
-    knows: HashMap<(u64, Readable), u64>,
-    /// The checkpoints that were received, by replica and life. A restart resets a replica's own count.
+    /// The last incarnation in which a replica has served a read of a room or inbox.
+    served: HashMap<(u64, Readable), u64>,
+    /// The checkpoints that were received, by replica and incarnation. A restart resets a replica's
+    /// own count.
     checkpoints: HashMap<(u64, u64), u64>,
 }
 
@@ -115,82 +115,93 @@ impl LiveState {
         lock(&self.refused).clone()
     }
 
-    /// Compares the times on a page with those on earlier pages.
+    /// Compares the timestamps on a page with those on earlier pages.
     pub(super) fn compare_stamps(&self, room: u64, replica: u64, page: &[Message<'_>]) {
         if let Some(difference) = lock(&self.stamps).compare(room, replica, page) {
             self.add_wrong(|| difference);
         }
     }
 
-    /// Makes a poll of the replicas, which must begin after the last one has ended. Two leaders in one term count as a wrong
-    /// answer, and so does a term that goes down.
+    /// Runs a poll of the replicas, which must begin after the last one has ended. Records a
+    /// violation for two leaders in one term, or for a term that goes down.
     pub(super) async fn check_poll(&self, poll: impl Future<Output = Statuses>) -> Statuses {
-        let lives = lock(&self.lives).starts.clone();
+        let incarnations = lock(&self.incarnations).starts.clone();
         let statuses = poll.await;
         let mut leaders = lock(&self.leaders);
-        let mut found = leaders.compare(&statuses, Instant::now());
+        let mut violation = leaders.compare(&statuses, Instant::now());
         for (&id, status) in &statuses {
-            let life = lives.get(&id).copied().unwrap_or(0);
+            let incarnation = incarnations.get(&id).copied().unwrap_or(0);
             // ⚠ After a restart during the poll, either process may have answered.
-            if life == self.life(id) {
-                found = found.or(leaders.compare_term(id, life, status.term));
+            if incarnation == self.incarnation(id) {
+                violation = violation.or(leaders.compare_term(id, incarnation, status.term));
             }
         }
-        found.into_iter().for_each(|text| self.add_wrong(|| text));
+        if let Some(text) = violation {
+            self.add_wrong(|| text);
+        }
         lock(&self.statuses).clone_from(&statuses);
         statuses
     }
 
-    /// Notes an answer that no replica may give.
+    /// Records a response that is wrong under any fault.
     pub(super) fn add_wrong(&self, text: impl FnOnce() -> String) {
         lock(&self.wrong).add(text);
     }
 
-    /// Returns the answers that no replica may give.
+    /// Returns the wrong responses so far.
     pub(super) fn wrong(&self) -> Findings {
         lock(&self.wrong).clone()
     }
 
-    /// Notes that a replica begins a new life. It reads its log first, and may not yet know what it knew
-    /// before. Call this before the new process can answer.
+    /// Begins a replica's next incarnation. The new process must replay its log, so it may not yet
+    /// know all rooms and users. Call this before it can respond.
     pub(super) fn replica_starts(&self, replica: u64) {
-        *lock(&self.lives).starts.entry(replica).or_default() += 1;
+        *lock(&self.incarnations).starts.entry(replica).or_default() += 1;
     }
 
-    /// Returns the number of the replica's current life.
-    pub(super) fn life(&self, replica: u64) -> u64 {
-        let lives = lock(&self.lives);
-        lives.starts.get(&replica).copied().unwrap_or(0)
+    pub(super) fn incarnation(&self, replica: u64) -> u64 {
+        let incarnations = lock(&self.incarnations);
+        incarnations.starts.get(&replica).copied().unwrap_or(0)
     }
 
-    /// Notes that a replica that was asked in `life` has answered for `source`. If that life still goes
-    /// on, the replica knows the source from now on.
-    pub(super) fn answered(&self, replica: u64, source: Readable, life: u64) {
-        if self.life(replica) == life {
-            lock(&self.lives).knows.insert((replica, source), life);
+    /// Records that a replica has served a read of `source`, unless it has restarted since the
+    /// request began in `incarnation`.
+    pub(super) fn note_served(&self, replica: u64, source: Readable, incarnation: u64) {
+        if self.incarnation(replica) == incarnation {
+            lock(&self.incarnations)
+                .served
+                .insert((replica, source), incarnation);
         }
     }
 
-    /// Whether the replica has answered for `source` in `life`, and that life still goes on. Then it may
-    /// not answer that the source does not exist.
-    pub(super) fn knew(&self, replica: u64, source: Readable, life: u64) -> bool {
-        let knows = lock(&self.lives).knows.get(&(replica, source)).copied();
-        knows == Some(life) && self.life(replica) == life
+    /// Whether the replica has served `source` in `incarnation`, and has not restarted since. Then
+    /// it must not respond that the source does not exist.
+    pub(super) fn has_served(&self, replica: u64, source: Readable, incarnation: u64) -> bool {
+        let served = lock(&self.incarnations)
+            .served
+            .get(&(replica, source))
+            .copied();
+        served == Some(incarnation) && self.incarnation(replica) == incarnation
     }
 
-    /// Notes the count of received checkpoints that a replica has given when it was asked in `life`.
-    pub(super) fn note_checkpoints(&self, replica: u64, life: u64, count: u64) {
-        if self.life(replica) == life {
-            lock(&self.lives).checkpoints.insert((replica, life), count);
+    /// Notes the count of received checkpoints that a replica has given when it was asked in
+    /// `incarnation`.
+    pub(super) fn note_checkpoints(&self, replica: u64, incarnation: u64, count: u64) {
+        if self.incarnation(replica) == incarnation {
+            lock(&self.incarnations)
+                .checkpoints
+                .insert((replica, incarnation), count);
         }
     }
 
-    /// Returns the checkpoints that all replicas have received. One that came just before a kill may be missing.
+    /// Returns the checkpoints that all replicas have received. One that came just before a kill
+    /// may be missing.
     pub(super) fn checkpoints_received(&self) -> u64 {
-        lock(&self.lives).checkpoints.values().sum()
+        lock(&self.incarnations).checkpoints.values().sum()
     }
 
-    /// Takes one of the large messages that clients still have to send. Returns false if there is none.
+    /// Takes one of the large messages that clients still have to send. Returns false if there is
+    /// none.
     pub(super) fn take_large(&self) -> bool {
         let take = |left: u64| left.checked_sub(1);
         self.flood
@@ -208,7 +219,7 @@ mod tests {
     #[tokio::test]
     async fn a_term_may_go_down_only_in_a_restart() {
         let live = LiveState::default();
-        let answer = |term| {
+        let response = |term| {
             let status = Status {
                 role: "follower".to_owned(),
                 term,
@@ -217,15 +228,15 @@ mod tests {
             };
             Statuses::from([(1, status)])
         };
-        live.check_poll(async { answer(7) }).await;
+        live.check_poll(async { response(7) }).await;
         let last_answer_of_old_process = async {
             live.replica_starts(1);
-            answer(8)
+            response(8)
         };
         live.check_poll(last_answer_of_old_process).await;
-        live.check_poll(async { answer(6) }).await;
+        live.check_poll(async { response(6) }).await;
         assert!(live.wrong().is_empty());
-        live.check_poll(async { answer(5) }).await;
+        live.check_poll(async { response(5) }).await;
         let wrong = live.wrong();
         assert!(
             wrong.examples()[0].contains("term 6, and later term 5"),
@@ -249,20 +260,23 @@ mod tests {
     fn a_replica_knows_its_sources_until_it_is_restarted() {
         let live = LiveState::default();
         let room = Readable::Room(4);
-        let first = live.life(2);
-        assert!(!live.knew(2, room, first), "it has not answered yet");
-        live.answered(2, room, first);
-        assert!(live.knew(2, room, first));
-        assert!(!live.knew(1, room, first), "another replica");
-        assert!(!live.knew(2, Readable::Inbox(4), first), "another source");
-        live.replica_starts(2);
-        assert!(!live.knew(2, room, first), "that life is over");
-        live.answered(2, room, first);
+        let first = live.incarnation(2);
+        assert!(!live.has_served(2, room, first), "it has not answered yet");
+        live.note_served(2, room, first);
+        assert!(live.has_served(2, room, first));
+        assert!(!live.has_served(1, room, first), "another replica");
         assert!(
-            !live.knew(2, room, live.life(2)),
+            !live.has_served(2, Readable::Inbox(4), first),
+            "another source"
+        );
+        live.replica_starts(2);
+        assert!(!live.has_served(2, room, first), "that life is over");
+        live.note_served(2, room, first);
+        assert!(
+            !live.has_served(2, room, live.incarnation(2)),
             "the answer came from the life before"
         );
-        live.answered(2, room, live.life(2));
-        assert!(live.knew(2, room, live.life(2)));
+        live.note_served(2, room, live.incarnation(2));
+        assert!(live.has_served(2, room, live.incarnation(2)));
     }
 }

@@ -1,4 +1,4 @@
-//! Loads a cluster while the nemesis carries out the schedule, and reads everything afterwards.
+//! Loads a cluster while the nemesis injects faults, and reads all messages afterwards.
 
 use std::pin::pin;
 use std::sync::{Arc, Mutex};
@@ -28,8 +28,8 @@ use super::monitor::{count_checkpoints, watch};
 use super::nemesis::{Nemesis, NemesisState};
 use super::plan::Plan;
 use super::progress::StressProgress;
-use super::rows::{self, pass_seconds};
-use super::settle::{HEAL, Readers};
+use super::rows::{self, forward_seconds};
+use super::settle::{RECOVERY_TIMEOUT, Readers};
 use super::world::{Room, StressWorld, set_up};
 use super::{RunFailure, StressError, files, reread, verdict};
 use crate::faults::Injector;
@@ -37,10 +37,10 @@ use crate::jobs::JobContext;
 use crate::launch::Launcher;
 
 /// How long clients may take to end after the load: a little longer than the longest operation.
-const LAST_OPERATIONS: Duration = Duration::from_secs(15);
+const CLIENT_DRAIN_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// How long the listeners may take to reach the end of their rooms once the cluster has healed.
-const LAST_PAGES: Duration = Duration::from_secs(30);
+const LISTENER_DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 /// How often the run looks for a crashed replica after the load.
 const CRASH_POLL: Duration = Duration::from_secs(1);
 /// The number of clients for each listener.
@@ -53,13 +53,13 @@ pub(super) struct StressOutput {
     pub(super) is_interrupted: bool,
     /// The faults and their ends, in order.
     pub(super) events: Vec<EventRow>,
-    /// The processor time of the replicas in the window, in seconds. Of a killed replica, the time since
+    /// The CPU time of the replicas in the window, in seconds. For a killed replica, the time since
     /// the last poll is missing, which is at most 0.2 s.
     pub(super) cluster_cpu_s: f64,
     pub(super) collected: Collected,
     pub(super) window: Window,
     pub(super) began: SystemTime,
-    /// The processor time of this process in the window, in seconds.
+    /// The CPU time of this process in the window, in seconds.
     pub(super) generator_cpu_s: f64,
     pub(super) links: LinkCounts,
     pub(super) cuts_counted: bool,
@@ -70,14 +70,23 @@ pub(super) struct StressOutput {
     pub(super) seconds: Vec<ClusterRow>,
     /// How long the replicas took to recover after the faults.
     pub(super) heal: Option<Duration>,
-    /// What failed, apart from promises that the cluster broke.
+    /// What failed, apart from consistency violations.
     pub(super) failures: Vec<String>,
+}
+
+/// What is known once the faults are healed and the clients have ended.
+struct Recovery {
+    failures: Vec<RunFailure>,
+    /// How long the replicas took to catch up, if they did.
+    heal: Option<Duration>,
+    cluster_cpu_s: f64,
+    generator_cpu_s: f64,
 }
 
 /// A run that has begun, with the handles that all its steps use.
 pub(super) struct Running<'a> {
     pub(super) plan: &'a Plan,
-    pub(super) place: &'a JobContext,
+    pub(super) context: &'a JobContext,
     pub(super) journal: Arc<Journal>,
     pub(super) progress: &'a StressProgress,
 }
@@ -88,154 +97,193 @@ impl Running<'_> {
         &self,
         cluster: &mut dyn Launcher,
     ) -> Result<(StressOutput, Verdict), StressError> {
-        let Some(loaded) = self.load(cluster).await? else {
+        let Some(output) = self.load(cluster).await? else {
             return Err(StressError::Interrupted);
         };
-        let path = &files::history(self.plan, &self.place.results);
+        let path = &files::history(self.plan, &self.context.results);
         let finished = self.journal.finish();
         finished.map_err(ResultsError::io("write", path))?;
         self.progress.phase("checking the history");
         let check = verdict::check(path);
-        // ⚠ Wrong answers must reach the verdict, or a resume would repeat the run.
-        let history = if loaded.is_interrupted || !loaded.live.wrong().is_empty() {
+        // ⚠ Wrong responses must reach the verdict, or a resume would repeat the run.
+        let history = if output.is_interrupted || !output.live.wrong().is_empty() {
             check.await?
         } else {
             // An interruption during the check ends the run without a verdict.
-            let checked = self.place.stop.unless_stopped(check).await;
+            let checked = self.context.stop.unless_stopped(check).await;
             checked.unwrap_or_else(|| Err(StressError::Unchecked(path.clone())))?
         };
-        Ok((loaded, history))
+        Ok((output, history))
     }
 
-    /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas have
-    /// recovered, and reads everything. Returns `None` if the run was interrupted before the load.
+    /// Loads the cluster while the nemesis carries out the schedule. Then waits until the replicas
+    /// have recovered, and reads everything. Returns `None` if the run was interrupted before the
+    /// load.
     async fn load(&self, cluster: &mut dyn Launcher) -> Result<Option<StressOutput>, RunFailure> {
-        let (plan, place, journal, progress) =
-            (self.plan, self.place, &self.journal, self.progress);
-        let (job, stop, run_id) = (&plan.job, &place.stop, files::run_id(plan));
+        let Running {
+            plan,
+            context,
+            journal,
+            progress,
+        } = self;
+        let job = &plan.job;
+        let stop = &context.stop;
+        let run_id = files::run_id(plan);
         let promises = job.system.promises();
         let urls = cluster.urls();
         progress.phase("setting up users, rooms and sessions");
-        let counts = (job.rooms, job.clients);
-        let setting_up = set_up(&urls, &place.nonce, promises, counts, journal);
-        let Some(people) = stop.unless_stopped(setting_up).await else {
+        let setting_up = set_up(
+            &urls,
+            &context.nonce,
+            promises,
+            job.rooms,
+            job.clients,
+            journal,
+        );
+        let Some(accounts) = stop.unless_stopped(setting_up).await else {
             return Ok(None);
         };
-        let people = people?;
+        let accounts = accounts?;
         let from = Instant::now();
         let window = Window {
             from,
             to: from + job.duration,
         };
-        let (began, cpu_before) = (SystemTime::now(), own_cpu_s());
+        let began = SystemTime::now();
+        let cpu_before = own_cpu_s();
         let recorder = Recorder::new(window, Stop::clone(stop), None);
         let recorder = Arc::new(Mutex::new(recorder));
-        let hlog = place.results.create_interval_hlog(&run_id, began)?;
+        let hlog = context.results.create_interval_hlog(&run_id, began)?;
         let collector = Collector::new(&run_id, rows::kinds(plan), 1, window, hlog);
-        let (seconds, passed) = mpsc::channel(SECONDS_CAPACITY);
-        let readers = Readers::new(&urls, promises, &place.nonce, journal, &people)?;
-        let (live, inspector) = (Arc::clone(&readers.live), Inspector::new(&urls));
-        let (ballast, filler) = people.ballast;
+        let (second_sender, second_receiver) = mpsc::channel(SECONDS_CAPACITY);
+        let readers = Readers::new(&urls, promises, &context.nonce, journal, &accounts)?;
+        let live = Arc::clone(&readers.live);
+        let inspector = Inspector::new(&urls);
         let world = Arc::new(StressWorld {
             drops_messages: plan.job.retain_messages.is_some(),
             promises,
-            nonce: place.nonce.clone(),
+            nonce: context.nonce.clone(),
             seed: plan.seed,
-            rooms: people.rooms.into_iter().map(Room::new).collect(),
-            users: people.users,
-            ballast: (Room::new(ballast), filler),
+            rooms: accounts.rooms.into_iter().map(Room::new).collect(),
+            users: accounts.users,
+            ballast: (Room::new(accounts.ballast_room), accounts.ballast_author),
             journal: Arc::clone(journal),
             live: Arc::clone(&live),
             recorder: Arc::clone(&recorder),
             stop: Stop::clone(stop),
             load_ends: Stop::default(),
         });
-        let mut clients = start_clients(&world, &readers.connections, &urls, &people.sessions)?;
+        let mut clients = start_clients(&world, &readers.connections, &urls, &accounts.sessions)?;
         start_probes(&world, &readers, job.clients, &mut clients);
         let no_more_messages = Stop::default();
         let listeners = start_listeners(&world, &readers, job.clients, &no_more_messages);
         progress.phase(&format!("{} under faults", counted(job.clients, "client")));
 
         // Ends the tasks that watch the load, once the clients have ended.
-        let over = Stop::default();
-        let witness = |event: EventKind, id, detail: &str| {
+        let clients_done = Stop::default();
+        let observer = |event: EventKind, id, detail: &str| {
             journal.nemesis(event.name(), (id > 0).then_some(id), detail);
             if event == EventKind::Start {
                 live.replica_starts(id);
             }
         };
         let mut nemesis = Nemesis {
-            injector: Injector::new(cluster, &run_id, window.from).witnessed_by(witness),
+            injector: Injector::new(cluster, &run_id, window.from).with_observer(observer),
             inspector: inspector.clone(),
             live: Arc::clone(&live),
             readers: readers.clone(),
             stop: Stop::clone(stop),
             from: window.from,
-            over: window.to,
+            load_end: window.to,
             slowness: plan.job.added.slowness(),
             state: NemesisState::default(),
         };
         let slowness = nemesis.slowness;
         let faults = async {
-            let mut failures = Vec::from_iter(nemesis.execute(plan).await.err());
+            let mut failures = Vec::new();
+            failures.extend(nemesis.execute(plan).await.err());
             failures.append(&mut nemesis.state.stalls);
             world.load_ends.stop();
             failures.extend(nemesis.heal().await.err());
             let cluster_cpu_s = nemesis.injector.cluster.cpu_s();
-            // A client that waits for a replica that was down gets its answer soon.
+            // A client that waits for a replica that was down gets its response soon.
             let last_operations = async {
-                let last = async { while clients.join_next().await.is_some() {} };
-                if timeout(LAST_OPERATIONS, last).await.is_err() {
+                let all_ended = async { while clients.join_next().await.is_some() {} };
+                if timeout(CLIENT_DRAIN_TIMEOUT, all_ended).await.is_err() {
                     failures.push(RunFailure::ClientsHang);
                     clients.shutdown().await;
                 }
-                over.stop();
+                clients_done.stop();
                 own_cpu_s() - cpu_before
             };
             progress.phase("waiting for the replicas to catch up");
-            let (ended, healing) = (Instant::now(), readers.settled(&inspector, HEAL * slowness));
-            let healing = async { healing.await.map(|_| ended.elapsed()) };
-            let healing = self.while_all_run(&*nemesis.injector.cluster, healing);
+            let faults_ended = Instant::now();
+            let healing = async {
+                readers
+                    .wait_until_settled(&inspector, RECOVERY_TIMEOUT * slowness)
+                    .await?;
+                Ok(faults_ended.elapsed())
+            };
+            let healing = self.unless_crashed(&*nemesis.injector.cluster, healing);
             let (generator_cpu_s, healed) = tokio::join!(last_operations, healing);
             let heal = healed.unwrap_or_else(|failure| {
                 failures.push(failure);
                 None
             });
-            (failures, heal, cluster_cpu_s, generator_cpu_s)
+            Recovery {
+                failures,
+                heal,
+                cluster_cpu_s,
+                generator_cpu_s,
+            }
         };
-        // It is a task of its own, because the nemesis blocks this one while it asks hosts.
+        // The monitor needs its own task, because the nemesis blocks this one during requests to
+        // hosts.
         let mut watching = JoinSet::new();
         watching.spawn(watch(
             inspector.clone(),
             readers.clone(),
             run_id.clone(),
             window.from,
-            over.clone(),
+            clients_done.clone(),
         ));
-        let showing = progress.show(Arc::clone(&live), window.from, window.to, over.clone());
-        let passing = pass_seconds(&recorder, seconds, over.clone());
-        let collecting = collector.run(passed, |_| {});
-        let (ended, mut watched, (), (), collected) =
+        let showing = progress.show(
+            Arc::clone(&live),
+            window.from,
+            window.to,
+            clients_done.clone(),
+        );
+        let passing = forward_seconds(&recorder, second_sender, clients_done.clone());
+        let collecting = collector.run(second_receiver, |_| {});
+        let (recovery, mut watched, (), (), collected) =
             tokio::join!(faults, watching.join_all(), showing, passing, collecting);
-        let (mut failures, heal, cluster_cpu_s, generator_cpu_s) = ended;
+        let Recovery {
+            mut failures,
+            heal,
+            cluster_cpu_s,
+            generator_cpu_s,
+        } = recovery;
         let (leaders, seconds) = watched.pop().expect("it has one task");
         let collected = collected?;
-        let heal = heal.filter(|_| !stop.is_stopped());
+        let heal = if stop.is_stopped() { None } else { heal };
         if heal.is_some() {
             let reading = async {
-                // The clients' last operations may have come after the recovery, so wait for these, too.
-                let index = readers.settled(&inspector, HEAL * slowness).await?;
+                // The clients' last operations may have come after the recovery, so wait for these,
+                // too.
+                let index = readers
+                    .wait_until_settled(&inspector, RECOVERY_TIMEOUT * slowness)
+                    .await?;
                 progress.phase("reading all messages");
                 readers.read_all(&inspector, index, slowness).await?;
                 nemesis.state.note_final_reads();
                 no_more_messages.stop();
-                let ended = timeout(LAST_PAGES, listeners.join_all()).await;
-                ended.map_err(|_| RunFailure::ListenersBehind(LAST_PAGES))
+                let ended = timeout(LISTENER_DRAIN_TIMEOUT, listeners.join_all()).await;
+                ended.map_err(|_| RunFailure::ListenersBehind(LISTENER_DRAIN_TIMEOUT))
             };
-            let reading = self.while_all_run(&*nemesis.injector.cluster, reading);
+            let reading = self.unless_crashed(&*nemesis.injector.cluster, reading);
             failures.extend(reading.await.err());
         }
-        let mut failures = Vec::from_iter(failures.iter().map(RunFailure::to_string));
+        let mut failures: Vec<_> = failures.iter().map(RunFailure::to_string).collect();
         if promises.has(Promise::Metrics) {
             count_checkpoints(&inspector, &live, (1..=job.replicas as u64).collect()).await;
         }
@@ -265,13 +313,14 @@ impl Running<'_> {
         }))
     }
 
-    /// Does `work`, unless the run is stopped or a replica crashes first. Waiting for a crashed replica would be in vain.
-    async fn while_all_run<T>(
+    /// Runs `work`. Returns `None` if the run is stopped or a replica crashes first, because a
+    /// crashed replica would never catch up.
+    async fn unless_crashed<T>(
         &self,
         cluster: &dyn Launcher,
         work: impl Future<Output = Result<T, RunFailure>>,
     ) -> Result<Option<T>, RunFailure> {
-        let mut work = pin!(self.place.stop.unless_stopped(work));
+        let mut work = pin!(self.context.stop.unless_stopped(work));
         loop {
             match timeout(CRASH_POLL, &mut work).await {
                 Ok(done) => return done.transpose(),
@@ -282,9 +331,9 @@ impl Running<'_> {
     }
 }
 
-/// Starts the clients. One third follows the leader, one third stays with one replica each, and one third
-/// goes from replica to replica. Each third has its own numbers, so that with any number of replicas each
-/// has clients that stay with it.
+/// Starts the clients. One third follows the leader, one third stays with one replica each, and one
+/// third uses round-robin. Each group numbers its clients from 0, so that every replica gets pinned
+/// clients, whatever the cluster size.
 fn start_clients(
     world: &Arc<StressWorld>,
     connections: &Connections,
@@ -296,17 +345,21 @@ fn start_clients(
     let routes = routes.into_iter().collect::<Result<Vec<_>, _>>()?;
     let mut clients = JoinSet::new();
     for (number, session) in (0_u32..).zip(sessions) {
-        let third = number as usize % routes.len();
-        let nth = number as usize / routes.len();
-        let caller = Caller::new(connections.clone(), Arc::clone(&routes[third]), nth);
+        let group = number as usize % routes.len();
+        let index_in_group = number as usize / routes.len();
+        let caller = Caller::new(
+            connections.clone(),
+            Arc::clone(&routes[group]),
+            index_in_group,
+        );
         let client = StressClient::new(Arc::clone(world), number, caller, *session);
         clients.spawn(client.run());
     }
     Ok(clients)
 }
 
-/// Starts each replica's reader and writer, and the task that reads each new leader. Their numbers follow those of the
-/// `clients`.
+/// Starts each replica's reader and writer, and the task that reads each new leader. Their numbers
+/// follow those of the `clients`.
 fn start_probes(
     world: &Arc<StressWorld>,
     readers: &Readers,
@@ -327,7 +380,8 @@ fn start_probes(
     ));
 }
 
-/// Starts the listeners, if the system has subscriptions. After `end`, each runs until it has the last message of its room.
+/// Starts the listeners, if the system has subscriptions. After `end`, each runs until it has the
+/// last message of its room.
 fn start_listeners(
     world: &Arc<StressWorld>,
     readers: &Readers,
@@ -344,7 +398,7 @@ fn start_listeners(
     listeners
 }
 
-/// Returns the processor time of this process, in seconds.
+/// Returns the CPU time of this process, in seconds.
 fn own_cpu_s() -> f64 {
     cpu_seconds(std::process::id()).unwrap_or(0.0)
 }

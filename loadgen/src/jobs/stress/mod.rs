@@ -1,5 +1,5 @@
-//! The job `stress`: runs a cluster of real processes under faults, records the clients' operations as a
-//! history, and checks that the history is consistent.
+//! The job `stress`: runs a cluster of real processes under faults, records the clients' operations
+//! as a history, and checks that the history is consistent.
 //!
 //! | file | subject |
 //! |---|---|
@@ -7,16 +7,16 @@
 //! | `sequence.rs` | the situations with which a run begins, and their steps |
 //! | `situations/` | `--situations`: scripts that run alone, each on a fresh cluster |
 //! | `lifecycle.rs`, `load.rs`, `files.rs` | a run from its start to its verdict |
-//! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how their answers enter the history |
-//! | `reread.rs`, `stamps.rs` | reading everything from each new leader, and comparing the messages' times |
+//! | `world.rs`, `client.rs`, `pages.rs` | the clients, and how responses enter the history |
+//! | `reread.rs`, `stamps.rs` | reading all rooms from each new leader; comparing timestamps |
 //! | `listener.rs` | subscriptions that move between the replicas |
-//! | `nemesis.rs` | carrying out the faults, and counting those that had an effect |
-//! | `monitor.rs`, `leaders.rs` | polling the replicas for the leader and for their digests, and checking their terms |
+//! | `nemesis.rs` | injecting the faults, and counting those that had an effect |
+//! | `monitor.rs`, `leaders.rs` | polling for the leader and digests; checking terms |
 //! | `journal.rs` | writing the history |
-//! | `settle.rs` | after the faults: waiting until all replicas have recovered, and reading everything |
+//! | `settle.rs` | waiting for recovery after the faults, and the final reads |
 //! | `checked.rs` | whether the history has enough for a verdict |
 //! | `verdict.rs`, `rows.rs`, `summary.rs` | `verdict.json`, the rows, and the printed summary |
-//! | `live.rs`, `successes.rs`, `progress.rs` | the state that the parts of a run share, and the progress on stderr |
+//! | `live.rs`, `successes.rs`, `progress.rs` | shared state, and the progress on stderr |
 
 mod checked;
 mod client;
@@ -68,7 +68,7 @@ use crate::hosts::overview::warn_of_timeouts;
 use crate::hosts::programs::Upload;
 use crate::jobs::{JobContext, JobError, Machines, system_files};
 
-/// A stress run, as the user wants it.
+/// The options of a stress run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
     /// Telegraft, or the system of a system file. An agent gets only its name.
@@ -114,18 +114,21 @@ impl Job {
         Ok(Upload::all(&[self.system], self.hosts.as_ref())?)
     }
 
-    /// Returns the options of the command line that name the system and its settings, each after a space.
+    /// Returns the options of the command line that name the system and its settings, each after a
+    /// space.
     fn system_options(&self) -> String {
-        let mut options = Vec::from_iter(self.system.file().map(|file| file.option()));
-        options.extend(
-            self.retain_messages
-                .map(|it| format!("--retain-messages {it}")),
-        );
+        let mut options = Vec::new();
+        if let Some(file) = self.system.file() {
+            options.push(file.option());
+        }
+        if let Some(count) = self.retain_messages {
+            options.push(format!("--retain-messages {count}"));
+        }
         if self.mailbox != Mailbox::default() {
             options.push(format!("--mailbox {}", self.mailbox));
         }
         options.extend(self.added.node_arguments());
-        options.iter().map(|it| format!(" {it}")).collect()
+        options.iter().map(|option| format!(" {option}")).collect()
     }
 }
 
@@ -142,23 +145,22 @@ pub struct StressResult {
     pub lost_host: Option<String>,
 }
 
-/// Makes a stress run. When `interrupt` completes for the first time, the load ends early and its history
-/// is checked. When it completes again, or during the check, the run ends at once. In any case no process
-/// is left running.
+/// Makes a stress run. When `interrupt` completes for the first time, the load ends early and its
+/// history is checked. When it completes again, or during the check, the run ends at once. In any
+/// case no process is left running.
 ///
 /// # Errors
 /// When there is no verdict. Violations are not errors: the [`StressResult`] has them.
 pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressResult, StressError> {
     let uploads = job.uploads()?;
-    let plan = Plan::of_job(job)?;
+    let plan = Plan::from_job(job)?;
     let stop = Stop::default();
-    let (job, hosts) = (&plan.job, plan.job.hosts.as_ref());
+    let job = &plan.job;
+    let hosts = job.hosts.as_ref();
     let checking = async {
         let needs_proxies = !job.namespaces && plan.kinds.iter().any(|kind| kind.is_of_links());
-        let (system, links) = (
-            job.system,
-            PeerLinks::proxied_if(needs_proxies, plan.links()),
-        );
+        let system = job.system;
+        let links = PeerLinks::proxied_if(needs_proxies, plan.links());
         system_files::check(system, job.replicas, links, &job.binary, &stop, job.quiet).await?;
         let needs = (job.replicas, plan.has_tls());
         Machines::prepare(&job.binary, hosts, &uploads, needs, &stop, job.quiet).await
@@ -166,18 +168,18 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
     let machines = stop.on(interrupt(), checking).await?;
     let cluster = (job.system, job.replicas, &job.added);
     warn_of_timeouts(machines.testbed(), &[cluster]);
-    let place = JobContext::create(
+    let context = JobContext::create(
         machines,
         job.out.as_deref(),
         "stress",
         stop.clone(),
         job.quiet,
     )?;
-    system_files::copy(&[job.system], &place.results)?;
-    let config = config::text(&plan, &place.nonce);
-    place.results.write_suite(&config)?;
-    let history = files::history(&plan, &place.results);
-    let mut work = boxed(plan, place);
+    system_files::copy(&[job.system], &context.results)?;
+    let config = config::text(&plan, &context.nonce);
+    context.results.write_suite(&config)?;
+    let history = files::history(&plan, &context.results);
+    let mut work = boxed(plan, context);
     tokio::select! {
         outcome = &mut work => return outcome,
         () = interrupt() => stop.stop(),
@@ -192,9 +194,9 @@ pub async fn run(job: Job, mut interrupt: impl AsyncFnMut()) -> Result<StressRes
 /// Boxes the work, so that this crate compiles it and not each caller of [`run`].
 fn boxed(
     plan: Plan,
-    place: JobContext,
+    context: JobContext,
 ) -> Pin<Box<dyn Future<Output = Result<StressResult, StressError>>>> {
-    Box::pin(lifecycle::run(plan, place))
+    Box::pin(lifecycle::run(plan, context))
 }
 
 /// Describes the schedule without running it.
@@ -203,7 +205,7 @@ fn boxed(
 /// When the options make no sense, or this machine does not allow them.
 pub fn explain(job: Job) -> Result<String, StressError> {
     let uploads = job.uploads()?;
-    Ok(Plan::of_job(job)?.text() + &Upload::explain(&uploads))
+    Ok(Plan::from_job(job)?.text() + &Upload::explain(&uploads))
 }
 
 /// Returns limits that let one try take all of the operation's time.

@@ -1,5 +1,5 @@
-//! Polls the replicas during the faults for the leader, for digests that show whether they agree, and for the checkpoints
-//! that they have received.
+//! Polls the replicas during the faults for the leader, for digests that show whether they agree,
+//! and for the checkpoints that they have received.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -24,8 +24,8 @@ const POLLS_PER_DIGEST: u64 = 8;
 /// The most seconds for which the state of the replicas is kept.
 const MAX_SECONDS: u32 = 3600;
 
-/// Polls the replicas until `stop`. Puts the leader into the live state, and writes digests into the history.
-/// Returns the changes of the leader, and the state of each replica in each second.
+/// Polls the replicas until `stop`. Puts the leader into the live state, and writes digests into
+/// the history. Returns the changes of the leader, and the state of each replica in each second.
 pub(super) async fn watch(
     inspector: Inspector,
     readers: Readers,
@@ -33,49 +33,60 @@ pub(super) async fn watch(
     from: Instant,
     stop: Stop,
 ) -> (Vec<EventRow>, Vec<ClusterRow>) {
-    let (live, promises) = (&readers.live, readers.promises);
+    let live = &readers.live;
+    let promises = readers.promises;
     let mut ticks = interval(POLL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut rows, mut last, mut polls) = (Vec::new(), None, 0_u64);
+    let mut leader_changes = Vec::new();
+    let mut last_term = None;
+    let mut polls = 0_u64;
     let mut seconds: Vec<ClusterRow> = Vec::new();
     while !stop.is_stopped() && stop.unless_stopped(ticks.tick()).await.is_some() {
-        let view = live.check_poll(inspector.statuses()).await;
+        let statuses = live.check_poll(inspector.statuses()).await;
         // A row has the state at the end of its second.
-        let ended = u32::try_from(from.elapsed().as_secs())
+        let completed_second = u32::try_from(from.elapsed().as_secs())
             .ok()
             .and_then(|now| now.checked_sub(1));
-        if let Some(second) = ended
+        if let Some(second) = completed_second
             && second < MAX_SECONDS
             && seconds.last().is_none_or(|row| row.second < second)
         {
-            seconds.extend((1..=inspector.replicas()).map(|id| row(&run_id, second, id, &view)));
+            seconds
+                .extend((1..=inspector.replicas()).map(|id| row(&run_id, second, id, &statuses)));
         }
-        let now = leader(&view);
+        let current_leader = leader(&statuses);
         live.leader
-            .store(now.map_or(0, |(id, _)| id), Ordering::Relaxed);
-        if let Some((id, term)) = now
-            && last.is_none_or(|(_, before)| term > before)
+            .store(current_leader.map_or(0, |(id, _)| id), Ordering::Relaxed);
+        if let Some((id, term)) = current_leader
+            && last_term.is_none_or(|last_term| term > last_term)
         {
-            if last.is_some() {
-                let (times, term) = ((from, Instant::now()), format!("term {term}"));
-                rows.push(event_row(&run_id, times, EventKind::Leader, id, &term));
+            if last_term.is_some() {
+                let detail = format!("term {term}");
+                leader_changes.push(event_row(
+                    &run_id,
+                    from,
+                    Instant::now(),
+                    EventKind::Leader,
+                    id,
+                    &detail,
+                ));
             }
-            last = now;
+            last_term = Some(term);
         }
         if promises.has(Promise::Metrics) {
-            count_checkpoints(&inspector, live, view.keys().copied().collect()).await;
+            count_checkpoints(&inspector, live, statuses.keys().copied().collect()).await;
         }
         polls += 1;
         if promises.has(Promise::Digest) && polls.is_multiple_of(POLLS_PER_DIGEST) {
-            record_digests(&inspector, &readers.journal, &view).await;
+            record_digests(&inspector, &readers.journal, &statuses).await;
         }
     }
-    (rows, seconds)
+    (leader_changes, seconds)
 }
 
-fn row(run_id: &str, second: u32, replica: u64, view: &Statuses) -> ClusterRow {
-    let longest = view.values().map(|status| status.last_index).max();
-    let status = view.get(&replica);
+fn row(run_id: &str, second: u32, replica: u64, statuses: &Statuses) -> ClusterRow {
+    let longest = statuses.values().map(|status| status.last_index).max();
+    let status = statuses.get(&replica);
     // The program of a system file may name any role.
     let role = status.map(|status| status.role.parse().unwrap_or(ReplicaRole::Follower));
     ClusterRow {
@@ -92,27 +103,27 @@ fn row(run_id: &str, second: u32, replica: u64, view: &Statuses) -> ClusterRow {
     }
 }
 
-/// Writes the digests at the highest index that all answering replicas have applied. The check of the
-/// history compares them.
-async fn record_digests(inspector: &Inspector, journal: &Journal, view: &Statuses) {
-    let Some(index) = view.values().map(|status| status.applied_index).min() else {
+/// Writes the digests at the highest index that all answering replicas have applied. The check of
+/// the history compares them.
+async fn record_digests(inspector: &Inspector, journal: &Journal, statuses: &Statuses) {
+    let Some(index) = statuses.values().map(|status| status.applied_index).min() else {
         return;
     };
-    let ids = view.keys().copied().collect();
-    for (id, answer) in inspector.digests(ids, index).await {
-        journal.digest(id, answer.index, &answer.digest);
+    let ids = statuses.keys().copied().collect();
+    for (id, response) in inspector.digests(ids, index).await {
+        journal.digest(id, response.index, &response.digest);
     }
 }
 
 /// Notes how many checkpoints the current processes of some replicas have received.
 pub(super) async fn count_checkpoints(inspector: &Inspector, live: &LiveState, ids: Vec<u64>) {
     let counting = ids.into_iter().map(|id| async move {
-        let life = live.life(id);
+        let incarnation = live.incarnation(id);
         if let Some(count) = inspector
             .counter(id, "telegraft_checkpoints_received_total")
             .await
         {
-            live.note_checkpoints(id, life, count);
+            live.note_checkpoints(id, incarnation, count);
         }
     });
     join_all(counting.collect::<Vec<_>>()).await;

@@ -1,14 +1,15 @@
-//! The nemesis: carries out the fixed sequence and the random faults, and checks that they have an effect.
+//! The nemesis: injects the faults of the fixed sequence and the random schedule, and checks that
+//! they have an effect.
 
+mod inject;
 mod members;
 mod sequence;
-mod strike;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use members::{RemovedReplica, all_join};
+use members::{RemovedReplica, rejoin_all};
 use telegraft_cluster::local::{LinkCounts, Replica};
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::EventKind;
@@ -24,30 +25,31 @@ use super::settle::Readers;
 use super::successes::UnderFaults;
 use crate::faults::kind::{Action, ReplicaSelector};
 use crate::faults::schedule::{ScheduledFault, fits};
-use crate::faults::targets::{Choice, Target};
+use crate::faults::targets::{Target, TargetPicker};
 use crate::faults::{FaultEdge, Injector};
 
-/// How often the nemesis checks whether a replica has ended by itself.
+/// How often the nemesis checks whether a replica has crashed.
 const POLL: Duration = Duration::from_millis(200);
 /// How long a fault that needs the leader waits for one.
-const FIND_LEADER: Duration = Duration::from_millis(1_500);
-/// How long all clients write before a fault begins. By then each has ended its last operation, unless
-/// something is wrong already.
-const RUSH: Duration = Duration::from_millis(25);
-/// The shortest time from a replica's end to its restart. By then the history has all answers of the old
-/// process, so they come before those of the new one.
-const LAST_ANSWERS: Duration = Duration::from_millis(300);
+const FIND_LEADER_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// How long all clients write before a fault begins. By then each has ended its last operation,
+/// unless something is wrong already.
+const WRITE_BURST: Duration = Duration::from_millis(25);
+/// The shortest time from a replica's exit to its restart. By then the history has all responses of
+/// the old process, so they come before those of the new one.
+const RESTART_DELAY: Duration = Duration::from_millis(300);
 /// How much longer a fault may last if it is the first of its kind and has had no effect yet.
-const EXTENSION: Duration = Duration::from_secs(6);
-/// How much longer the load may last for the effect of a required fault, or for a first success under faults.
-const OVERTIME: Duration = Duration::from_secs(20);
-/// How long a leader must refuse the clients in that time before the load ends all the same.
-const LEADS_IN_VAIN: Duration = Duration::from_secs(1);
-/// The number of replicas that end by themselves before the run is given up. A replica that cannot start
-/// would end again and again.
+const MAX_FAULT_EXTENSION: Duration = Duration::from_secs(6);
+/// How much longer the load may last for the effect of a required fault, or for a first success
+/// under faults.
+const MAX_LOAD_EXTENSION: Duration = Duration::from_secs(20);
+/// The wait for a first success ends early if the same leader refuses the clients for this long.
+const REFUSING_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
+/// The run is aborted after this many crashes. A replica that cannot start would crash again and
+/// again.
 const MAX_DEATHS: usize = 10;
 
-/// Carries out the faults of a run.
+/// Injects the faults of a run.
 pub(super) struct Nemesis<'a> {
     pub(super) injector: Injector<'a>,
     pub(super) inspector: Inspector,
@@ -56,8 +58,9 @@ pub(super) struct Nemesis<'a> {
     pub(super) stop: Stop,
     /// When the load began.
     pub(super) from: Instant,
-    /// When the load is to end. It lasts longer if a kind of fault has not had its turn by then.
-    pub(super) over: Instant,
+    /// The planned end of the load. The load lasts longer if a kind of fault has not been injected
+    /// by then.
+    pub(super) load_end: Instant,
     /// Multiplies the waits that must outlast an election.
     pub(super) slowness: u32,
     pub(super) state: NemesisState,
@@ -76,7 +79,7 @@ pub(super) enum FaultId {
 #[derive(Debug, Default)]
 pub(super) struct NemesisState {
     /// The current faults.
-    current: BTreeMap<FaultId, Current>,
+    active: BTreeMap<FaultId, ActiveFault>,
     /// When the first fault was in force.
     first_fault: Option<Instant>,
     /// What has succeeded from then to the end of the load; none if no fault began.
@@ -84,19 +87,21 @@ pub(super) struct NemesisState {
     /// The situations of the fixed sequence that were tried.
     pub(super) tested: Reached,
     /// The replica that a fault has removed from the members.
-    away: Option<RemovedReplica>,
+    removed: Option<RemovedReplica>,
     /// The number of faults of each kind, and how many had an effect.
     pub(super) tallies: Tallies,
-    /// The last messages of replicas that ended by themselves.
+    /// The last output of each replica that crashed.
     pub(super) deaths: Vec<String>,
     /// The stalls that fail the run.
     pub(super) stalls: Vec<RunFailure>,
-    /// Faults that did not begin, because no replica was left to hit or the load was over, and stalls that do not fail the run.
+    /// Faults that did not begin, because no replica was left to hit or the load was over, and
+    /// stalls that do not fail the run.
     pub(super) notes: Vec<String>,
 }
 
 impl NemesisState {
-    /// Notes the reads after the load. They show what the restarted replicas have, if the fixed sequence had no time for that.
+    /// Marks [`Situation::KilledCluster`] as tested if it was tried. The final reads show the state
+    /// of the restarted replicas, even if the fixed sequence had no time to read it.
     pub(super) fn note_final_reads(&mut self) {
         if let Some(is_reached) = self.tested.get_mut(&Situation::KilledCluster) {
             *is_reached = true;
@@ -106,23 +111,24 @@ impl NemesisState {
 
 /// A fault that has begun and not ended.
 #[derive(Debug)]
-struct Current {
+struct ActiveFault {
     target: Target,
     /// When it is to end.
     until: Instant,
     /// The counts of all links when it began.
     before: LinkCounts,
-    /// For a full disk: each hit replica's life, and its count of full disks, when the fault began.
+    /// For a full disk: each target's incarnation and its disk-full counter when the fault began.
     disk_fulls: BTreeMap<NodeId, (u64, u64)>,
     /// Whether it is known to have had an effect.
     had_effect: bool,
 }
 
 impl Nemesis<'_> {
-    /// Carries out the fixed sequence and the schedule, and restarts replicas that end by themselves, until the load is over.
+    /// Runs the fixed sequence and the schedule, and restarts crashed replicas, until the load is
+    /// over.
     ///
     /// # Errors
-    /// When a fault cannot be carried out.
+    /// When a fault cannot be injected.
     pub(super) async fn execute(&mut self, plan: &Plan) -> Result<(), RunFailure> {
         let tallies = plan.kinds.iter().map(|kind| (*kind, Tally::default()));
         self.state.tallies = tallies.collect();
@@ -132,16 +138,16 @@ impl Nemesis<'_> {
             start = Instant::now();
         }
         let required = plan.sequence.other_kinds.len();
-        let left = self.over.saturating_duration_since(start);
-        self.follow(&plan.schedule.within(left, required), start, required)
+        let left = self.load_end.saturating_duration_since(start);
+        self.run_schedule(&plan.schedule.within(left, required), start, required)
             .await?;
-        self.reached(self.over).await?;
+        self.wait_until(self.load_end).await?;
         self.wait_for_successes().await
     }
 
-    /// Carries out random faults, whose times count from `start`. The first `required` ones take place even if that
-    /// prolongs the load, so that a slow machine does not leave a kind out.
-    async fn follow(
+    /// Injects the random faults, whose times are relative to `start`. The first `required` ones
+    /// take place even if that prolongs the load, so that a slow machine does not leave a kind out.
+    async fn run_schedule(
         &mut self,
         faults: &[ScheduledFault],
         start: Instant,
@@ -152,83 +158,90 @@ impl Nemesis<'_> {
             self.state.tallies.entry(kind).or_default().scheduled += 1;
         }
         let mut begun = 0;
-        while let Some((moment, turn)) = self.next(faults, start, begun) {
-            let (FaultEdge::Begins(nth) | FaultEdge::Ends(nth)) = turn;
-            let is_required = nth < required;
+        while let Some((moment, edge)) = self.next_edge(faults, start, begun) {
+            let (FaultEdge::Begins(index) | FaultEdge::Ends(index)) = edge;
+            let is_required = index < required;
             let moment = if is_required {
                 moment
             } else {
-                moment.min(self.over)
+                moment.min(self.load_end)
             };
-            if !self.reached(moment).await? {
+            if !self.wait_until(moment).await? {
                 break;
             }
-            match turn {
+            match edge {
                 FaultEdge::Begins(_) => {
                     begun += 1;
-                    self.begin(nth, &faults[nth], is_required).await?;
+                    self.begin(index, &faults[index], is_required).await?;
                 }
                 FaultEdge::Ends(_) => {
-                    self.wait_for_effect(FaultId::Random(nth), is_required)
+                    self.wait_for_effect(FaultId::Random(index), is_required)
                         .await?;
-                    self.end(FaultId::Random(nth)).await?;
+                    self.end(FaultId::Random(index)).await?;
                 }
             }
         }
         Ok(())
     }
 
-    /// Notes whether sends and reads have succeeded under faults. If not, it waits for a slow cluster or election first.
+    /// Notes whether sends and reads have succeeded under faults. If not, it waits for a slow
+    /// cluster or election first.
     async fn wait_for_successes(&mut self) -> Result<(), RunFailure> {
         let Some(first_fault) = self.state.first_fault else {
             return Ok(());
         };
-        let until = Instant::now() + OVERTIME * self.slowness;
-        let (mut leads, mut since) = (None, Instant::now());
+        let until = Instant::now() + MAX_LOAD_EXTENSION * self.slowness;
+        let mut leader = None;
+        // The last leader change or client timeout. Either means that the cluster may only be slow.
+        let mut stable_since = Instant::now();
         loop {
             let served = self.live.successes().under_faults(first_fault);
             self.state.under_faults = Some(served);
-            since = since.max(self.live.successes().last_timeout.unwrap_or(since));
-            let is_in_vain =
-                leads.is_some() && since.elapsed() >= LEADS_IN_VAIN + self.injector.margin;
-            if (served.send && served.read) || is_in_vain || Instant::now() >= until {
+            if let Some(timed_out_at) = self.live.successes().last_timeout {
+                stable_since = stable_since.max(timed_out_at);
+            }
+            let is_refusing = leader.is_some()
+                && stable_since.elapsed() >= REFUSING_LEADER_TIMEOUT + self.injector.margin;
+            if (served.send && served.read) || is_refusing || Instant::now() >= until {
                 return Ok(());
             }
-            let now = self.leader().await;
-            if now != leads {
-                (leads, since) = (now, Instant::now());
+            let current_leader = self.leader().await;
+            if current_leader != leader {
+                leader = current_leader;
+                stable_since = Instant::now();
             }
-            if !self.reached(Instant::now() + POLL / 2).await? {
+            if !self.wait_until(Instant::now() + POLL / 2).await? {
                 return Ok(());
             }
         }
     }
 
-    /// Returns the next beginning or end of a fault, and its time. A fault that began late has its full
-    /// length all the same. The next fault then waits if the two may not go on at the same time.
-    fn next(
+    /// Returns the next beginning or end of a fault, and its time. A fault that began late has its
+    /// full length anyway. The next fault then waits if the two must not overlap.
+    fn next_edge(
         &self,
         faults: &[ScheduledFault],
         start: Instant,
         begun: usize,
     ) -> Option<(Instant, FaultEdge)> {
-        let current = &self.state.current;
-        let ends = current.iter().filter_map(|(id, current)| match id {
-            FaultId::Fixed => None,
-            FaultId::Random(nth) => Some((current.until, FaultEdge::Ends(*nth))),
-        });
-        let ends = ends.min();
-        let begins = faults
-            .get(begun)
-            .map(|fault| (start + fault.at, FaultEdge::Begins(begun), fault.action));
-        let Some((moment, turn, action)) = begins else {
-            return ends;
+        let active = &self.state.active;
+        let next_end = active
+            .iter()
+            .filter_map(|(id, fault)| match id {
+                FaultId::Fixed => None,
+                FaultId::Random(index) => Some((fault.until, FaultEdge::Ends(*index))),
+            })
+            .min();
+        let Some(next_fault) = faults.get(begun) else {
+            return next_end;
         };
-        let actions = current.values().map(|current| &current.target.action);
-        let fits = fits(actions, &action, self.injector.cluster.replicas().len());
-        match ends {
-            Some(end) if !fits || end.0 <= moment => Some(end),
-            _ => Some((moment, turn)),
+        let begins_at = start + next_fault.at;
+        let actions = active.values().map(|fault| &fault.target.action);
+        let replicas = self.injector.cluster.replicas().len();
+        let may_overlap = fits(actions, &next_fault.action, replicas);
+        match next_end {
+            Some((ends_at, _)) if !may_overlap || ends_at <= begins_at => next_end,
+            _ => Some((begins_at, FaultEdge::Begins(begun))),
         }
     }
 
@@ -238,16 +251,16 @@ impl Nemesis<'_> {
     /// The first error.
     pub(super) async fn heal(&mut self) -> Result<(), RunFailure> {
         let mut healed = Ok(());
-        for id in self.state.current.keys().copied().collect::<Vec<_>>() {
+        for id in self.state.active.keys().copied().collect::<Vec<_>>() {
             healed = healed.and(self.end(id).await);
         }
-        healed = healed.and(self.restart_dead().await);
-        let mended = self.injector.set_links([]);
-        healed.and(mended.map_err(RunFailure::from))?;
+        healed = healed.and(self.restart_crashed().await);
+        let links_healed = self.injector.set_links([]);
+        healed.and(links_healed.map_err(RunFailure::from))?;
         if self.state.tallies.contains_key(&FaultKind::Members) && !self.stop.is_stopped() {
             let replicas = self.injector.cluster.replicas();
-            let away = &mut self.state.away;
-            all_join(&self.inspector, &replicas, away, self.slowness).await?;
+            let removed = &mut self.state.removed;
+            rejoin_all(&self.inspector, &replicas, removed, self.slowness).await?;
         }
         let journal = &self.readers.journal;
         journal.nemesis("heal", None, "all faults are healed");
@@ -255,9 +268,9 @@ impl Nemesis<'_> {
     }
 
     /// Waits until `moment`. Returns false if the run is stopped first.
-    async fn reached(&mut self, moment: Instant) -> Result<bool, RunFailure> {
+    async fn wait_until(&mut self, moment: Instant) -> Result<bool, RunFailure> {
         loop {
-            self.restart_dead().await?;
+            self.restart_crashed().await?;
             if self.stop.is_stopped() {
                 return Ok(false);
             }
@@ -270,13 +283,13 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Restarts replicas that have ended by themselves. Each is a failure of the run, but the run goes on,
+    /// Restarts crashed replicas. Each crash fails the run, but the run continues,
     /// because it may show more.
-    async fn restart_dead(&mut self) -> Result<(), RunFailure> {
-        // A process that ends by itself keeps the processor time of this reading.
+    async fn restart_crashed(&mut self) -> Result<(), RunFailure> {
+        // Sample the CPU times, because a crashed process is counted with its last sample.
         self.injector.cluster.cpu_s();
-        if let Some(away) = &mut self.state.away {
-            away.update();
+        if let Some(removed) = &mut self.state.removed {
+            removed.update();
         }
         for (id, message) in self.injector.cluster.ended() {
             self.injector.record(EventKind::Died, id, "by itself");
@@ -294,16 +307,17 @@ impl Nemesis<'_> {
         leader(&self.inspector.statuses().await).map(|(id, _)| id)
     }
 
-    /// Returns the leader. Waits for one at most [`FIND_LEADER`], unless the action hits all replicas.
+    /// Returns the leader. Waits for one at most [`FIND_LEADER_TIMEOUT`], unless the action hits
+    /// all replicas.
     async fn leader_for(&self, action: Action) -> Option<NodeId> {
-        let everyone = matches!(
+        let hits_all = matches!(
             action,
             Action::Kill(ReplicaSelector::All)
                 | Action::Pause(ReplicaSelector::All)
                 | Action::DiskFull(ReplicaSelector::All)
         );
-        let is_needed = !everyone && !self.injector.running().is_empty();
-        let until = Instant::now() + FIND_LEADER * self.slowness + self.injector.margin;
+        let is_needed = !hits_all && !self.injector.running().is_empty();
+        let until = Instant::now() + FIND_LEADER_TIMEOUT * self.slowness + self.injector.margin;
         loop {
             let found = self.leader().await;
             if found.is_some() || !is_needed || Instant::now() >= until {
@@ -313,10 +327,10 @@ impl Nemesis<'_> {
         }
     }
 
-    /// Returns the replicas that a fault of this kind can hit.
-    fn choice(&self, leader: Option<NodeId>, kind: FaultKind, draw: u64) -> Choice {
+    /// Returns the state from which the targets of a fault of this kind are chosen.
+    fn picker(&self, leader: Option<NodeId>, kind: FaultKind, draw: u64) -> TargetPicker {
         let ids = |replicas: Vec<Replica>| replicas.iter().map(|replica| replica.id).collect();
-        Choice {
+        TargetPicker {
             all: ids(self.injector.cluster.replicas()),
             up: ids(self.injector.running()),
             leader,

@@ -1,4 +1,4 @@
-//! Makes the requests of the clients, and converts the answers into completions for the history.
+//! Builds the clients' requests, and converts the responses into completions for the history.
 
 use bytes::Bytes;
 use telegraft_cluster::http::api::{InboxPage, MessagePage, MessageSent, NewMessage, Problem};
@@ -20,7 +20,8 @@ fn id(nonce: &str, message: MessageId) -> String {
     format!("{nonce}-{}-{}", message.client, message.number)
 }
 
-/// Returns the operation that sends `message` with a text of `bytes` bytes, and the body of its request.
+/// Returns the operation that sends `message` with a text of `bytes` bytes, and the body of its
+/// request.
 pub(super) fn send(
     nonce: &str,
     message: MessageId,
@@ -37,9 +38,12 @@ pub(super) fn send(
     (Op::Send { room, id }, json.into())
 }
 
-/// Returns the outcome of a send to `room`, and notes an answer that no replica may give.
-pub(super) fn sent(answer: &Result<Bytes, Failed>, room: u64, live: &LiveState) -> Completion {
-    match answer.as_deref().map(serde_json::from_slice::<MessageSent>) {
+/// Returns the outcome of a send to `room`, and records an invalid response as a violation.
+pub(super) fn sent(response: &Result<Bytes, Failed>, room: u64, live: &LiveState) -> Completion {
+    match response
+        .as_deref()
+        .map(serde_json::from_slice::<MessageSent>)
+    {
         Ok(Ok(sent)) => {
             if sent.room_id != room {
                 let other = sent.room_id;
@@ -62,15 +66,16 @@ pub(super) fn sent(answer: &Result<Bytes, Failed>, room: u64, live: &LiveState) 
     }
 }
 
-/// Returns the id of the message with the body `text`. A body that differs from the sent one anywhere gets
-/// an id of its own, which the check of the history reports as a message that nobody has sent.
-fn id_of(text: &str, nonce: &str) -> String {
+/// Returns the id of the message with the body `text`. A body that differs from the sent one
+/// anywhere gets an id of its own, which the check of the history reports as a message that nobody
+/// has sent.
+fn id_from_body(text: &str, nonce: &str) -> String {
     if let Some((message, bytes)) = body::id(text, nonce)
         && bytes == text.len()
     {
-        let mut whole = Vec::with_capacity(bytes);
-        body::write(&mut whole, nonce, message, bytes);
-        if whole == text.as_bytes() {
+        let mut expected = Vec::with_capacity(bytes);
+        body::write(&mut expected, nonce, message, bytes);
+        if expected == text.as_bytes() {
             return id(nonce, message);
         }
     }
@@ -111,7 +116,7 @@ pub(super) fn inbox_path(user: u64, after: u64, limit: u32, consistency: Consist
 }
 
 /// The outcome of a read.
-pub(super) enum Answer {
+pub(super) enum ReadOutcome {
     Completed(Completion),
     /// The messages up to this seq or cursor are dropped. The client can go on from there.
     Dropped {
@@ -139,22 +144,23 @@ pub(super) fn parse(
     live: &LiveState,
 ) -> Result<Completion, ReadError> {
     match *op {
-        Op::Read { room, replica, .. } => read(page, nonce, live, (room, replica)),
+        Op::Read { room, replica, .. } => read(page, nonce, live, room, replica),
         _ => inbox(page, nonce),
     }
 }
 
-/// Parses a page of a room, and compares its times with those of earlier pages.
+/// Parses a page of a room, and compares its timestamps with those of earlier pages.
 pub(super) fn read(
     bytes: &Bytes,
     nonce: &str,
     live: &LiveState,
-    (room, replica): (u64, u64),
+    room: u64,
+    replica: u64,
 ) -> Result<Completion, ReadError> {
     let page: MessagePage<'_> = serde_json::from_slice(bytes)?;
     live.compare_stamps(room, replica, &page.messages);
     let values = page.messages.iter();
-    let values = values.map(|message| (message.seq, id_of(&message.body, nonce)));
+    let values = values.map(|message| (message.seq, id_from_body(&message.body, nonce)));
     Ok(Completion::Read {
         values: values.collect(),
         applied_index: page.applied_index,
@@ -167,7 +173,13 @@ fn inbox(bytes: &Bytes, nonce: &str) -> Result<Completion, ReadError> {
     let cursor = page.cursor.parse();
     let cursor = cursor.map_err(|_| ReadError::Cursor(page.cursor.clone()))?;
     let values = page.messages.iter();
-    let values = values.map(|message| (message.room_id, message.seq, id_of(&message.body, nonce)));
+    let values = values.map(|message| {
+        (
+            message.room_id,
+            message.seq,
+            id_from_body(&message.body, nonce),
+        )
+    });
     Ok(Completion::Inbox {
         values: values.collect(),
         applied_index: page.applied_index,
@@ -188,11 +200,14 @@ mod tests {
         let mut body = Vec::new();
         body::write(&mut body, "5f3a9c21", message, 80);
         let body = String::from_utf8(body).expect("ASCII");
-        assert_eq!(id_of(&body, "5f3a9c21"), "5f3a9c21-3-14");
+        assert_eq!(id_from_body(&body, "5f3a9c21"), "5f3a9c21-3-14");
         let mut altered = body.clone();
         altered.replace_range(70..71, "~");
         for other in [&altered, &body[..79], "hello"] {
-            assert!(id_of(other, "5f3a9c21").starts_with("altered: "), "{other}");
+            assert!(
+                id_from_body(other, "5f3a9c21").starts_with("altered: "),
+                "{other}"
+            );
         }
     }
 }

@@ -29,20 +29,20 @@ const MAX_REPLICAS: usize = 99;
 /// What one client adds to the history in a second if faults seldom stop it, in bytes (measured).
 const HISTORY_PER_CLIENT: u64 = 25_000;
 
-/// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their replica
-/// soon notices a full disk.
+/// The size of the replicas' log segments, in bytes. Small segments are sealed often, and their
+/// replica soon notices a full disk.
 const SEGMENT_BYTES: u64 = 2 << 20;
 /// The disk space for segments that a replica allocates in advance, in bytes.
 const DISK_BASE: u64 = 32 << 20;
 /// The disk space for what one client writes in a second, in bytes: twice what it needs.
 const DISK_PER_CLIENT: u64 = 8 << 10;
-/// The number of large messages that clients send to a cluster with a full disk. They need more space than
-/// the two segments that a replica has allocated in advance, so the replica notices.
-pub(super) const FLOOD: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
+/// The number of large messages that clients send to a cluster with a full disk. They need more
+/// space than the two segments that a replica has allocated in advance, so the replica notices.
+pub(super) const FLOOD_MESSAGES: u64 = 6 * SEGMENT_BYTES / BALLAST_BYTES as u64;
 /// The disk space for these messages, for each fault, in bytes: twice what they need.
 const DISK_PER_FAULT: u64 = 12 * SEGMENT_BYTES;
 
-/// What it means for a run that its replicas are on hosts.
+/// The part of the host list that affects the plan.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct OnHosts {
     /// The options that name the hosts.
@@ -71,8 +71,8 @@ impl Plan {
     ///
     /// # Errors
     /// [`StressError::Usage`] if an option makes no sense or this machine does not allow it.
-    pub(super) fn of_job(job: Job) -> Result<Plan, StressError> {
-        check(&job)?;
+    pub(super) fn from_job(job: Job) -> Result<Plan, StressError> {
+        check_bounds(&job)?;
         let on_hosts = job.hosts.as_ref().map(|hosts| OnHosts {
             generators: hosts.generators(),
             options: hosts.options.clone(),
@@ -81,7 +81,7 @@ impl Plan {
         Plan::new(job, on_hosts)
     }
 
-    /// Like [`of_job`](Self::of_job), where the list of hosts is not at hand.
+    /// Like [`from_job`](Self::from_job), for a job that has lost its host list in serialisation.
     pub(super) fn new(job: Job, on_hosts: Option<OnHosts>) -> Result<Plan, StressError> {
         if job.namespaces {
             can_use_namespaces().map_err(UsageError::Namespaces)?;
@@ -90,10 +90,11 @@ impl Plan {
             Some(seed) => seed,
             None => u64::from(SysRng.try_next_u32().map_err(StressError::Random)?),
         };
-        let (mut kinds, mut skipped) = (Vec::new(), Vec::new());
+        let mut kinds = Vec::new();
+        let mut skipped = Vec::new();
         for kind in FaultKind::ALL {
-            let asked = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
-            match (asked, check_possible(kind, &job, on_hosts.as_ref())) {
+            let is_requested = job.faults.as_ref().map(|kinds| kinds.contains(&kind));
+            match (is_requested, check_possible(kind, &job, on_hosts.as_ref())) {
                 (Some(false), _) => {}
                 // One line for each of these would hide the other notes.
                 (None, Err(Impossible::OnlyTelegraft)) => {}
@@ -104,7 +105,7 @@ impl Plan {
                 }
             }
         }
-        // With a long election timeout, the faults are those of a shorter run in slow motion.
+        // With a long election timeout, draw the schedule for a shorter run, and then stretch it.
         let slowness = job.added.slowness();
         let duration = job.duration / slowness;
         let mut sequence = FixedSequence::new(job.replicas, &kinds, duration);
@@ -128,13 +129,13 @@ impl Plan {
             && kinds.contains(&FaultKind::Partition)
             && let Err(why) = can_count_cuts()
         {
-            schedule.cut_in_silence();
+            schedule.make_partitions_silent();
             skipped.push(format!(
                 "partitions only drop packets and reset no connections, and dropped packets are not counted: {why}"
             ));
         }
         if let Some(file) = job.system.file() {
-            skipped.extend(not_checked(file, &job, &kinds));
+            skipped.extend(limitations(file, &job, &kinds));
         }
         Ok(Plan {
             sequence,
@@ -159,8 +160,8 @@ impl Plan {
     /// Returns the size of the replicas' log segments.
     pub(super) fn segment_bytes(&self) -> u64 {
         if self.job.retain_messages.is_some() {
-            // Replicas remove whole segments. With the smallest ones, a replica may need a checkpoint after a few
-            // seconds away.
+            // Replicas remove whole segments. With the smallest ones, a replica may need a
+            // checkpoint after a few seconds away.
             MIN_SEGMENT_BYTES
         } else {
             SEGMENT_BYTES
@@ -187,21 +188,28 @@ impl Plan {
             return None;
         }
         let faults = self.schedule.faults.iter();
-        let fulls = faults.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
+        let full_disks = faults.filter(|fault| fault.action.kind() == FaultKind::DiskFull);
         let clients = self.clients_with_probes();
         Some(
             DISK_BASE
                 + DISK_PER_CLIENT * clients * self.job.duration.as_secs()
-                + DISK_PER_FAULT * fulls.count() as u64,
+                + DISK_PER_FAULT * full_disks.count() as u64,
         )
     }
 
     /// Returns the command that repeats the run.
     pub(super) fn command(&self) -> String {
         let job = &self.job;
-        let (replicas, clients, rooms, seed) = (job.replicas, job.clients, job.rooms, self.seed);
+        let Job {
+            replicas,
+            clients,
+            rooms,
+            ..
+        } = job;
+        let seed = self.seed;
         let duration = duration_text(job.duration);
-        let kinds = Vec::from_iter(self.kinds.iter().map(|kind| kind.name())).join(",");
+        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name()).collect();
+        let kinds = kinds.join(",");
         let mut command = format!(
             "telegraft stress --replicas {replicas} --duration {duration} --seed {seed} --faults {kinds} \
              --clients {clients} --rooms {rooms}"
@@ -219,7 +227,11 @@ impl Plan {
     /// Returns what the user should know before the run begins.
     pub(super) fn notes(&self) -> Vec<String> {
         let mut notes = self.skipped.clone();
-        if self.on_hosts.as_ref().is_some_and(|it| it.generators > 1) {
+        if self
+            .on_hosts
+            .as_ref()
+            .is_some_and(|hosts| hosts.generators > 1)
+        {
             let note =
                 "stress uses only the first load generator, because a history needs a single clock";
             notes.push(note.to_owned());
@@ -267,7 +279,7 @@ impl Plan {
 }
 
 /// Says what a run cannot show about the program of a system file.
-fn not_checked(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String> {
+fn limitations(file: &SystemFile, job: &Job, kinds: &[FaultKind]) -> Vec<String> {
     let mut notes = Vec::new();
     if kinds.contains(&FaultKind::Kill) {
         let note = "a kill cannot reveal a missing fsync, because the page cache survives it: `telegraft \
@@ -312,7 +324,7 @@ fn check_possible(
 }
 
 /// Checks the job's numbers against their bounds.
-fn check(job: &Job) -> Result<(), UsageError> {
+fn check_bounds(job: &Job) -> Result<(), UsageError> {
     if job.duration > MAX_DURATION {
         return Err(UsageError::TooLong(MAX_DURATION));
     }

@@ -14,7 +14,7 @@ use crate::jobs::progress::{REDRAW, SILENCE, bar_style, to_go};
 
 /// How the progress is shown.
 pub(super) enum StressProgress {
-    Nowhere,
+    Quiet,
     Lines,
     Bar(ProgressBar),
 }
@@ -23,7 +23,7 @@ impl StressProgress {
     pub(super) fn new(quiet: bool, duration: Duration) -> Self {
         let bar = ProgressBar::new(duration.as_secs().max(1));
         if quiet {
-            StressProgress::Nowhere
+            StressProgress::Quiet
         } else if bar.is_hidden() {
             StressProgress::Lines
         } else {
@@ -36,7 +36,7 @@ impl StressProgress {
     /// Reports what the run does now.
     pub(super) fn phase(&self, what: &str) {
         match self {
-            StressProgress::Nowhere => {}
+            StressProgress::Quiet => {}
             StressProgress::Lines => say!("{what}"),
             StressProgress::Bar(bar) => bar.set_message(what.to_owned()),
         }
@@ -45,7 +45,7 @@ impl StressProgress {
     /// Prints a line that stays on the screen.
     pub(super) fn note(&self, line: &str) {
         match self {
-            StressProgress::Nowhere => {}
+            StressProgress::Quiet => {}
             StressProgress::Lines => say!("{line}"),
             StressProgress::Bar(bar) => bar.println(line),
         }
@@ -56,11 +56,11 @@ impl StressProgress {
         &self,
         live: Arc<LiveState>,
         from: Instant,
-        over: Instant,
+        load_end: Instant,
         stop: Stop,
     ) {
         let period = match self {
-            StressProgress::Nowhere => return,
+            StressProgress::Quiet => return,
             StressProgress::Lines => SILENCE,
             StressProgress::Bar(_) => REDRAW,
         };
@@ -70,16 +70,16 @@ impl StressProgress {
                 0 => "no leader".to_owned(),
                 id => format!("{id} leads"),
             };
-            let faults = match live.current_faults() {
-                none if none.is_empty() => "quiet".to_owned(),
-                faults => faults,
-            };
+            let mut faults = live.current_faults();
+            if faults.is_empty() {
+                faults.push_str("quiet");
+            }
             if let StressProgress::Bar(bar) = self {
                 bar.set_position(now.saturating_duration_since(from).as_secs());
             }
             self.phase(&format!(
                 "{}, {} ok, {} unknown, {leader}: {faults}",
-                to_go(over.saturating_duration_since(now)),
+                to_go(load_end.saturating_duration_since(now)),
                 live.ok.load(Ordering::Relaxed),
                 live.unknown.load(Ordering::Relaxed),
             ));

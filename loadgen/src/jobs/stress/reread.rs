@@ -1,4 +1,5 @@
-//! Reads all rooms from each new leader. If followers serve no reads, nothing else shows a replica's state.
+//! Reads all rooms from each new leader. If followers serve no reads, nothing else shows a
+//! replica's state.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,11 +14,11 @@ use super::world::{Room, StressWorld};
 
 /// How often the task looks for a new leader.
 const POLL: Duration = Duration::from_millis(50);
-/// The most messages of one reading: the newest of each room. Without a limit, the history of a long run would grow with
-/// the square of its length.
+/// The most messages of one reading: the newest of each room. Without a limit, the history of a
+/// long run would grow with the square of its length.
 const MAX_MESSAGES: u64 = 10_000;
 /// The limits of a page. The leader may be paused by now.
-const ANSWER: Limits = whole_limit(Duration::from_secs(2));
+const PAGE_LIMITS: Limits = whole_limit(Duration::from_secs(2));
 
 /// Reads the rooms whenever another process leads, until the load is over.
 pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Readers) {
@@ -25,7 +26,7 @@ pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Reader
     let mut last_read = None;
     while !world.is_over() {
         let leader = live.leader.load(Ordering::Relaxed);
-        let process = Some((leader, live.life(leader)));
+        let process = Some((leader, live.incarnation(leader)));
         if leader == 0 {
             last_read = None;
         } else if process != last_read {
@@ -40,12 +41,19 @@ pub(super) async fn after_each_election(world: Arc<StressWorld>, readers: Reader
     }
 }
 
-/// Returns false if the replica refuses a page, as a new leader may for a moment, or if the load ends.
+/// Returns false if the replica refuses a page, as a new leader may for a moment, or if the load
+/// ends.
 async fn read_rooms(world: &StressWorld, readers: &Readers, leader: u64) -> bool {
-    let each = MAX_MESSAGES / world.rooms.len() as u64;
+    let messages_per_room = MAX_MESSAGES / world.rooms.len() as u64;
     for Room { id, known, .. } in &world.rooms {
-        let after = known.load(Ordering::Relaxed).saturating_sub(each);
-        if world.is_over() || !readers.room_after(leader, *id, after, ANSWER).await {
+        let after = known
+            .load(Ordering::Relaxed)
+            .saturating_sub(messages_per_room);
+        if world.is_over()
+            || !readers
+                .read_room_after(leader, *id, after, PAGE_LIMITS)
+                .await
+        {
             return false;
         }
     }

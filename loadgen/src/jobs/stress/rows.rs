@@ -32,7 +32,7 @@ pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {
 }
 
 /// Sends the measurements of every second when it is over, until `stop`.
-pub(super) async fn pass_seconds(
+pub(super) async fn forward_seconds(
     recorder: &Mutex<Recorder>,
     seconds: mpsc::Sender<Second>,
     stop: Stop,
@@ -41,28 +41,30 @@ pub(super) async fn pass_seconds(
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         stop.unless_stopped(ticks.tick()).await;
-        let over = stop.is_stopped();
-        let mut passed = Vec::new();
+        let is_last = stop.is_stopped();
+        let mut finished = Vec::new();
         {
             let mut recorder = lock(recorder);
-            if over {
+            if is_last {
                 recorder.finish();
             } else {
                 recorder.pass(Instant::now(), 0);
             }
-            passed.extend(std::iter::from_fn(|| recorder.pop_finished()));
+            finished.extend(std::iter::from_fn(|| recorder.pop_finished()));
         }
-        for second in passed {
-            // The receiver has been dropped only if a file could not be written. Its own error says so.
+        for second in finished {
+            // The receiver has been dropped only if a file could not be written. Its own error says
+            // so.
             let _ = seconds.send(second).await;
         }
-        if over {
+        if is_last {
             return;
         }
     }
 }
 
-/// The configuration of a run. Runs that differ only in their seed are comparable and have the same hash.
+/// The configuration of a run. Runs that differ only in their seed are comparable and have the same
+/// hash.
 #[derive(Serialize)]
 struct HashedStressSettings<'a> {
     replicas: usize,
@@ -83,7 +85,8 @@ struct HashedStressSettings<'a> {
     added: Option<Added>,
 }
 
-/// Writes the rows and the latency histograms. This process stood still for the time of `paused`.
+/// Writes the rows and the latency histograms. `paused` is how long this process was suspended
+/// during the load.
 ///
 /// # Errors
 /// When a file cannot be written.
@@ -93,29 +96,31 @@ pub(super) fn write(
     verdict: &StressVerdict,
     paused: Duration,
 ) -> Result<(), ResultsError> {
-    let mut log = results.create_total_hlog(facts.run_id, facts.loaded.began)?;
+    let mut log = results.create_total_hlog(facts.run_id, facts.output.began)?;
     for kind in kinds(facts.plan) {
-        let counts = &facts.loaded.collected.total[kind.index()];
-        let length = facts.loaded.window.length();
+        let counts = &facts.output.collected.total[kind.index()];
+        let length = facts.output.window.length();
         collect::write(&mut log, kind, Duration::ZERO, length, counts)?;
     }
     log.finish()?;
-    results.append_intervals(&facts.loaded.collected.rows)?;
-    let total = &facts.loaded.collected.total;
+    results.append_intervals(&facts.output.collected.rows)?;
+    let total = &facts.output.collected.total;
     let rows = kinds(facts.plan)
         .into_iter()
         .map(|kind| facts.row(Operation::Kind(kind), &total[kind.index()], verdict))
         .chain([facts.row(Operation::All, &all(total), verdict)]);
     let mut measures = Measures::default();
     measures.record(Measurement::PausedMs, Some(paused.as_millis() as f64));
-    let line = |row| RunLine::new(row, facts.plan.job.added.clone()).with(measures.clone());
-    results.append_lines(&Vec::from_iter(rows.map(line)))
+    let lines: Vec<_> = rows
+        .map(|row| RunLine::new(row, facts.plan.job.added.clone()).with(measures.clone()))
+        .collect();
+    results.append_lines(&lines)
 }
 
 impl Facts<'_> {
     fn row(&self, op: Operation, counts: &Counts, verdict: &StressVerdict) -> RunRow {
         let job = &self.plan.job;
-        let seconds = self.loaded.window.length().as_secs_f64().max(1e-3);
+        let seconds = self.output.window.length().as_secs_f64().max(1e-3);
         let configuration = HashedStressSettings {
             replicas: job.replicas,
             clients: job.clients,
@@ -152,9 +157,9 @@ impl Facts<'_> {
             message_bytes: super::client::TYPICAL_BYTES,
             trial: 1,
             seed: self.plan.seed,
-            started_at: utc::rfc3339(self.loaded.began),
-            generator_cpu_cores: self.loaded.generator_cpu_s.max(0.0) / seconds,
-            cluster_cpu_cores: self.loaded.cluster_cpu_s.max(0.0) / seconds,
+            started_at: utc::rfc3339(self.output.began),
+            generator_cpu_cores: self.output.generator_cpu_s.max(0.0) / seconds,
+            cluster_cpu_cores: self.output.cluster_cpu_s.max(0.0) / seconds,
             audit: verdict.audit(),
             verdict: verdict.run_verdict().into(),
             steady: "not judged: faults".into(),

@@ -1,51 +1,58 @@
-//! The fixed sequence: the situations with which every run begins, because the classic mistakes of Raft show in them.
+//! The fixed sequence: the situations (scripted fault scenarios) with which every run begins,
+//! because they expose the classic Raft bugs.
 //!
-//! Their steps are written once, in [`Actions`]. `nemesis/sequence.rs` has these actions for a cluster under load, and
-//! `situations/harness.rs` for the idle cluster of `--situations`.
+//! Their steps are written once, in [`Actions`]. `nemesis/sequence.rs` has these actions for a
+//! cluster under load, and `situations/harness.rs` for the idle cluster of `--situations`.
 
 use std::time::Duration;
 
 use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::stress::{FaultKind, Situation};
 
-use super::situations::{Played, require};
-use crate::faults::schedule::{LEAD, TAIL, shortest};
+use super::situations::{ScriptResult, require};
+use crate::faults::schedule::{LEAD_IN, TAIL, shortest};
 
-/// The longest time for one situation. It is enough for two elections with timeouts of several seconds.
+/// The longest time for one situation. It is enough for two elections with timeouts of several
+/// seconds.
 pub(super) const LONGEST_SITUATION: Duration = Duration::from_secs(24);
 
 /// What the situations do with a cluster.
 pub(super) trait Actions {
-    /// How often all replicas are killed. A program that writes in the background may be lucky once.
+    /// How often all replicas are killed. A program that writes in the background may be lucky
+    /// once.
     const KILLS: usize;
 
     fn all(&self) -> Vec<NodeId>;
-    /// Waits until the cluster is calm. Returns the leader and the followers.
-    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)>;
-    /// Opens writes that reach a follower, and keeps the answers from the leader.
-    async fn deafen(&mut self, leader: NodeId) -> Played;
-    /// Cuts these replicas off from the others, and ends earlier cuts.
-    async fn cut_off(&mut self, ids: &[NodeId]) -> Played;
-    /// Opens writes that the leader cannot commit.
-    async fn strand_writes(&mut self, leader: NodeId) -> Played;
+    /// Waits until the cluster is stable. Returns the leader and the followers.
+    async fn roles(&mut self) -> ScriptResult<(NodeId, Vec<NodeId>)>;
+    /// Starts writes that reach a follower, and keeps the follower's replies from the leader.
+    async fn deafen(&mut self, leader: NodeId) -> ScriptResult;
+    /// Partitions these replicas from the others, and heals earlier partitions.
+    async fn cut_off(&mut self, ids: &[NodeId]) -> ScriptResult;
+    /// Starts writes that the leader cannot commit.
+    async fn strand_writes(&mut self, leader: NodeId) -> ScriptResult;
     /// Lets the leader commit more entries than one AppendEntries usually has.
-    async fn send_many(&mut self, leader: NodeId) -> Played;
-    async fn pause_leader(&mut self, leader: NodeId) -> Played;
+    async fn send_many(&mut self, leader: NodeId) -> ScriptResult;
+    async fn pause_leader(&mut self, leader: NodeId) -> ScriptResult;
     /// Kills replicas just after the leader has acknowledged sends.
-    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> Played;
-    async fn start(&mut self, ids: &[NodeId]) -> Played;
+    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> ScriptResult;
+    async fn start(&mut self, ids: &[NodeId]) -> ScriptResult;
     /// Waits for a leader among these replicas that serves the clients, and returns it.
-    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId>;
-    /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the read.
-    async fn ask_old_leader(&mut self, old: NodeId) -> Played;
+    async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId>;
+    /// Reads from a replaced leader, which need not answer. If it is paused, it wakes up to the
+    /// read.
+    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult;
 
     /// Returns the other replicas.
     fn without(&self, ids: &[NodeId]) -> Vec<NodeId> {
-        Vec::from_iter(self.all().into_iter().filter(|id| !ids.contains(id)))
+        self.all()
+            .into_iter()
+            .filter(|id| !ids.contains(id))
+            .collect()
     }
 
-    /// Brings a situation about.
-    async fn play(&mut self, situation: Situation) -> Played {
+    /// Runs the steps of a situation.
+    async fn play(&mut self, situation: Situation) -> ScriptResult {
         let (mut leader, followers) = self.roles().await?;
         match situation {
             // The successor must commit the first writes, and the later ones reach nobody.
@@ -82,20 +89,21 @@ pub(super) trait Actions {
         }
     }
 
-    /// Makes `heir` the leader, because only a leader shows its state. First a minority is cut off, so that the leader needs
-    /// `heir`, which catches up and overtakes them. Then the others that have its entries are cut off, so only it may win.
-    /// With an even number of replicas, one other follower may win too.
-    async fn promote(&mut self, heir: NodeId, leader: NodeId) -> Played {
-        let few = (self.all().len() - 1) / 2;
-        let mut overtaken = self.without(&[heir, leader]);
-        let mut rivals = overtaken.split_off(few);
+    /// Makes `successor` the leader, because only a leader shows its state. First a minority is cut
+    /// off, so that the leader needs `successor`, which catches up and overtakes them. Then the
+    /// others that have its entries are cut off, so only it may win. With an even number of
+    /// replicas, one other follower may win too.
+    async fn promote(&mut self, successor: NodeId, leader: NodeId) -> ScriptResult {
+        let minority = (self.all().len() - 1) / 2;
+        let mut overtaken = self.without(&[successor, leader]);
+        let mut rivals = overtaken.split_off(minority);
         rivals.insert(0, leader);
-        rivals.truncate(few);
+        rivals.truncate(minority);
         self.cut_off(&overtaken).await?;
         self.serve(&self.without(&overtaken)).await?;
         self.cut_off(&rivals).await?;
         let elected = self.serve(&self.without(&rivals)).await?;
-        require(elected == heir, "the replica with the shorter log won")
+        require(elected == successor, "the replica with the shorter log won")
     }
 }
 
@@ -105,7 +113,8 @@ pub(super) struct FixedSequence {
     pub(super) situations: Vec<Situation>,
     /// The kinds of faults that the fixed sequence leaves to the random schedule.
     pub(super) other_kinds: Vec<FaultKind>,
-    /// How much of the load it may take, with the time before its first fault. The rest is enough for the other kinds.
+    /// How much of the load it may take, with the time before its first fault. The rest is enough
+    /// for the other kinds.
     pub(super) longest: Duration,
 }
 
@@ -114,14 +123,14 @@ impl FixedSequence {
         let mut situations = Situation::ALL.to_vec();
         situations.retain(|situation| situation.needs(replicas, kinds).is_none());
         let mut other_kinds = kinds.to_vec();
-        other_kinds.retain(|kind| situations.iter().all(|of| of.kind() != *kind));
-        let rest = match other_kinds.as_slice() {
+        other_kinds.retain(|kind| situations.iter().all(|situation| situation.kind() != *kind));
+        let reserve = match other_kinds.as_slice() {
             [] => TAIL,
             others => shortest(others),
         };
         let longest = match u32::try_from(situations.len()).expect("there are five") {
             0 => Duration::ZERO,
-            count => (duration.saturating_sub(rest)).min(LEAD + LONGEST_SITUATION * count),
+            count => (duration.saturating_sub(reserve)).min(LEAD_IN + LONGEST_SITUATION * count),
         };
         FixedSequence {
             situations,

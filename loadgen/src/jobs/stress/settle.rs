@@ -1,5 +1,5 @@
-//! After the faults: waits until all replicas have caught up, and then reads every room and every inbox
-//! completely from every replica that can be read.
+//! After the faults: waits until all replicas have caught up, and then reads every room and every
+//! inbox completely from every replica that can be read.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,22 +17,23 @@ use tokio::time::{Instant, sleep};
 
 use super::journal::Journal;
 use super::live::LiveState;
-use super::pages::{self, Answer};
+use super::pages::{self, ReadOutcome};
 use super::whole_limit;
-use super::world::StressPeople;
+use super::world::Accounts;
 use super::{ReadError, RunFailure};
-use crate::check::interface::stall::Wait;
+use crate::check::interface::stall::StallDetector;
 
-/// How long the replicas may show no progress after the faults. One that was down may have to replay the whole run.
-pub(super) const HEAL: Duration = Duration::from_secs(60);
+/// How long the replicas may show no progress after the faults. A replica that was down may have to
+/// replay the whole run.
+pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long the final reads follow changes of the leader.
-const LEADER_CHANGES: Duration = Duration::from_secs(20);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 /// How often the replicas are polled.
 const POLL: Duration = Duration::from_millis(50);
 /// The time limits for reading a page. The replicas have nothing else to do.
-const ANSWER: Limits = whole_limit(Duration::from_secs(20));
+const PAGE_LIMITS: Limits = whole_limit(Duration::from_secs(20));
 /// The time limits for a read that only makes the leader commit.
-const PROMPT: Limits = whole_limit(Duration::from_secs(2));
+const COMMIT_READ_LIMITS: Limits = whole_limit(Duration::from_secs(2));
 /// The number of messages on a page of small messages.
 const PAGE: u32 = 500;
 /// The number of messages on a page of large messages.
@@ -55,10 +56,11 @@ pub(super) struct Readers {
     pub(super) users: Vec<u64>,
 }
 
-/// Retries the final reads while `may_pass` accepts their error. A busy machine can cause an election after the last fault.
-async fn despite_elections<F>(
+/// Retries the final reads while `is_retryable` accepts their error. A busy machine can cause an
+/// election after the last fault.
+async fn retry_during_elections<F>(
     slowness: u32,
-    may_pass: fn(Trouble) -> bool,
+    is_retryable: fn(Trouble) -> bool,
     read: impl Fn() -> F,
 ) -> Result<(), RunFailure>
 where
@@ -66,16 +68,20 @@ where
 {
     // The time counts from the first failure, because a deposed leader may never answer.
     let mut first_failure = None;
-    let mut has_time =
-        || first_failure.get_or_insert_with(Instant::now).elapsed() < LEADER_CHANGES * slowness;
     loop {
-        match read().await {
-            Err(RunFailure::Read {
-                reason: ReadError::Request(failed),
-                ..
-            }) if may_pass(failed.trouble) && has_time() => sleep(POLL).await,
-            ended => return ended,
+        let result = read().await;
+        let Err(RunFailure::Read {
+            reason: ReadError::Request(failed),
+            ..
+        }) = &result
+        else {
+            return result;
+        };
+        let failing_since = *first_failure.get_or_insert_with(Instant::now);
+        if !is_retryable(failed.trouble) || failing_since.elapsed() >= RETRY_TIMEOUT * slowness {
+            return result;
         }
+        sleep(POLL).await;
     }
 }
 
@@ -85,7 +91,7 @@ impl Readers {
         promises: Promises,
         nonce: &str,
         journal: &Arc<Journal>,
-        people: &StressPeople,
+        accounts: &Accounts,
     ) -> Result<Readers, RunFailure> {
         Ok(Readers {
             promises,
@@ -94,56 +100,71 @@ impl Readers {
             journal: Arc::clone(journal),
             live: Arc::default(),
             nonce: nonce.to_owned(),
-            rooms: people.rooms.clone(),
-            ballast: people.ballast.0,
-            users: people.users.iter().map(|user| user.id).collect(),
+            rooms: accounts.rooms.clone(),
+            ballast: accounts.ballast_room,
+            users: accounts.users.iter().map(|user| user.id).collect(),
         })
     }
 
-    /// Returns a caller whose first choice is the replica at `place`.
-    pub(super) fn caller(&self, place: ReplicaIndex) -> Caller {
-        Caller::new(self.connections.clone(), Arc::clone(&self.routes), place)
+    /// Returns a caller whose first choice is the replica at `replica_index`.
+    pub(super) fn caller(&self, replica_index: ReplicaIndex) -> Caller {
+        Caller::new(
+            self.connections.clone(),
+            Arc::clone(&self.routes),
+            replica_index,
+        )
     }
 
-    /// Waits until there is a leader and all replicas have applied its whole log. Returns the last index.
+    /// Waits until there is a leader and all replicas have applied its whole log. Returns the last
+    /// index.
     ///
     /// # Errors
-    /// When nothing moves for the time of `stall_timeout`. The error has the state of each replica.
-    pub(super) async fn settled(
+    /// When the cluster makes no progress for `stall_timeout`. The error has the state of each
+    /// replica.
+    pub(super) async fn wait_until_settled(
         &self,
         inspector: &Inspector,
         stall_timeout: Duration,
     ) -> Result<u64, RunFailure> {
-        let ids = Vec::from_iter(1..=inspector.replicas());
-        let (mut wait, mut before) = (Wait::new(stall_timeout), None);
+        let ids: Vec<_> = (1..=inspector.replicas()).collect();
+        let mut wait = StallDetector::new(stall_timeout);
+        let mut previous_index = None;
         loop {
-            let view = inspector.statuses().await;
-            let last = view.values().map(|status| status.last_index).max();
-            let caught_up = leader(&view).is_some()
-                && view.len() == ids.len()
-                && view.values().all(|it| Some(it.applied_index) == last);
-            // Require this twice with the same index: a write may still be in a mailbox and in no log.
-            if let Some(last) = last.filter(|_| caught_up && before == last) {
+            let statuses = inspector.statuses().await;
+            let last = statuses.values().map(|status| status.last_index).max();
+            let caught_up = leader(&statuses).is_some()
+                && statuses.len() == ids.len()
+                && statuses
+                    .values()
+                    .all(|status| Some(status.applied_index) == last);
+            // Require this twice with the same index: a write may still be in a mailbox and in no
+            // log.
+            if caught_up
+                && previous_index == last
+                && let Some(last) = last
+            {
                 return Ok(last);
             }
-            before = last.filter(|_| caught_up);
-            if wait.is_over(&view) {
+            previous_index = if caught_up { last } else { None };
+            if wait.has_stalled(&statuses) {
                 return Err(RunFailure::NotHealed {
                     limit: wait.began.elapsed(),
-                    replicas: wait.explain(&view, &ids),
+                    replicas: wait.explain(&statuses, &ids),
                 });
             }
-            if let Some((id, term)) = wait.reader(&view).filter(|_| !caught_up) {
+            if !caught_up && let Some((id, term)) = wait.leader_to_read(&statuses) {
                 // The page begins after the end of the room, so it is empty.
-                let has_read = self.room_after(id, self.rooms[0], 1 << 30, PROMPT).await;
-                wait.read_in = has_read.then_some(term);
+                let has_read = self
+                    .read_room_after(id, self.rooms[0], 1 << 30, COMMIT_READ_LIMITS)
+                    .await;
+                wait.last_read_term = has_read.then_some(term);
             }
             sleep(POLL).await;
         }
     }
 
-    /// Reads every room and every inbox from every replica, page by page, and the digests at `index`.
-    /// Writes all answers into the history.
+    /// Reads every room and every inbox from every replica, page by page, and the digests at
+    /// `index`. Writes all responses into the history.
     ///
     /// # Errors
     /// When a replica does not answer.
@@ -158,25 +179,29 @@ impl Readers {
             (Consistency::Local, Promise::LocalReads),
             (Consistency::Linearizable, Promise::AnyReplica),
         ] {
-            for place in (0..self.routes.count()).filter(|_| self.promises.has(promise)) {
+            if !self.promises.has(promise) {
+                continue;
+            }
+            for replica_index in 0..self.routes.count() {
                 let readers = self.clone();
                 tasks.spawn(async move {
-                    // Only Telegraft promises which failures an election causes.
-                    let has_no_leader = if readers.promises.has(Promise::Metrics) {
+                    // Only Telegraft specifies which failures an election causes.
+                    let is_retryable = if readers.promises.has(Promise::Metrics) {
                         |trouble| matches!(trouble, Trouble::Status(503 | 504))
                     } else {
                         Trouble::is_transient
                     };
-                    let read = || readers.one(place, consistency, index);
-                    despite_elections(slowness, has_no_leader, read).await
+                    let read = || readers.read_from_replica(replica_index, consistency, index);
+                    retry_during_elections(slowness, is_retryable, read).await
                 });
             }
         }
         if !self.promises.has(Promise::AnyReplica) {
-            let (readers, inspector) = (self.clone(), inspector.clone());
+            let readers = self.clone();
+            let inspector = inspector.clone();
             tasks.spawn(async move {
-                let read = || readers.leader(&inspector);
-                despite_elections(slowness, |trouble| trouble.is_transient(), read).await
+                let read = || readers.read_from_leader(&inspector);
+                retry_during_elections(slowness, |trouble| trouble.is_transient(), read).await
             });
         }
         while let Some(read) = tasks.join_next().await {
@@ -190,8 +215,8 @@ impl Readers {
         }
         let ids: Vec<u64> = (1..=self.routes.count() as u64).collect();
         let digests = inspector.digests(ids.clone(), index).await;
-        for (id, answer) in &digests {
-            self.journal.digest(*id, answer.index, &answer.digest);
+        for (id, response) in &digests {
+            self.journal.digest(*id, response.index, &response.digest);
         }
         match ids.iter().find(|id| !digests.contains_key(id)) {
             Some(&replica) => Err(RunFailure::NoDigest { replica, index }),
@@ -200,50 +225,52 @@ impl Readers {
     }
 
     /// Reads everything from the leader.
-    async fn leader(&self, inspector: &Inspector) -> Result<(), RunFailure> {
+    async fn read_from_leader(&self, inspector: &Inspector) -> Result<(), RunFailure> {
         let (number, _) = leader(&inspector.statuses().await).unwrap_or((1, 0));
-        let place = usize::try_from(number - 1).expect("replicas are few");
-        self.one(place, Consistency::Linearizable, 0).await
+        let replica_index = usize::try_from(number - 1).expect("replicas are few");
+        self.read_from_replica(replica_index, Consistency::Linearizable, 0)
+            .await
     }
 
-    /// Reads the rest of a room from one replica during the load. Returns whether the replica has answered.
-    pub(super) async fn room_after(
+    /// Reads the rest of a room from one replica during the load. Returns whether the replica has
+    /// answered.
+    pub(super) async fn read_room_after(
         &self,
         replica: u64,
         room: u64,
         after: u64,
         limits: Limits,
     ) -> bool {
-        let place = usize::try_from(replica - 1).expect("replicas are few");
-        let reader = self.reader(place, Consistency::Linearizable, limits);
+        let replica_index = usize::try_from(replica - 1).expect("replicas are few");
+        let reader = self.reader(replica_index, Consistency::Linearizable, limits);
         reader.room(room, after, PAGE, 0).await.is_ok()
     }
 
     fn reader(
         &self,
-        place: ReplicaIndex,
+        replica_index: ReplicaIndex,
         consistency: Consistency,
         limits: Limits,
     ) -> ReplicaReader<'_> {
-        let mut caller = self.caller(place);
+        let mut caller = self.caller(replica_index);
         caller.limits = limits.extended(caller.routes.margin);
         ReplicaReader {
             readers: self,
             process: self.journal.process(),
             caller,
-            place,
+            replica_index,
             consistency,
         }
     }
 
     /// Reads every room from one replica, and its part of the inboxes.
-    async fn one(
+    async fn read_from_replica(
         &self,
-        place: ReplicaIndex,
+        replica_index: ReplicaIndex,
         consistency: Consistency,
         min_index: u64,
     ) -> Result<(), RunFailure> {
-        let reader = self.reader(place, consistency, ANSWER);
+        let reader = self.reader(replica_index, consistency, PAGE_LIMITS);
         let rooms = self.rooms.iter().map(|room| (*room, PAGE));
         for (room, limit) in rooms.chain([(self.ballast, LARGE_PAGE)]) {
             reader.room(room, 0, limit, min_index).await?;
@@ -252,10 +279,10 @@ impl Readers {
             return Ok(());
         }
         let is_shared = consistency != Consistency::Local && self.promises.has(Promise::AnyReplica);
-        for (nth, user) in self.users.iter().enumerate() {
-            // An inbox repeats the messages of rooms for each member. So a linearizable read from one
-            // replica is enough, and local reads are made from all replicas.
-            if !is_shared || nth % self.routes.count() == place {
+        for (user_index, user) in self.users.iter().enumerate() {
+            // An inbox repeats the messages of rooms for each member. So a linearizable read from
+            // one replica is enough, and local reads are made from all replicas.
+            if !is_shared || user_index % self.routes.count() == replica_index {
                 reader.inbox(*user).await?;
             }
         }
@@ -268,7 +295,7 @@ struct ReplicaReader<'a> {
     readers: &'a Readers,
     process: u64,
     caller: Caller,
-    place: ReplicaIndex,
+    replica_index: ReplicaIndex,
     consistency: Consistency,
 }
 
@@ -287,19 +314,19 @@ impl ReplicaReader<'_> {
                 after,
                 limit,
                 consistency: self.consistency,
-                replica: self.place as u64 + 1,
+                replica: self.replica_index as u64 + 1,
                 min_index,
             };
             let path = pages::read_path(room, after, limit, self.consistency, min_index);
             let next = match self.ask(&op, &path).await? {
-                Answer::Completed(Completion::Read { values, .. })
+                ReadOutcome::Completed(Completion::Read { values, .. })
                     if values.len() == limit as usize =>
                 {
                     values.last().map_or(after, |(seq, _)| *seq)
                 }
-                Answer::Dropped { through } => through,
+                ReadOutcome::Dropped { through } => through,
                 // A page that is not full is the last one.
-                Answer::Completed(_) => after,
+                ReadOutcome::Completed(_) => after,
             };
             if next <= after {
                 return Ok(());
@@ -317,12 +344,12 @@ impl ReplicaReader<'_> {
                 after,
                 limit: PAGE,
                 consistency: self.consistency,
-                replica: self.place as u64 + 1,
+                replica: self.replica_index as u64 + 1,
             };
             let path = pages::inbox_path(user, after, PAGE, self.consistency);
             match self.ask(&op, &path).await? {
-                Answer::Dropped { through } if through > after => after = through,
-                Answer::Completed(Completion::Inbox { values, cursor, .. })
+                ReadOutcome::Dropped { through } if through > after => after = through,
+                ReadOutcome::Completed(Completion::Inbox { values, cursor, .. })
                     if values.len() == PAGE as usize && cursor > after =>
                 {
                     after = cursor;
@@ -333,24 +360,28 @@ impl ReplicaReader<'_> {
     }
 
     /// Reads one page and writes the operation into the history.
-    async fn ask(&self, op: &Op, path: &str) -> Result<Answer, RunFailure> {
-        let (journal, live) = (&self.readers.journal, &self.readers.live);
-        let (request, mut tries) = (Request::get(path), Tries::default());
+    async fn ask(&self, op: &Op, path: &str) -> Result<ReadOutcome, RunFailure> {
+        let Readers { journal, live, .. } = self.readers;
+        let request = Request::get(path);
+        let mut tries = Tries::default();
         journal.invoke(self.process, op);
-        let answer = self.caller.try_once(&request, self.place, &mut tries).await;
-        if let Some(through) = answer.as_ref().err().and_then(pages::dropped_through) {
+        let response = self
+            .caller
+            .try_once(&request, self.replica_index, &mut tries)
+            .await;
+        if let Some(through) = response.as_ref().err().and_then(pages::dropped_through) {
             journal.dropped(self.process, op, through);
-            return Ok(Answer::Dropped { through });
+            return Ok(ReadOutcome::Dropped { through });
         }
-        if let Err(refusal) = &answer {
+        if let Err(refusal) = &response {
             live.read_failed(op.kind(), refusal.failed.trouble);
         }
-        let answer = answer.map_err(|refusal| ReadError::Request(refusal.failed));
-        let page = answer.and_then(|bytes| pages::parse(op, &bytes, &self.readers.nonce, live));
+        let response = response.map_err(|refusal| ReadError::Request(refusal.failed));
+        let page = response.and_then(|bytes| pages::parse(op, &bytes, &self.readers.nonce, live));
         journal.complete(self.process, op, page.as_ref().unwrap_or(&Completion::Fail));
-        page.map(Answer::Completed)
+        page.map(ReadOutcome::Completed)
             .map_err(|reason| RunFailure::Read {
-                replica: self.place as u64 + 1,
+                replica: self.replica_index as u64 + 1,
                 path: path.to_owned(),
                 reason,
             })

@@ -1,4 +1,5 @@
-//! Compares the times that the replicas give to a message. The history has only the messages' ids.
+//! Checks that all replicas give a message the same timestamp. The history has only the messages'
+//! ids.
 
 use std::collections::BTreeMap;
 
@@ -8,12 +9,12 @@ use telegraft_history::USUAL_CAUSE;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The number of messages whose time is remembered: those with the highest seqs.
-const REMEMBERED: usize = 1 << 14;
+const MAX_REMEMBERED: usize = 1 << 14;
 
 /// The `sent_at` of the messages that pages have shown.
 #[derive(Debug, Default)]
 pub(super) struct Stamps {
-    /// By seq and room.
+    /// The first timestamp seen for each message, by seq and room.
     first: BTreeMap<(u64, u64), Stamp>,
     has_differed: bool,
 }
@@ -37,18 +38,18 @@ impl Stamps {
             return None;
         }
         for message in page {
-            let shown = Stamp {
+            let current = Stamp {
                 body_hash: xxh3_64(message.body.as_bytes()),
                 sent_at: message.sent_at,
                 replica,
             };
-            let first = *self.first.entry((message.seq, room)).or_insert(shown);
-            // Another message at this seq is for the check of the history.
-            if first.body_hash == shown.body_hash && first.sent_at != shown.sent_at {
+            let first = *self.first.entry((message.seq, room)).or_insert(current);
+            // A different message at this seq is left to the history checker.
+            if first.body_hash == current.body_hash && first.sent_at != current.sent_at {
                 self.has_differed = true;
-                return Some(difference(room, message.seq, first, shown));
+                return Some(difference(room, message.seq, first, current));
             }
-            if self.first.len() > REMEMBERED {
+            if self.first.len() > MAX_REMEMBERED {
                 self.first.pop_first();
             }
         }

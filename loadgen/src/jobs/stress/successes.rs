@@ -1,4 +1,5 @@
-//! What has succeeded so far. The nemesis waits for these successes, and the verdict needs some under faults.
+//! What has succeeded so far. The nemesis waits for these successes, and the verdict needs some
+//! under faults.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +27,7 @@ pub(super) struct UnderFaults {
 pub(super) struct Successes {
     /// The number of acknowledged sends.
     pub(super) sends: u64,
-    /// When an operation last ended without an answer in time. The cluster may only be slow then.
+    /// When an operation last timed out. The cluster may only be slow then.
     pub(super) last_timeout: Option<Instant>,
     /// For each replica, the acknowledged send that began last.
     newest: BTreeMap<NodeId, Acknowledgement>,
@@ -53,13 +54,14 @@ impl Successes {
         self.reread.insert(replica, began);
     }
 
-    /// Returns the newest send that a replica has acknowledged which is not among `except`.
+    /// Returns the newest send that was acknowledged by a replica outside `except`.
     pub(super) fn newest_send(&self, except: &[NodeId]) -> Option<Acknowledgement> {
         let others = self.newest.iter().filter(|(id, _)| !except.contains(id));
         others.map(|(_, send)| *send).max_by_key(|send| send.began)
     }
 
-    /// Whether a send that began after `since` was acknowledged, by a replica that is not among `except`.
+    /// Whether a send that began after `since` was acknowledged, by a replica that is not among
+    /// `except`.
     pub(super) fn has_sent(&self, since: Instant, except: &[NodeId]) -> bool {
         self.newest_send(except)
             .is_some_and(|send| send.began > since)

@@ -12,26 +12,27 @@ use super::plan::Plan;
 use super::situations;
 use super::verdict::MAX_DRAWN;
 
-/// The highest number of violations that are printed, each of another rule. The verdict's file has more.
+/// The highest number of violations that are printed, each of another rule. The verdict's file has
+/// more.
 const MAX_VIOLATIONS: usize = 3;
 /// The highest number of other reasons that are printed.
 const MAX_REASONS: usize = 10;
 
 /// The directories with the replicas' logs and data, which stay if the run went wrong.
-pub(super) struct Kept {
+pub(super) struct KeptDirectories {
     pub(super) logs: PathBuf,
     pub(super) data: PathBuf,
 }
 
-/// Returns the text of the summary. `elections` is the number of new leaders that were seen during the load, and
-/// `refused` has the reads that got 503.
+/// Returns the text of the summary. `elections` is the number of new leaders that were seen during
+/// the load, and `refused` has the reads that got 503.
 pub(super) fn text(
     verdict: &StressVerdict,
     plan: &Plan,
     elections: usize,
     refused: &BTreeMap<Kind, u64>,
     directory: &Path,
-    kept: Option<&Kept>,
+    kept: Option<&KeptDirectories>,
 ) -> String {
     let mut lines = vec![headline(verdict, plan)];
     let behind_ms = verdict.check.staleness.milliseconds.max;
@@ -41,16 +42,17 @@ pub(super) fn text(
              up to {behind_ms} ms."
         ));
     }
-    reasons(verdict, &mut lines);
+    push_reasons(verdict, &mut lines);
     lines.push(String::new());
     let first = verdict.check.violations.first();
     if let Some((shown, first)) = verdict.check.first_shown().zip(first) {
-        let (seconds, rule) = (shown.as_secs_f64(), &first.rule);
+        let seconds = shown.as_secs_f64();
+        let rule = &first.rule;
         let text = format!("{seconds:.1} s after the load began ({rule})");
         lines.push(field("First seen", &text));
     }
-    situations_tested(verdict, plan, &mut lines);
-    history(&verdict.check, plan, refused, &mut lines);
+    push_situations(verdict, plan, &mut lines);
+    push_history_check(&verdict.check, plan, refused, &mut lines);
     if plan.has(Promise::Subscriptions) {
         let text = format!("{} messages delivered by subscriptions", verdict.delivered);
         lines.push(field("Listeners", &text));
@@ -62,7 +64,8 @@ pub(super) fn text(
         );
         lines.push(field("Retries", &text));
     }
-    let (reads, checkpoints) = (verdict.refused_as_dropped, verdict.checkpoints_received);
+    let reads = verdict.refused_as_dropped;
+    let checkpoints = verdict.checkpoints_received;
     if reads + checkpoints > 0 {
         let reads = counted(reads as usize, "read");
         let checkpoints = counted(checkpoints as usize, "checkpoint");
@@ -70,17 +73,17 @@ pub(super) fn text(
         lines.push(field("Dropped", &text));
     }
     let faults = verdict.faults.iter().map(|(kind, tally)| {
-        let of = match tally.scheduled {
-            scheduled if scheduled == tally.happened => String::new(),
-            scheduled => format!("/{scheduled}"),
-        };
-        format!("{kind} {}{of}", tally.happened)
+        if tally.happened == tally.scheduled {
+            format!("{kind} {}", tally.happened)
+        } else {
+            format!("{kind} {}/{}", tally.happened, tally.scheduled)
+        }
     });
     lines.push(field("Faults", &faults.collect::<Vec<_>>().join(", ")));
     if verdict.replicas > 1 {
         let text = match elections {
             0 => "none seen, so this run says nothing about failover".to_owned(),
-            some => format!("{some} seen"),
+            count => format!("{count} seen"),
         };
         lines.push(field("Elections", &text));
     }
@@ -92,7 +95,9 @@ pub(super) fn text(
     for skipped in verdict.skipped.iter().chain(&verdict.passed_over) {
         lines.push(field("Note", skipped));
     }
-    if let Some(kept) = kept.filter(|_| !verdict.is_well()) {
+    if !verdict.is_well()
+        && let Some(kept) = kept
+    {
         for (name, path) in [
             ("Logs", kept.logs.join("node-<id>.log")),
             ("Data", kept.data.join("node-<id>")),
@@ -114,17 +119,20 @@ pub(super) fn text(
 
 /// Returns the line about the links, if anything has passed them or was cut.
 fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
-    let all = &verdict.link_totals;
-    let (frames, late, cut, broken) = (all.frames, all.delayed, all.dropped_by_cuts, all.broken);
+    let totals = &verdict.link_totals;
+    let frames = totals.frames;
+    let delayed = totals.delayed;
+    let cut = totals.dropped_by_cuts;
+    let broken = totals.broken;
     if frames == 0 {
         let text = format!("{cut} packets dropped, {broken} rejected with a reset");
         return (verdict.cuts_counted && cut + broken > 0).then(|| field("Cuts", &text));
     }
     let text = match plan.job.system.file() {
-        Some(_) => format!("{frames} TCP chunks: {late} delayed, {cut} held back by partitions"),
+        Some(_) => format!("{frames} TCP chunks: {delayed} delayed, {cut} held back by partitions"),
         None => format!(
-            "{frames} frames: {} lost, {} duplicated, {} reordered, {late} delayed, {cut} dropped by partitions",
-            all.lost, all.duplicated, all.reordered
+            "{frames} frames: {} lost, {} duplicated, {} reordered, {delayed} delayed, {cut} dropped by partitions",
+            totals.lost, totals.duplicated, totals.reordered
         ),
     };
     Some(field(
@@ -133,24 +141,27 @@ fn links(verdict: &StressVerdict, plan: &Plan) -> Option<String> {
     ))
 }
 
-/// Adds why the judgement is not `consistent`. One mistake often breaks a rule many times, so each rule and
-/// each cause appears once.
-fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
+/// Adds why the judgement is not `consistent`. One bug often breaks a rule many times, so each rule
+/// and each cause appears once.
+fn push_reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
     let violations = &verdict.check.violations;
-    let (of_rules, others) = verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
-    let mut firsts = BTreeMap::new();
-    for (violation, reason) in violations.iter().zip(of_rules) {
+    let (violation_texts, others) = verdict.reasons.split_at(violations.len().min(MAX_DRAWN));
+    let mut first_per_rule = BTreeMap::new();
+    for (violation, reason) in violations.iter().zip(violation_texts) {
         // The order of the rules begins with those that are easiest to understand, such as `lost`.
         let rule = violation.rule.parse::<Rule>().ok();
-        firsts.entry(rule).or_insert(reason);
+        first_per_rule.entry(rule).or_insert(reason);
     }
-    let firsts = firsts.into_values().take(MAX_VIOLATIONS);
+    let first_per_rule = first_per_rule.into_values().take(MAX_VIOLATIONS);
     let mut causes = BTreeSet::new();
-    for reason in firsts.chain(others.iter().take(MAX_REASONS)) {
-        let is_new = |line: &&str| {
-            !line.trim_start().starts_with(USUAL_CAUSE) || causes.insert(line.to_string())
-        };
-        let shown: Vec<&str> = reason.lines().filter(is_new).collect();
+    for reason in first_per_rule.chain(others.iter().take(MAX_REASONS)) {
+        let mut shown = Vec::new();
+        for line in reason.lines() {
+            let is_cause = line.trim_start().starts_with(USUAL_CAUSE);
+            if !is_cause || causes.insert(line) {
+                shown.push(line);
+            }
+        }
         lines.push(format!("  {}", shown.join("\n    ")));
     }
     if others.len() > MAX_REASONS {
@@ -164,18 +175,18 @@ fn reasons(verdict: &StressVerdict, lines: &mut Vec<String>) {
 }
 
 /// Adds a line for each situation of the fixed sequence.
-fn situations_tested(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>) {
-    for (nth, (situation, is_tested)) in verdict.course.iter().enumerate() {
+fn push_situations(verdict: &StressVerdict, plan: &Plan, lines: &mut Vec<String>) {
+    for (index, (situation, is_tested)) in verdict.course.iter().enumerate() {
         let outcome = if *is_tested { "tested" } else { "not tested" };
         let needs = situation.needs(verdict.replicas, &plan.kinds);
         let needs = needs.map(|needs| format!(" ({needs})")).unwrap_or_default();
         let text = format!("{outcome:<12}{}{needs}", situation.text());
-        lines.push(field(if nth == 0 { "Situations" } else { "" }, &text));
+        lines.push(field(if index == 0 { "Situations" } else { "" }, &text));
     }
 }
 
 /// Adds the lines about the check of the history.
-fn history(
+fn push_history_check(
     check: &telegraft_history::Verdict,
     plan: &Plan,
     refused: &BTreeMap<Kind, u64>,
@@ -183,30 +194,32 @@ fn history(
 ) {
     let inbox = plan.has(Promise::Inbox).then_some(Kind::Inbox);
     for kind in [Kind::Send, Kind::Read].into_iter().chain(inbox) {
-        let of = check.operations.iter().filter(|of| of.kind == kind);
-        let (ok, failed, unknown) = of.fold((0, 0, 0), |sum, of| {
-            (sum.0 + of.ok, sum.1 + of.failed, sum.2 + of.unknown)
-        });
+        let mut ok = 0;
+        let mut failed = 0;
+        let mut unknown = 0;
+        for counts in check.operations.iter().filter(|counts| counts.kind == kind) {
+            ok += counts.ok;
+            failed += counts.failed;
+            unknown += counts.unknown;
+        }
         let name = match kind {
             Kind::Send => "Sends",
             Kind::Read => "Reads",
             Kind::Inbox => "Inboxes",
         };
-        let unknown = match (kind, unknown) {
-            (Kind::Send, unknown) if unknown > 0 => {
-                let there = check.unknown_appeared;
-                format!(", {unknown} unknown ({there} of them took effect)")
-            }
-            _ => String::new(),
+        let unknown = if kind == Kind::Send && unknown > 0 {
+            let appeared = check.unknown_appeared;
+            format!(", {unknown} unknown ({appeared} of them took effect)")
+        } else {
+            String::new()
         };
-        let others = match (kind, refused.get(&kind)) {
+        let others = if kind == Kind::Send {
             // A send has failed only if it certainly had no effect.
-            (Kind::Send, _) => format!("{failed} refused"),
-            (_, refused) => {
-                let refused = refused.copied().unwrap_or(0);
-                let rest = failed.saturating_sub(refused);
-                format!("{refused} refused with 503, {rest} got no result (faults may cause both)")
-            }
+            format!("{failed} refused")
+        } else {
+            let refused = refused.get(&kind).copied().unwrap_or(0);
+            let rest = failed.saturating_sub(refused);
+            format!("{refused} refused with 503, {rest} got no result (faults may cause both)")
         };
         lines.push(field(name, &format!("{ok} ok, {others}{unknown}")));
     }
@@ -217,7 +230,8 @@ fn history(
     ));
     let stale = &check.staleness;
     if stale.reads > 0 {
-        let (ms, entries) = (&stale.milliseconds, &stale.log_entries);
+        let ms = &stale.milliseconds;
+        let entries = &stale.log_entries;
         lines.push(field(
             "Staleness",
             &format!(
@@ -238,18 +252,29 @@ pub(super) fn field(name: &str, text: &str) -> String {
 }
 
 fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
-    let name = plan.job.system.file().map(|it| format!("{}, ", it.name));
-    let tested = verdict.course.values().filter(|is| **is).count();
-    let missed = match plan.sequence.situations.len().saturating_sub(tested) {
-        _ if name.is_some() => format!(
+    let name = plan
+        .job
+        .system
+        .file()
+        .map(|file| format!("{}, ", file.name));
+    let tested = verdict
+        .course
+        .values()
+        .filter(|is_tested| **is_tested)
+        .count();
+    let untested = plan.sequence.situations.len().saturating_sub(tested);
+    let coverage = if name.is_some() {
+        format!(
             "; tested {tested} of the {} situations of --situations",
             situations::ALL.len()
-        ),
-        0 => String::new(),
-        missed => format!("; {} not tested", counted(missed, "situation")),
+        )
+    } else if untested > 0 {
+        format!("; {} not tested", counted(untested, "situation"))
+    } else {
+        String::new()
     };
     format!(
-        "{} ({}{}, {:.0} s, seed {}){missed}",
+        "{} ({}{}, {:.0} s, seed {}){coverage}",
         outcome(verdict.judgement, verdict.check.has_checked()),
         name.unwrap_or_default(),
         counted(verdict.replicas, "replica"),
@@ -258,7 +283,8 @@ fn headline(verdict: &StressVerdict, plan: &Plan) -> String {
     )
 }
 
-/// Returns the judgement in words. Without a successful operation the history is not called consistent.
+/// Returns the judgement in words. Without a successful operation the history is not called
+/// consistent.
 fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
     match (judgement, has_checked) {
         (Judgement::Violated, _) => "VIOLATED: the cluster violated a guarantee",
@@ -280,7 +306,7 @@ fn outcome(judgement: Judgement, has_checked: bool) -> &'static str {
 mod tests {
     use super::*;
 
-    /// Without an answer nothing is known about the cluster's promises.
+    /// Without a response, nothing is known about the cluster's guarantees.
     #[test]
     fn a_run_without_a_success_is_not_called_consistent() {
         use Judgement::{Failed, Inconclusive, Interrupted};

@@ -25,49 +25,44 @@ pub(super) struct Facts<'a> {
     pub(super) durability: LogStorage,
     /// The host of each replica, if they ran on hosts.
     pub(super) hosts: Vec<String>,
-    pub(super) loaded: &'a StressOutput,
+    pub(super) output: &'a StressOutput,
 }
 
 impl Facts<'_> {
     /// Makes the verdict from these values and the check of the history.
     pub(super) fn verdict(&self, check: telegraft_history::Verdict) -> StressVerdict {
-        let loaded = self.loaded;
-        let wrong = loaded.live.wrong();
-        let (mut never, mut untested) = (Vec::new(), Vec::new());
-        if !loaded.is_interrupted {
-            let (job, under_faults) = (&self.plan.job, loaded.state.under_faults);
-            never = missing(&loaded.state.tallies);
+        let output = self.output;
+        let wrong = output.live.wrong();
+        let mut ineffective = Vec::new();
+        let mut untested = Vec::new();
+        if !output.is_interrupted {
+            let job = &self.plan.job;
+            let under_faults = output.state.under_faults;
+            ineffective = missing(&output.state.tallies);
             untested = unchecked(&check, job.replicas, job.system.promises());
             untested.extend(under_faults.into_iter().flat_map(unchecked_under_faults));
         }
+        let is_violated = !check.is_consistent() || !wrong.is_empty();
+        let has_failed = !output.failures.is_empty() || !output.state.deaths.is_empty();
+        let is_incomplete = !ineffective.is_empty() || !untested.is_empty();
         let judgement = Judgement::of(
-            !check.is_consistent() || !wrong.is_empty(),
-            loaded.is_interrupted,
-            !loaded.failures.is_empty() || !loaded.state.deaths.is_empty(),
-            !never.is_empty() || !untested.is_empty(),
+            is_violated,
+            output.is_interrupted,
+            has_failed,
+            is_incomplete,
         );
         let violations = check.violations.iter();
-        let violations = violations.map(|found| format!("{}: {}", found.rule, found.text));
-        let never = never.iter().map(|kind: &FaultKind| {
-            if !loaded.cuts_counted && *kind == FaultKind::Partition {
-                format!(
-                    "{kind} was requested, but its effect is not verified: dropped packets were not counted"
-                )
-            } else if kind.is_of_links() && loaded.cuts_counted && loaded.links == LinkCounts::default() {
-                format!(
-                    "{kind} was requested, but no traffic passed the links: the replicas must reach each \
-                     other at the peer addresses that they are given"
-                )
-            } else {
-                format!("{kind} was requested, but none of its faults had an effect")
-            }
-        });
+        let violations =
+            violations.map(|violation| format!("{}: {}", violation.rule, violation.text));
+        let ineffective = ineffective
+            .iter()
+            .map(|kind| no_effect_reason(*kind, output));
         let reasons = violations
             .take(MAX_DRAWN)
             .chain(wrong.examples().iter().cloned())
-            .chain(loaded.state.deaths.iter().cloned())
-            .chain(loaded.failures.iter().cloned())
-            .chain(never)
+            .chain(output.state.deaths.iter().cloned())
+            .chain(output.failures.iter().cloned())
+            .chain(ineffective)
             .chain(untested);
         StressVerdict {
             schema_version: SCHEMA_VERSION,
@@ -79,37 +74,57 @@ impl Facts<'_> {
             replicas: self.plan.job.replicas,
             clients: self.plan.job.clients,
             rooms: self.plan.job.rooms,
-            duration_s: loaded.window.length().as_secs_f64(),
+            duration_s: output.window.length().as_secs_f64(),
             links: config::links(self.plan).to_owned(),
-            cuts_counted: loaded.cuts_counted,
+            cuts_counted: output.cuts_counted,
             durability: self.durability.name().to_owned(),
-            faults: loaded.state.tallies.clone(),
+            faults: output.state.tallies.clone(),
             course: Situation::ALL
-                .map(|of| (of, loaded.state.tested.get(&of) == Some(&true)))
+                .map(|situation| {
+                    (
+                        situation,
+                        output.state.tested.get(&situation) == Some(&true),
+                    )
+                })
                 .into(),
             skipped: self.plan.skipped.clone(),
-            passed_over: loaded.state.notes.clone(),
-            link_totals: loaded.links.into(),
-            heal_ms: loaded.heal.map(|heal| heal.as_secs_f64() * 1e3),
-            deaths: loaded.state.deaths.clone(),
-            failures: loaded.failures.to_vec(),
+            passed_over: output.state.notes.clone(),
+            link_totals: output.links.into(),
+            heal_ms: output.heal.map(|heal| heal.as_secs_f64() * 1e3),
+            deaths: output.state.deaths.clone(),
+            failures: output.failures.to_vec(),
             wrong_answers: wrong.count(),
             wrong_examples: wrong.examples().to_vec(),
-            retries: loaded.live.retries.load(Ordering::Relaxed),
-            refused_below_window: loaded.live.below_window.load(Ordering::Relaxed),
-            refused_as_dropped: loaded.live.dropped.load(Ordering::Relaxed),
-            checkpoints_received: loaded.live.checkpoints_received(),
-            delivered: loaded.live.delivered.load(Ordering::Relaxed),
+            retries: output.live.retries.load(Ordering::Relaxed),
+            refused_below_window: output.live.below_window.load(Ordering::Relaxed),
+            refused_as_dropped: output.live.dropped.load(Ordering::Relaxed),
+            checkpoints_received: output.live.checkpoints_received(),
+            delivered: output.live.delivered.load(Ordering::Relaxed),
             check,
         }
     }
 }
 
+fn no_effect_reason(kind: FaultKind, output: &StressOutput) -> String {
+    if !output.cuts_counted && kind == FaultKind::Partition {
+        format!(
+            "{kind} was requested, but its effect is not verified: dropped packets were not counted"
+        )
+    } else if kind.is_of_links() && output.cuts_counted && output.links == LinkCounts::default() {
+        format!(
+            "{kind} was requested, but no traffic passed the links: the replicas must reach each \
+             other at the peer addresses that they are given"
+        )
+    } else {
+        format!("{kind} was requested, but none of its faults had an effect")
+    }
+}
+
 /// A flag that becomes true when this is dropped.
 #[derive(Default)]
-struct Dropped(Arc<AtomicBool>);
+struct SetOnDrop(Arc<AtomicBool>);
 
-impl Drop for Dropped {
+impl Drop for SetOnDrop {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
     }
@@ -131,12 +146,12 @@ pub(super) async fn check(path: &Path) -> Result<telegraft_history::Verdict, Str
     Ok(checked.await.map_err(StressError::CheckPanicked)??)
 }
 
-/// Runs `work` on its own thread, and sets its flag when the future is dropped. Without that, the thread
-/// would go on and delay the end of the process.
+/// Runs `work` on its own thread, and sets its flag when the future is dropped. Without that, the
+/// thread would go on and delay the end of the process.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce(&AtomicBool) -> T + Send + 'static,
 ) -> Result<T, JoinError> {
-    let dropped = Dropped::default();
+    let dropped = SetOnDrop::default();
     let stop = Arc::clone(&dropped.0);
     spawn_blocking(move || work(&stop)).await
 }
@@ -148,8 +163,8 @@ async fn blocking<T: Send + 'static>(
 pub(super) fn write(results: &ResultDir, verdict: &StressVerdict) -> Result<(), StressError> {
     results.write_json(&format!("verdict/{}.json", verdict.run_id), verdict)?;
     let violations = verdict.check.violations.iter().take(MAX_DRAWN);
-    for (nth, violation) in (1..).zip(violations) {
-        let name = format!("verdict/{}.{nth}.svg", verdict.run_id);
+    for (number, violation) in (1..).zip(violations) {
+        let name = format!("verdict/{}.{number}.svg", verdict.run_id);
         results.write(&name, timeline_svg(violation).as_bytes())?;
     }
     Ok(())
@@ -162,7 +177,7 @@ mod tests {
 
     use super::*;
 
-    /// How long a test waits before it fails. What it waits for takes a moment.
+    /// Only a failing test waits this long.
     const TIMEOUT: Duration = Duration::from_secs(30);
 
     #[tokio::test]
@@ -185,12 +200,12 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_judgement_counts() {
-        let of = Judgement::of;
-        assert_eq!(of(false, false, false, false), Judgement::Consistent);
-        assert_eq!(of(false, false, false, true), Judgement::Inconclusive);
-        assert_eq!(of(false, false, true, true), Judgement::Failed);
-        assert_eq!(of(false, true, true, true), Judgement::Interrupted);
-        assert_eq!(of(true, true, true, true), Judgement::Violated);
+    fn the_worst_judgement_takes_precedence() {
+        let judge = Judgement::of;
+        assert_eq!(judge(false, false, false, false), Judgement::Consistent);
+        assert_eq!(judge(false, false, false, true), Judgement::Inconclusive);
+        assert_eq!(judge(false, false, true, true), Judgement::Failed);
+        assert_eq!(judge(false, true, true, true), Judgement::Interrupted);
+        assert_eq!(judge(true, true, true, true), Judgement::Violated);
     }
 }

@@ -22,9 +22,9 @@ use crate::hosts::lock;
 /// The number of users for each room, without the one who fills disks.
 const USERS_PER_ROOM: usize = 2;
 /// The messages of a room whose ids are remembered: those of about half a minute.
-const REMEMBERED: usize = 1024;
+const MAX_REMEMBERED: usize = 1024;
 /// The time limit of a set-up operation. It is long, because no fault has begun yet.
-const SET_UP: Duration = Duration::from_secs(20);
+const SET_UP_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A room that clients use.
 #[derive(Debug)]
@@ -72,12 +72,14 @@ impl StressWorld {
 
 /// The users, rooms and sessions of a run.
 #[derive(Debug)]
-pub(super) struct StressPeople {
+pub(super) struct Accounts {
     /// The ids of the rooms.
     pub(super) rooms: Vec<u64>,
     pub(super) users: Vec<User>,
-    /// The ids of the room for large messages and of its only member.
-    pub(super) ballast: (u64, u64),
+    /// The id of the room for the large messages that fill disks.
+    pub(super) ballast_room: u64,
+    /// The id of that room's only member.
+    pub(super) ballast_author: u64,
     /// The session of each client, if the system has sessions.
     pub(super) sessions: Vec<Option<Keys>>,
 }
@@ -91,12 +93,12 @@ impl Room {
         }
     }
 
-    /// Notes which message has `seq`. Returns the id of another one, if that had it before.
+    /// Records which message has `seq`. If a different message had that seq before, returns its id.
     pub(super) fn note(&self, seq: u64, id: &str) -> Option<String> {
         let mut newest = lock(&self.newest);
         let first = newest.entry(seq).or_insert_with(|| id.to_owned());
         let other = (first != id).then(|| first.clone());
-        if newest.len() > REMEMBERED {
+        if newest.len() > MAX_REMEMBERED {
             newest.pop_first();
         }
         other
@@ -116,13 +118,14 @@ pub(super) async fn set_up(
     urls: &[String],
     nonce: &str,
     promises: Promises,
-    (rooms, clients): (usize, usize),
+    rooms: usize,
+    clients: usize,
     journal: &Journal,
-) -> Result<StressPeople, SetUpError> {
+) -> Result<Accounts, SetUpError> {
     let routes = Arc::new(Routes::new(urls, Targets::Leader)?);
     let mut caller = Caller::new(Connections::default(), routes, 0);
     caller.limits = Limits {
-        operation: SET_UP,
+        operation: SET_UP_TIMEOUT,
         ..Limits::default()
     };
     let mut builder = Builder::open(caller.clone(), promises).await?;
@@ -136,16 +139,17 @@ pub(super) async fn set_up(
             id,
             rooms: vec![room],
         };
-        return Ok(StressPeople {
+        return Ok(Accounts {
             rooms: (1..=rooms as u64).collect(),
             users: (1..).zip(0..rooms).map(user).collect(),
-            ballast: (rooms as u64 + 1, 1),
+            ballast_room: rooms as u64 + 1,
+            ballast_author: 1,
             sessions,
         });
     }
     let mut users = Vec::new();
-    for nth in 0..rooms * USERS_PER_ROOM {
-        let id = builder.create_user(format!("{nonce}-user-{nth}")).await?;
+    for index in 0..rooms * USERS_PER_ROOM {
+        let id = builder.create_user(format!("{nonce}-user-{index}")).await?;
         users.push(User {
             id,
             rooms: Vec::new(),
@@ -159,9 +163,9 @@ pub(super) async fn set_up(
         room_ids.push(id);
         users[room].rooms.push(room);
         let count = users.len();
-        for (nth, user) in users.iter_mut().enumerate() {
+        for (index, user) in users.iter_mut().enumerate() {
             // Each room gets another half of the users. Its creator is a member already.
-            if nth != room && (nth + room) % count < count / 2 {
+            if index != room && (index + room) % count < count / 2 {
                 builder.join(id, user.id).await?;
                 user.rooms.push(room);
             }
@@ -173,18 +177,19 @@ pub(super) async fn set_up(
         .await?;
     // A user without a room cannot send anything.
     users.retain(|user| !user.rooms.is_empty());
-    // Write the memberships last: the history's time begins with its first line, and should begin with
-    // the load.
+    // Write the memberships last: the history's time begins with its first line, and should begin
+    // with the load.
     journal.member(ballast, filler);
     for user in &users {
         for room in &user.rooms {
             journal.member(room_ids[*room], user.id);
         }
     }
-    Ok(StressPeople {
+    Ok(Accounts {
         rooms: room_ids,
         users,
-        ballast: (ballast, filler),
+        ballast_room: ballast,
+        ballast_author: filler,
         sessions,
     })
 }

@@ -1,5 +1,6 @@
-//! Repeats acknowledged writes much later, like a client that has lost the answer. The cluster must give
-//! the first answer again and must not apply the write again, even if another replica leads by now.
+//! Retries acknowledged writes much later, like a client that has lost the response. The cluster
+//! must return the original response and must not apply the write again, even if another replica
+//! leads by now.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -21,18 +22,18 @@ pub(super) struct Acknowledged {
 }
 
 impl StressClient {
-    /// Sends the write again, to a random replica, and checks the answer. The history has the write
-    /// already; its check notices a message that appears twice.
+    /// Sends the write again, to a random replica, and checks the response. The history has the
+    /// write already; its check notices a message that appears twice.
     pub(super) async fn repeat(&mut self, first: &Acknowledged) {
         let world = Arc::clone(&self.world);
         let key = key(self.session_id(), first.sequence);
         let request = Request::send(first.room_id, first.body.clone(), Some(key));
-        let place = self.draws.place(self.caller.routes.count());
+        let replica = self.draws.place(self.caller.routes.count());
         self.caller.limits = ONCE.extended(self.caller.routes.margin);
         let mut tries = Tries::default();
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            answer = self.caller.once(&request, place, &mut tries) => answer,
+            response = self.caller.once(&request, replica, &mut tries) => response,
             () = world.stop.stopped() => return,
         };
         let live = &world.live;
@@ -40,25 +41,27 @@ impl StressClient {
         let newest = self.sequence.saturating_sub(1);
         let window = self.session.and_then(|session| session.window);
         let is_forgotten = window.is_some_and(|window| newest - first.sequence >= window);
-        if let Some(wrong) = judge(first, &answer, is_forgotten) {
-            let (session, sequence) = (self.session_id(), first.sequence);
+        if let Some(wrong) = check_retry(first, &response, is_forgotten) {
+            let session = self.session_id();
+            let sequence = first.sequence;
             let text = || format!("write {sequence} of session {session}, retried: {wrong}");
             live.add_wrong(text);
         }
     }
 }
 
-/// Returns what is wrong with the answer to the repeated write. It `is_forgotten` if the session's window has moved past it.
-fn judge(
+/// Returns what is wrong with the response to the retry. The write `is_forgotten` if the session's
+/// deduplication window has moved past it.
+fn check_retry(
     first: &Acknowledged,
-    again: &Result<Bytes, Failed>,
+    retry: &Result<Bytes, Failed>,
     is_forgotten: bool,
 ) -> Option<String> {
-    let sent = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
-    match again {
-        Ok(answer) => match (sent(&first.answer), sent(answer)) {
-            (Ok(first), Ok(again)) if first == again => None,
-            (first, again) => Some(format!("first {first:?}, then {again:?}")),
+    let parse = |answer: &Bytes| serde_json::from_slice::<MessageSent>(answer);
+    match retry {
+        Ok(answer) => match (parse(&first.answer), parse(answer)) {
+            (Ok(first), Ok(retry)) if first == retry => None,
+            (first, retry) => Some(format!("first {first:?}, then {retry:?}")),
         },
         Err(failed) => match failed.trouble {
             Trouble::Status(409) if is_forgotten => None,
@@ -92,7 +95,7 @@ mod tests {
             body: Bytes::new(),
             answer: answer(5),
         };
-        let is_wrong = |again, is_forgotten| judge(&first, &again, is_forgotten).is_some();
+        let is_wrong = |retry, is_forgotten| check_retry(&first, &retry, is_forgotten).is_some();
         assert!(!is_wrong(Ok(answer(5)), false));
         assert!(is_wrong(Ok(answer(6)), false), "it was applied again");
         assert!(is_wrong(Ok(Bytes::from("{}")), false));

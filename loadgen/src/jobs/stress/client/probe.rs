@@ -1,7 +1,8 @@
-//! Probes: each replica has a reader and a writer of its own, which give up soon.
+//! Probes: each replica has a dedicated reader and writer with short timeouts.
 //!
-//! The other clients wait for seconds, so nearly all of them hang on a leader that is cut off. The probes go on: a new
-//! leader soon acknowledges a send, and the old one is soon asked for it.
+//! The other clients wait for seconds, so nearly all of them hang on a partitioned leader. The
+//! probes keep going: a new leader soon acknowledges a send, and the old leader soon gets a read
+//! for that message.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -28,13 +29,14 @@ pub(in crate::jobs::stress) enum Probe {
 }
 
 impl StressClient {
-    /// Probes the client's replica until the load is over. The history has these operations, the measurements do not.
+    /// Probes the client's replica until the load is over. The history has these operations, the
+    /// measurements do not.
     pub(in crate::jobs::stress) async fn probe(mut self, probe: Probe) {
         let world = Arc::clone(&self.world);
         self.is_probe = true;
         // On a shared socket it would wait behind the other clients.
         self.caller.transport = Transport::Http;
-        // Few clients may draw no lease read in a short run, and the verdict needs one.
+        // With few clients, a short run may have no lease read, and the verdict needs one.
         let mut consistencies = vec![Consistency::Linearizable];
         if world.promises.has(Promise::Lease) {
             consistencies.push(Consistency::Lease);
@@ -47,8 +49,8 @@ impl StressClient {
             match probe {
                 Probe::Reader => self.read_newest(consistency).await,
                 Probe::Writer => {
-                    let (nth, author) = self.room_and_author();
-                    let room = &world.rooms[nth];
+                    let (room_index, author) = self.room_and_author();
+                    let room = &world.rooms[room_index];
                     self.write(None, room, author, TYPICAL_BYTES, SendMode::Probe)
                         .await;
                 }

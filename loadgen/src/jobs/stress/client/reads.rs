@@ -13,25 +13,27 @@ use tokio::time::Instant;
 
 use super::{PAGE, PROBE, READ, StressClient};
 use crate::jobs::stress::live::Readable;
-use crate::jobs::stress::pages::{self, Answer};
+use crate::jobs::stress::pages::{self, ReadOutcome};
 use crate::jobs::stress::world::Room;
 
 impl StressClient {
     /// Reads a page of a random room.
     pub(super) async fn read(&mut self) {
         let world = Arc::clone(&self.world);
-        let mut nth = self.draws.place(world.rooms.len());
+        let mut room_index = self.draws.place(world.rooms.len());
         let mut consistency = self.consistency();
         let mut min_index = 0;
         if let Some((room, index)) = self.written
             && world.promises.has(Promise::LocalReads)
             && self.draws.below(3) == 0
         {
-            // A replica that lags must wait for the client's own write if it is asked for that index.
-            (nth, min_index) = (room, index);
+            // A replica that lags must wait for the client's own write if it is asked for that
+            // index.
+            room_index = room;
+            min_index = index;
             consistency = Consistency::Local;
         }
-        let room = &world.rooms[nth];
+        let room = &world.rooms[room_index];
         let known = room.known.load(Ordering::Relaxed);
         let after = match self.draws.below(20) {
             0 => 0,
@@ -53,18 +55,18 @@ impl StressClient {
         consistency: Consistency,
         min_index: u64,
     ) {
-        let place = self.next_place();
+        let replica_index = self.next_place();
         let op = Op::Read {
             room: room.id,
             after,
             limit,
             consistency,
-            replica: place as u64 + 1,
+            replica: replica_index as u64 + 1,
             min_index,
         };
         let path = pages::read_path(room.id, after, limit, consistency, min_index);
-        let answered = self.ask(op, &path, place);
-        if let Answer::Completed(Completion::Read { values, .. }) = answered.await
+        let outcome = self.ask(op, &path, replica_index).await;
+        if let ReadOutcome::Completed(Completion::Read { values, .. }) = outcome
             && let Some((seq, _)) = values.last()
         {
             room.learn(*seq);
@@ -76,10 +78,10 @@ impl StressClient {
         let world = Arc::clone(&self.world);
         // Each client reads for two users only, so that their cursors advance.
         let count = world.users.len();
-        let nth = (self.number as usize + self.draws.place(2)) % count;
-        let user = world.users[nth].id;
+        let user_index = (self.number as usize + self.draws.place(2)) % count;
+        let user = world.users[user_index].id;
         let after = self.cursors.get(&user).copied().unwrap_or(0);
-        let place = self.next_place();
+        let replica_index = self.next_place();
         let limit = u32::try_from(1 + self.draws.below(2 * PAGE)).expect("pages are small");
         let consistency = self.consistency();
         let op = Op::Inbox {
@@ -87,26 +89,27 @@ impl StressClient {
             after,
             limit,
             consistency,
-            replica: place as u64 + 1,
+            replica: replica_index as u64 + 1,
         };
         let path = pages::inbox_path(user, after, limit, consistency);
-        let next = match self.ask(op, &path, place).await {
-            Answer::Completed(Completion::Inbox { cursor, .. }) => cursor,
-            Answer::Completed(_) => after,
+        let next = match self.ask(op, &path, replica_index).await {
+            ReadOutcome::Completed(Completion::Inbox { cursor, .. }) => cursor,
+            ReadOutcome::Completed(_) => after,
             // Mostly start again with 0: the offered cursor is often outdated before the next read.
-            Answer::Dropped { through } if self.draws.below(4) == 0 => through,
-            Answer::Dropped { .. } => 0,
+            ReadOutcome::Dropped { through } if self.draws.below(4) == 0 => through,
+            ReadOutcome::Dropped { .. } => 0,
         };
         self.cursors.insert(user, next);
     }
 
-    /// Asks the replica at `place`, without retries: a failed read had no effect.
-    async fn ask(&mut self, op: Op, path: &str, place: ReplicaIndex) -> Answer {
+    /// Asks the replica at `replica_index`, without retries: a failed read had no effect.
+    async fn ask(&mut self, op: Op, path: &str, replica_index: ReplicaIndex) -> ReadOutcome {
         let world = Arc::clone(&self.world);
         let request = Request::get(path);
-        self.caller.limits =
-            if self.is_probe { PROBE } else { READ }.extended(self.caller.routes.margin);
-        let (mut tries, began) = (Tries::default(), Instant::now());
+        let limits = if self.is_probe { PROBE } else { READ };
+        self.caller.limits = limits.extended(self.caller.routes.margin);
+        let mut tries = Tries::default();
+        let began = Instant::now();
         let (kind, source, consistency, min_index) = match op {
             Op::Inbox {
                 user, consistency, ..
@@ -119,20 +122,21 @@ impl StressClient {
             } => (Kind::Read, Readable::Room(room), consistency, min_index),
             Op::Send { .. } => unreachable!("only reads are asked"),
         };
-        let replica = place as u64 + 1;
-        let life = world.live.life(replica);
-        // Look this up before the request: a later answer to another client does not count.
-        let knew = world.live.knew(replica, source, life);
+        let replica = replica_index as u64 + 1;
+        let incarnation = world.live.incarnation(replica);
+        // Look this up before the request, because a later response to another client proves
+        // nothing about this read.
+        let had_served = world.live.has_served(replica, source, incarnation);
         world.journal.invoke(self.process, &op);
-        let answer = tokio::select! {
+        let response = tokio::select! {
             biased;
-            answer = self.caller.try_once(&request, place, &mut tries) => Some(answer),
+            response = self.caller.try_once(&request, replica_index, &mut tries) => Some(response),
             () = world.stop.stopped() => None,
         };
-        let completion = match answer {
+        let completion = match response {
             None => Completion::Fail,
             Some(Ok(bytes)) => {
-                world.live.answered(replica, source, life);
+                world.live.note_served(replica, source, incarnation);
                 if kind == Kind::Read && consistency.is_fresh() {
                     world.live.successes().note_read(began);
                 }
@@ -147,14 +151,15 @@ impl StressClient {
                     world.journal.dropped(self.process, &op, through);
                     world.live.dropped.fetch_add(1, Ordering::Relaxed);
                     self.count(kind, &Completion::Fail, began, &tries);
-                    return Answer::Dropped { through };
+                    return ReadOutcome::Dropped { through };
                 }
                 let failed = refusal.failed;
                 world.live.read_failed(op.kind(), failed.trouble);
                 let must_know = consistency != Consistency::Local || min_index > 0;
-                // A local read may fail on a replica that was just started and has not applied its log
-                // yet, but not if the same process has answered for the source before.
-                let must_know = must_know || (knew && world.live.knew(replica, source, life));
+                // A local read may fail on a replica that was just started and has not applied its
+                // log yet, but not if the same process has answered for the source before.
+                let must_know = must_know
+                    || (had_served && world.live.has_served(replica, source, incarnation));
                 if let Trouble::Status(status) = failed.trouble
                     && (must_know || status != 404)
                     && status < 500
@@ -169,7 +174,7 @@ impl StressClient {
         };
         world.journal.complete(self.process, &op, &completion);
         self.count(kind, &completion, began, &tries);
-        Answer::Completed(completion)
+        ReadOutcome::Completed(completion)
     }
 
     /// Draws the consistency of a read.

@@ -9,85 +9,88 @@ use tokio::time::{sleep, timeout};
 
 use super::POLL;
 use crate::jobs::stress::RunFailure;
-use crate::jobs::stress::settle::HEAL;
+use crate::jobs::stress::settle::RECOVERY_TIMEOUT;
 
 /// A replica that is temporarily removed from the cluster.
 #[derive(Debug)]
 pub(super) struct RemovedReplica {
-    /// Stopped once the cluster has removed it.
-    membership: Stop,
-    /// Lets it join again.
-    back: Stop,
-    /// Ends when the replica votes again. Dropping it gives the replica up.
+    /// Signalled once the cluster has removed the replica.
+    has_left: Stop,
+    /// Signalled when the fault ends.
+    may_rejoin: Stop,
+    /// Ends when the replica votes again. If it is dropped, the replica does not rejoin.
     task: JoinSet<()>,
 }
 
 impl RemovedReplica {
     /// Begins to remove a replica. Other faults can delay this.
     pub(super) fn begin(inspector: &Inspector, replica: &Replica) -> Self {
-        let (membership, back) = (Stop::default(), Stop::default());
+        let has_left = Stop::default();
+        let may_rejoin = Stop::default();
         let member = Member::new(inspector.clone(), replica);
         let mut task = JoinSet::new();
         task.spawn({
-            let (membership, back) = (membership.clone(), back.clone());
+            let has_left = has_left.clone();
+            let may_rejoin = may_rejoin.clone();
             async move {
-                while !back.is_stopped() {
+                while !may_rejoin.is_stopped() {
                     if member.leave().await {
-                        membership.stop();
+                        has_left.stop();
                         break;
                     }
                     sleep(POLL).await;
                 }
-                back.stopped().await;
+                may_rejoin.stopped().await;
                 member.join(None).await;
             }
         });
         RemovedReplica {
-            membership,
-            back,
+            has_left,
+            may_rejoin,
             task,
         }
     }
 
     /// Whether the cluster has removed the replica.
     pub(super) fn is_removed(&self) -> bool {
-        self.membership.is_stopped()
+        self.has_left.is_stopped()
     }
 
     /// Lets the replica join again. Other faults can delay this.
     pub(super) fn end(&self) {
-        self.back.stop();
+        self.may_rejoin.stop();
     }
 
     /// Whether the replica votes again.
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn has_rejoined(&self) -> bool {
         self.task.is_empty()
     }
 
-    /// Notes whether the replica votes again.
+    /// Reaps the task if it has finished, so that [`has_rejoined`](Self::has_rejoined) is up to
+    /// date.
     pub(super) fn update(&mut self) {
         while self.task.try_join_next().is_some() {}
     }
 }
 
 /// Waits until all replicas vote. All faults must have ended.
-pub(super) async fn all_join(
+pub(super) async fn rejoin_all(
     inspector: &Inspector,
     replicas: &[Replica],
-    away: &mut Option<RemovedReplica>,
+    removed: &mut Option<RemovedReplica>,
     slowness: u32,
 ) -> Result<(), RunFailure> {
     let joining = async {
-        if let Some(away) = away {
-            away.end();
-            // It may still wait for the answer to its last request.
-            while away.task.join_next().await.is_some() {}
+        if let Some(removed) = removed {
+            removed.end();
+            // The task may still wait for the response to its last request.
+            while removed.task.join_next().await.is_some() {}
         }
         for replica in replicas {
             Member::new(inspector.clone(), replica).join(None).await;
         }
     };
-    let limit = HEAL * slowness;
+    let limit = RECOVERY_TIMEOUT * slowness;
     timeout(limit, joining)
         .await
         .map_err(|_| RunFailure::NotMembers(limit))

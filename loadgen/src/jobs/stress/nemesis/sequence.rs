@@ -1,4 +1,5 @@
-//! Goes through the fixed sequence while the clients load the cluster. Each fault lasts until its situation is reached, or its time is up.
+//! Runs the fixed sequence while the clients load the cluster. Each fault lasts until its situation
+//! is reached, or its time is up.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -11,41 +12,48 @@ use telegraft_generator::driver::Limits;
 use telegraft_generator::driver::telegraft::inspector::leader;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::{FaultId, LAST_ANSWERS, Nemesis, POLL, RUSH, Target};
-use crate::check::interface::stall::Wait;
+use super::{FaultId, Nemesis, POLL, RESTART_DELAY, Target, WRITE_BURST};
+use crate::check::interface::stall::StallDetector;
 use crate::faults::kind::{Action, ReplicaSelector, Shape, Style};
-use crate::faults::schedule::LEAD;
-use crate::faults::targets::Choice;
+use crate::faults::schedule::LEAD_IN;
+use crate::faults::targets::TargetPicker;
 use crate::hosts::lock;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::client::PROBE;
 use crate::jobs::stress::live::LiveState;
 use crate::jobs::stress::sequence::{Actions, FixedSequence, LONGEST_SITUATION};
-use crate::jobs::stress::situations::{Miss, Played, require};
+use crate::jobs::stress::situations::{ScriptError, ScriptResult, require};
 use crate::jobs::stress::whole_limit;
 
 /// The time that each situation has at least, unless the run is too short for that.
 const SHORTEST_SITUATION: Duration = Duration::from_millis(1_500);
 /// How often the nemesis looks at the clients' successes.
-const GLANCE: Duration = Duration::from_millis(10);
-/// How often it asks the replicas while it waits for them.
-const ASK: Duration = Duration::from_millis(50);
-/// The number of sends that the clients hurry to make before the first fault.
+const SUCCESS_POLL: Duration = Duration::from_millis(10);
+/// How often the nemesis polls the replicas while it waits for them.
+const STATUS_POLL: Duration = Duration::from_millis(50);
+/// The number of sends that the clients make without think time before the first fault.
 const FIRST_SENDS: u64 = 1_000;
-/// The shortest and the longest time in which only the followers' answers are cut off.
-const DEAF: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
-/// The number of sends that a lagging follower is to miss, and the fewest that count as far behind.
-const MISSED_SENDS: (u64, u64) = (500, 50);
+/// The shortest and the longest time for which the leader can send but not receive.
+const MIN_DEAF_TIME: Duration = Duration::from_millis(100);
+const MAX_DEAF_TIME: Duration = Duration::from_secs(1);
+/// The number of sends that a lagging follower should miss.
+const TARGET_MISSED_SENDS: u64 = 500;
+/// A follower that has missed fewer sends is not far behind.
+const MIN_MISSED_SENDS: u64 = 50;
 /// How long a follower falls behind, unless it has missed too few sends by then.
-const FALLING_BEHIND: Duration = Duration::from_secs(3);
-/// A majority that has had a leader for this long without applying an entry has stalled. Its situation then gets more time.
+const LAG_TIME: Duration = Duration::from_secs(3);
+/// A majority that has had a leader for this long without applying an entry has stalled. Its
+/// situation then gets more time.
 const STALL: Duration = Duration::from_secs(5);
-/// A stall of this length fails the run. It does so in `--situations` if an election takes half a second.
+/// A stall of this length fails the run. `--situations` has the same limit if an election takes
+/// half a second.
 const LONG_STALL: Duration = Duration::from_secs(20);
-/// The number of reads for a replaced leader. One that wakes up may learn of its successor after the first.
+/// The number of reads for a replaced leader. One that wakes up may learn of its successor after
+/// the first.
 const OLD_LEADER_READS: usize = 3;
-/// The limits of these reads at a paused leader. If its queue of connections is full, the kernel tries again after a second.
-const WAKING: Limits = whole_limit(Duration::from_secs(3));
+/// The limits of these reads at a paused leader. If its queue of connections is full, the kernel
+/// tries again after a second.
+const PAUSED_READ_LIMITS: Limits = whole_limit(Duration::from_secs(3));
 
 impl Nemesis<'_> {
     /// Goes through the fixed sequence, and notes which situations it has reached.
@@ -55,29 +63,35 @@ impl Nemesis<'_> {
         seed: u64,
     ) -> Result<(), RunFailure> {
         let count = u32::try_from(sequence.situations.len()).expect("there are five");
-        let [shortest, longest] =
-            [SHORTEST_SITUATION, LONGEST_SITUATION].map(|it| it * self.slowness);
-        let least = (sequence.longest.saturating_sub(LEAD) / count).min(shortest);
+        let shortest = SHORTEST_SITUATION * self.slowness;
+        let longest = LONGEST_SITUATION * self.slowness;
+        let min_time = (sequence.longest.saturating_sub(LEAD_IN) / count).min(shortest);
         self.fill_log().await?;
-        for (later, situation) in (0..count).rev().zip(&sequence.situations) {
+        for (remaining, situation) in (0..count).rev().zip(&sequence.situations) {
             let now = Instant::now();
-            let until = self.from + sequence.longest - least * later;
-            let until = until.clamp(now + least, now + longest);
-            let leader = self.steady((until - least).min(now + longest / 2)).await?;
+            let until = self.from + sequence.longest - min_time * remaining;
+            let until = until.clamp(now + min_time, now + longest);
+            let leader = self
+                .wait_for_stable_leader((until - min_time).min(now + longest / 2))
+                .await?;
             if self.stop.is_stopped() {
                 return Ok(());
             }
-            let choice = self.choice(leader, situation.kind(), seed.wrapping_add(later.into()));
-            let mut loaded = UnderLoad {
+            let picker = self.picker(
+                leader,
+                situation.kind(),
+                seed.wrapping_add(remaining.into()),
+            );
+            let mut under_load = SituationUnderLoad {
                 nemesis: self,
-                choice,
+                picker,
                 until,
                 since: Instant::now(),
-                outside: Vec::new(),
+                excluded: Vec::new(),
             };
             // Without a known leader, the fault hits any replica.
             let has_hit = leader.is_some() || *situation == Situation::KilledCluster;
-            let is_tested = loaded.test(*situation).await? && has_hit;
+            let is_tested = under_load.test(*situation).await? && has_hit;
             self.state.tested.insert(*situation, is_tested);
         }
         let journal = &self.readers.journal;
@@ -85,59 +99,74 @@ impl Nemesis<'_> {
         Ok(())
     }
 
-    /// Lets the clients hurry before the first fault. The fixed sequence has few quiet moments, and some mistakes need a long log.
+    /// Lets the clients write at full speed before the first fault. The fixed sequence has few
+    /// quiet moments, and some bugs need a long log.
     async fn fill_log(&mut self) -> Result<(), RunFailure> {
-        let until = self.from + LEAD;
+        let until = self.from + LEAD_IN;
         self.rush(true).await;
         self.wait(until, |live| live.successes().sends >= FIRST_SENDS)
             .await?;
         self.rush(false).await;
-        self.reached(until).await.map(drop)
+        self.wait_until(until).await.map(drop)
     }
 
     /// Makes all clients write without a pause, or ends that.
     pub(super) async fn rush(&self, is_on: bool) {
         self.live.rush.send_replace(is_on);
         if is_on {
-            sleep(RUSH).await;
+            sleep(WRITE_BURST).await;
         }
     }
 
-    /// Waits until all replicas are in the leader's term and a send has succeeded. Returns the leader, if there is one.
-    async fn steady(&mut self, until: Instant) -> Result<Option<NodeId>, RunFailure> {
+    /// Waits until all replicas are in the leader's term and a send has succeeded. Returns the
+    /// leader, if there is one.
+    async fn wait_for_stable_leader(
+        &mut self,
+        until: Instant,
+    ) -> Result<Option<NodeId>, RunFailure> {
         let since = Instant::now();
         loop {
             let statuses = self.inspector.statuses().await;
-            let led = leader(&statuses);
-            let in_term = |term| statuses.values().filter(|of| of.term == term).count() as u64;
-            let is_steady = led.is_some_and(|(_, term)| in_term(term) == self.inspector.replicas())
+            let elected = leader(&statuses);
+            let in_term = |term| {
+                statuses
+                    .values()
+                    .filter(|status| status.term == term)
+                    .count() as u64
+            };
+            let is_steady = elected
+                .is_some_and(|(_, term)| in_term(term) == self.inspector.replicas())
                 && self.live.successes().has_sent(since, &[]);
-            if is_steady || Instant::now() >= until || !self.reached(Instant::now() + ASK).await? {
+            if is_steady
+                || Instant::now() >= until
+                || !self.wait_until(Instant::now() + STATUS_POLL).await?
+            {
                 // A replica with a higher term shows that this leader is deposed.
-                let led = led.filter(|(_, term)| statuses.values().all(|of| of.term <= *term));
-                return Ok(led.map(|(id, _)| id));
+                let elected = elected
+                    .filter(|(_, term)| statuses.values().all(|status| status.term <= *term));
+                return Ok(elected.map(|(id, _)| id));
             }
         }
     }
 
-    /// Waits until something is true of the clients. Returns false if the time is up or the run is stopped.
+    /// Waits until `condition` holds. Returns false if the time is up or the run is stopped.
     async fn wait(
         &mut self,
         until: Instant,
-        is_true: impl Fn(&LiveState) -> bool,
+        condition: impl Fn(&LiveState) -> bool,
     ) -> Result<bool, RunFailure> {
         let live = Arc::clone(&self.live);
         loop {
             let watching = async {
-                while !is_true(&live) {
-                    sleep(GLANCE).await;
+                while !condition(&live) {
+                    sleep(SUCCESS_POLL).await;
                 }
             };
             let left = until.saturating_duration_since(Instant::now());
             if timeout(left.min(POLL), watching).await.is_ok() {
                 return Ok(true);
             }
-            if left <= POLL || !self.reached(Instant::now()).await? {
+            if left <= POLL || !self.wait_until(Instant::now()).await? {
                 return Ok(false);
             }
         }
@@ -145,217 +174,239 @@ impl Nemesis<'_> {
 }
 
 /// One situation of the fixed sequence.
-struct UnderLoad<'a, 'b> {
+struct SituationUnderLoad<'a, 'b> {
     nemesis: &'a mut Nemesis<'b>,
-    choice: Choice,
+    picker: TargetPicker,
     /// When its time is up.
     until: Instant,
     /// A time at which its last fault was in force.
     since: Instant,
-    /// The replicas whose sends and readings do not count.
-    outside: Vec<NodeId>,
+    /// Sends and reads at these replicas do not show that the situation was tested.
+    excluded: Vec<NodeId>,
 }
 
-impl UnderLoad<'_, '_> {
+impl SituationUnderLoad<'_, '_> {
     /// Returns whether the situation came about, and all rooms were read from its last leader.
     async fn test(&mut self, situation: Situation) -> Result<bool, RunFailure> {
         let began = self.since;
         let played = self.play(situation).await;
         self.nemesis.rush(false).await;
-        // A lagging follower may lead before the last fault, but a restart needs a new reading.
+        // A lagging follower may lead before the last fault, so earlier reads qualify. After a
+        // restart of the cluster, only new reads do.
         let began = if situation == Situation::KilledCluster {
             self.since
         } else {
             began
         };
-        let has_read = |live: &LiveState| live.successes().has_reread(began, &self.outside);
+        let has_read = |live: &LiveState| live.successes().has_reread(began, &self.excluded);
         let is_tested = match played {
             Ok(()) => self.nemesis.wait(self.until, has_read).await?,
-            Err(Miss::Run(failure)) => return Err(failure),
+            Err(ScriptError::Run(failure)) => return Err(failure),
             Err(_) => false,
         };
         self.nemesis.end(FaultId::Fixed).await.map(|()| is_tested)
     }
 
     /// Begins a fault, and ends the previous one. Links that both cut are never open in between.
-    async fn switch_to(&mut self, target: Target) -> Played {
+    async fn switch_to(&mut self, target: Target) -> ScriptResult {
         let tallies = &mut self.nemesis.state.tallies;
         tallies.entry(target.action.kind()).or_default().scheduled += 1;
         let ended = self.nemesis.release(FaultId::Fixed).await;
         // The fixed sequence ends its faults itself, so they need no length.
         self.nemesis
-            .strike(FaultId::Fixed, target, Duration::ZERO)
+            .inject(FaultId::Fixed, target, Duration::ZERO)
             .await?;
         self.since = Instant::now();
         Ok(ended?)
     }
 
     /// Begins a fault while all clients write.
-    async fn surprise(&mut self, action: Action) -> Played {
+    async fn inject_during_writes(&mut self, action: Action) -> ScriptResult {
         self.nemesis.rush(true).await;
-        let begun = self.switch_to(self.choice.target(action)).await;
+        let begun = self.switch_to(self.picker.target(action)).await;
         self.nemesis.rush(false).await;
         begun
     }
 }
 
-impl Actions for UnderLoad<'_, '_> {
+impl Actions for SituationUnderLoad<'_, '_> {
     const KILLS: usize = 1;
 
     fn all(&self) -> Vec<NodeId> {
-        self.choice.all.clone()
+        self.picker.all.clone()
     }
 
-    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)> {
-        let leader = self.choice.replicas(ReplicaSelector::Leader);
+    async fn roles(&mut self) -> ScriptResult<(NodeId, Vec<NodeId>)> {
+        let leader = self.picker.replicas(ReplicaSelector::Leader);
         let mut followers = self.without(&leader);
         // A replica that has not led yet goes first, because nothing has shown its state.
         followers.sort_by_key(|id| self.nemesis.live.successes().has_led(*id));
         let leader = leader
             .first()
-            .ok_or(Miss::Chance("no replica is running"))?;
+            .ok_or(ScriptError::LostRace("no replica is running"))?;
         Ok((*leader, followers))
     }
 
-    async fn deafen(&mut self, leader: NodeId) -> Played {
+    async fn deafen(&mut self, leader: NodeId) -> ScriptResult {
         self.nemesis.rush(true).await;
-        self.switch_to(self.choice.target(cut(Shape::LeaderDeaf)))
+        self.switch_to(self.picker.target(silent_partition(Shape::LeaderDeaf)))
             .await?;
-        let (mut pause, longest) = (DEAF.0, DEAF.1 + self.nemesis.injector.margin);
-        while self.nemesis.reached(Instant::now() + pause).await? && self.since.elapsed() < longest
+        let mut pause = MIN_DEAF_TIME;
+        let longest = MAX_DEAF_TIME + self.nemesis.injector.margin;
+        while self.nemesis.wait_until(Instant::now() + pause).await?
+            && self.since.elapsed() < longest
         {
             let mut statuses = self.nemesis.inspector.statuses().await;
             let applied = statuses
                 .remove(&leader)
-                .map_or(u64::MAX, |of| of.applied_index);
-            if statuses.values().any(|of| of.last_index > applied) {
+                .map_or(u64::MAX, |status| status.applied_index);
+            if statuses.values().any(|status| status.last_index > applied) {
                 break;
             }
-            pause = ASK;
+            pause = STATUS_POLL;
         }
         Ok(())
     }
 
-    async fn cut_off(&mut self, ids: &[NodeId]) -> Played {
-        let leader = self.choice.replicas(ReplicaSelector::Leader);
-        let shape = match ids {
-            _ if ids == leader => Shape::LeaderAlone,
-            _ if ids.starts_with(&leader) => Shape::LeaderInMinority,
-            _ => Shape::LeaderInMajority,
+    async fn cut_off(&mut self, ids: &[NodeId]) -> ScriptResult {
+        let leader = self.picker.replicas(ReplicaSelector::Leader);
+        let shape = if ids == leader {
+            Shape::LeaderAlone
+        } else if ids.starts_with(&leader) {
+            Shape::LeaderInMinority
+        } else {
+            Shape::LeaderInMajority
         };
-        self.switch_to(self.choice.cut_off(ids, cut(shape))).await
+        self.switch_to(self.picker.cut_off(ids, silent_partition(shape)))
+            .await
     }
 
-    /// The clients have been hurrying since the leader became deaf, so their writes are open.
-    async fn strand_writes(&mut self, _: NodeId) -> Played {
+    /// The clients have been writing at full speed since `deafen`, so their writes are pending
+    /// already.
+    async fn strand_writes(&mut self, _: NodeId) -> ScriptResult {
         self.nemesis.rush(false).await;
         Ok(())
     }
 
-    async fn send_many(&mut self, _: NodeId) -> Played {
+    async fn send_many(&mut self, _: NodeId) -> ScriptResult {
         let before = self.nemesis.live.successes().sends;
         let sent = |live: &LiveState| live.successes().sends - before;
         self.nemesis.rush(true).await;
-        let limit = self.until.min(Instant::now() + FALLING_BEHIND);
+        let limit = self.until.min(Instant::now() + LAG_TIME);
         self.nemesis
-            .wait(limit, |live| sent(live) >= MISSED_SENDS.0)
+            .wait(limit, |live| sent(live) >= TARGET_MISSED_SENDS)
             .await?;
-        let is_far_behind = |live: &LiveState| sent(live) >= MISSED_SENDS.1;
+        let is_far_behind = |live: &LiveState| sent(live) >= MIN_MISSED_SENDS;
         let has_sent = self.nemesis.wait(self.until, is_far_behind).await?;
         self.nemesis.rush(false).await;
         require(has_sent, "time ran out")
     }
 
-    async fn pause_leader(&mut self, _: NodeId) -> Played {
-        self.surprise(Action::Pause(ReplicaSelector::Leader)).await
+    async fn pause_leader(&mut self, _: NodeId) -> ScriptResult {
+        self.inject_during_writes(Action::Pause(ReplicaSelector::Leader))
+            .await
     }
 
-    async fn kill_after_sends(&mut self, _: NodeId, ids: &[NodeId]) -> Played {
-        let is_all = ids == self.choice.all;
-        let whom = if is_all {
+    async fn kill_after_sends(&mut self, _: NodeId, ids: &[NodeId]) -> ScriptResult {
+        let is_all = ids == self.picker.all;
+        let selector = if is_all {
             ReplicaSelector::All
         } else {
             ReplicaSelector::Leader
         };
-        self.surprise(Action::Kill(whom)).await?;
-        sleep(LAST_ANSWERS + self.nemesis.injector.margin).await;
+        self.inject_during_writes(Action::Kill(selector)).await?;
+        sleep(RESTART_DELAY + self.nemesis.injector.margin).await;
         Ok(())
     }
 
-    async fn start(&mut self, _: &[NodeId]) -> Played {
+    async fn start(&mut self, _: &[NodeId]) -> ScriptResult {
         Ok(self.nemesis.end(FaultId::Fixed).await?)
     }
 
-    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let (since, outside) = (self.since, self.without(among));
-        let leader = |live: &LiveState| live.leader.load(Ordering::Relaxed);
+    async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
+        let since = self.since;
+        let excluded = self.without(among);
         let serves = |live: &LiveState| {
-            among.contains(&leader(live)) && live.successes().has_sent(since, &outside)
+            let leader = live.leader.load(Ordering::Relaxed);
+            among.contains(&leader) && live.successes().has_sent(since, &excluded)
         };
-        let [stall, long_stall] = [STALL, LONG_STALL].map(|it| it * self.nemesis.slowness);
-        let text = |idle: Duration| {
-            let seconds = idle.as_secs();
-            format!(
-                "the cluster stalled: a connected majority had a leader, but served no client for {seconds} s"
-            )
-        };
-        let (mut wait, mut longest) = (Wait::new(long_stall), Duration::ZERO);
+        let stall = STALL * self.nemesis.slowness;
+        let long_stall = LONG_STALL * self.nemesis.slowness;
+        let mut wait = StallDetector::new(long_stall);
+        let mut longest_idle = Duration::ZERO;
         let mut polled = Instant::now();
         let has_served = loop {
             if self.nemesis.wait(Instant::now() + POLL, serves).await? {
                 break true;
             }
-            // If this process stood still, it has observed nothing meanwhile.
-            if std::mem::replace(&mut polled, Instant::now()).elapsed() >= stall {
-                wait = Wait::new(long_stall);
+            // If this process was suspended, it has observed nothing meanwhile.
+            if polled.elapsed() >= stall {
+                wait = StallDetector::new(long_stall);
             }
+            polled = Instant::now();
             let mut statuses = lock(&self.nemesis.live.statuses).clone();
             statuses.retain(|id, _| among.contains(id));
-            // The wait is not over yet if the leader may still be going back through a follower's log.
-            let (is_over, idle) = (wait.is_over(&statuses), wait.leader_idle());
-            longest = longest.max(idle);
-            if is_over && idle >= long_stall {
-                let report = text(idle) + &wait.explain(&statuses, among);
+            // The cluster has not stalled yet if the leader may still be backtracking through a
+            // follower's log.
+            let has_stalled = wait.has_stalled(&statuses);
+            let idle = wait.leader_idle();
+            longest_idle = longest_idle.max(idle);
+            if has_stalled && idle >= long_stall {
+                let report = stall_text(idle) + &wait.explain(&statuses, among);
                 self.nemesis.state.stalls.push(RunFailure::Stalled(report));
-                return Err(Miss::Chance("time ran out"));
+                return Err(ScriptError::LostRace("time ran out"));
             }
             let has_time = Instant::now() < self.until || idle >= stall;
-            if !(self.nemesis.reached(Instant::now()).await? && has_time) {
+            let is_running = self.nemesis.wait_until(Instant::now()).await?;
+            if !is_running || !has_time {
                 break false;
             }
         };
-        let note = (longest >= stall).then(|| text(longest));
-        self.nemesis.state.notes.extend(note);
-        if !has_served {
-            return Err(Miss::Chance("time ran out"));
+        if longest_idle >= stall {
+            self.nemesis.state.notes.push(stall_text(longest_idle));
         }
-        self.outside = outside;
-        Ok(leader(&self.nemesis.live))
+        if !has_served {
+            return Err(ScriptError::LostRace("time ran out"));
+        }
+        self.excluded = excluded;
+        Ok(self.nemesis.live.leader.load(Ordering::Relaxed))
     }
 
     /// Asks for the newest message that another replica has acknowledged.
-    async fn ask_old_leader(&mut self, old: NodeId) -> Played {
+    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult {
         let send = self.nemesis.live.successes().newest_send(&[old]);
-        let send = send.ok_or(Miss::Chance("no other replica has acknowledged a send"))?;
+        let send = send.ok_or(ScriptError::LostRace(
+            "no other replica has acknowledged a send",
+        ))?;
         let running = self.nemesis.injector.running();
-        let is_paused = running.iter().all(|it| it.id != old);
-        let limits = if is_paused { WAKING } else { PROBE };
+        let is_paused = running.iter().all(|replica| replica.id != old);
+        let limits = if is_paused { PAUSED_READ_LIMITS } else { PROBE };
         let readers = self.nemesis.readers.clone();
-        let read = |_| readers.room_after(old, send.room, send.seq.saturating_sub(1), limits);
-        // The reads wait in a paused leader's sockets, so they are among the first things that it sees.
+        let read = |_| readers.read_room_after(old, send.room, send.seq.saturating_sub(1), limits);
+        // The reads wait in a paused leader's sockets, so they are among the first things that it
+        // sees.
         let waking = async {
             if is_paused {
-                sleep(ASK).await;
+                sleep(STATUS_POLL).await;
                 self.nemesis.end(FaultId::Fixed).await?;
             }
             Ok(())
         };
-        tokio::join!(join_all((0..OLD_LEADER_READS).map(read)), waking).1
+        let reads = join_all((0..OLD_LEADER_READS).map(read));
+        let (_, resumed) = tokio::join!(reads, waking);
+        resumed
     }
 }
 
+fn stall_text(idle: Duration) -> String {
+    let seconds = idle.as_secs();
+    format!(
+        "the cluster stalled: a connected majority had a leader, but served no client for {seconds} s"
+    )
+}
+
 /// Returns a partition that no replica notices at once.
-fn cut(shape: Shape) -> Action {
+fn silent_partition(shape: Shape) -> Action {
     Action::Partition {
         shape,
         style: Style::Silent,

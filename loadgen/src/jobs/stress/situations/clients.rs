@@ -1,4 +1,5 @@
-//! The sends and reads of a script. They use one room, and enter the history as those of an ordinary run do.
+//! The sends and reads of a script. They use one room, and enter the history as those of an
+//! ordinary run do.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -30,18 +31,24 @@ impl Clients {
         nonce: &str,
         journal: Arc<Journal>,
     ) -> Result<Self, RunFailure> {
-        let people = set_up(urls, nonce, promises, (1, 0), &journal).await?;
+        let rooms = 1;
+        let sessions = 0;
+        let accounts = set_up(urls, nonce, promises, rooms, sessions, &journal).await?;
         Ok(Clients {
-            author: people.users[0].id,
+            author: accounts.users[0].id,
             messages: 0,
-            readers: Readers::new(urls, promises, nonce, &journal, &people)?,
+            readers: Readers::new(urls, promises, nonce, &journal, &accounts)?,
         })
     }
 
     /// Reads the whole room. The future returns whether the replica has answered.
     pub(super) fn read(&self, id: NodeId, limit: Duration) -> impl Future<Output = bool> + use<> {
         let readers = self.readers.clone();
-        async move { (readers.room_after(id, readers.rooms[0], 0, whole_limit(limit))).await }
+        async move {
+            readers
+                .read_room_after(id, readers.rooms[0], 0, whole_limit(limit))
+                .await
+        }
     }
 
     /// Sends a new message once. The future returns whether it was acknowledged.
@@ -55,19 +62,23 @@ impl Clients {
             client: 0,
             number: self.messages,
         };
-        let (readers, author) = (self.readers.clone(), self.author);
+        let readers = self.readers.clone();
+        let author = self.author;
         async move {
-            let (room, journal) = (readers.rooms[0], &readers.journal);
+            let room = readers.rooms[0];
+            let journal = &readers.journal;
             let (op, body) = pages::send(&readers.nonce, message, room, author, MIN_BODY_BYTES);
             let request = Request::send(room, body, None);
-            let place = usize::try_from(id - 1).expect("replicas are few");
-            let mut caller = readers.caller(place);
+            let replica_index = usize::try_from(id - 1).expect("replicas are few");
+            let mut caller = readers.caller(replica_index);
             caller.limits = whole_limit(limit);
             let process = journal.process();
             journal.invoke(process, &op);
-            let answer = caller.once(&request, place, &mut Tries::default()).await;
-            let completion = pages::sent(&answer, room, &readers.live);
-            let trouble = answer.err().map(|failed| failed.trouble);
+            let response = caller
+                .once(&request, replica_index, &mut Tries::default())
+                .await;
+            let completion = pages::sent(&response, room, &readers.live);
+            let trouble = response.err().map(|failed| failed.trouble);
             journal.complete_send(process, &op, &completion, id, trouble);
             matches!(completion, Completion::Sent { .. })
         }

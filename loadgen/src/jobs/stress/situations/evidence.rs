@@ -1,4 +1,4 @@
-//! Finds the violations of a try, and chooses the mistakes that fit them.
+//! Finds the violations of one attempt at a script, and chooses the bugs that can explain them.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,47 +7,65 @@ use std::time::Duration;
 use telegraft_formats::results::ResultsError;
 use telegraft_history::{EventType, Rule, USUAL_CAUSE};
 
+use super::bugs::{self, Bug};
 use super::harness::Harness;
-use super::mistakes::{self as m, Mistake};
 use crate::jobs::stress::{StressError, verdict};
 
-/// What a try has shown so far.
+/// What an attempt has shown so far.
 pub(super) struct Evidence {
-    /// The wrong answers, and the first violation of each rule. Each begins with the rule's name, and ends with its usual cause.
+    /// The wrong responses, and the first violation of each rule. Each begins with the rule's name,
+    /// and ends with its usual cause.
     violations: Vec<String>,
-    /// Whether the history contradicted itself before the first fault. The situation is not the cause then.
+    /// Whether the history contradicted itself before the first fault. The situation is not the
+    /// cause then.
     precedes_faults: bool,
-    /// Whether a message has two places that was acknowledged or read before the first fault. No election can have moved it.
+    /// Whether a message that was acknowledged or read before the first fault appears at two seqs.
+    /// No election can have moved it.
     has_old_message_moved: bool,
 }
 
 impl Evidence {
-    pub(super) async fn of(harness: &Harness, history: &Path) -> Result<Evidence, StressError> {
+    pub(super) async fn collect(
+        harness: &Harness,
+        history: &Path,
+    ) -> Result<Evidence, StressError> {
         let readers = &harness.clients.readers;
-        (readers.journal.flush()).map_err(ResultsError::io("write", history))?;
+        readers
+            .journal
+            .flush()
+            .map_err(ResultsError::io("write", history))?;
         let verdict = verdict::check(history).await?;
         let first_fault = harness.first_fault.unwrap_or(Duration::MAX);
         let precedes_faults = verdict.first_shown().is_some_and(|at| at < first_fault);
         let mut found = verdict.violations;
-        let moved = found.iter().filter(|it| it.rule == Rule::Duplicate.name());
-        let has_old_message_moved = moved.flat_map(|it| &it.excerpt).any(|line| {
+        let moved = found
+            .iter()
+            .filter(|violation| violation.rule == Rule::Duplicate.name());
+        let has_old_message_moved = moved.flat_map(|violation| &violation.excerpt).any(|line| {
             line.kind == EventType::Ok && line.at_ns as f64 / 1e9 < first_fault.as_secs_f64()
         });
-        // Old reads come last, because replicas that differ cause them too. Other violations may follow from earlier ones. Of
-        // those that one answer shows, a message that has moved tells most, and then the rule that is easiest to understand.
-        found.sort_by_key(|it| {
-            let (rule, line) = (it.rule.parse().ok(), it.lines.iter().max().copied());
+        // Stale reads come last, because diverged replicas cause them too. Other violations are in
+        // history order, because later ones may follow from earlier ones. Within one response, a
+        // duplicate says most, and then the rule that is easiest to understand.
+        found.sort_by_key(|violation| {
+            let rule = violation.rule.parse().ok();
+            let last_line = violation.lines.iter().max().copied();
+            let is_duplicate = rule == Some(Rule::Duplicate);
             (
-                rule.is_some_and(is_old_read),
-                line,
-                rule != Some(Rule::Duplicate),
+                rule.is_some_and(is_stale_read),
+                last_line,
+                !is_duplicate,
                 rule,
             )
         });
         let mut rules = BTreeSet::new();
-        found.retain(|it| rules.insert(it.rule.clone()));
+        found.retain(|violation| rules.insert(violation.rule.clone()));
         let mut violations = readers.live.wrong().examples().to_vec();
-        violations.extend(found.iter().map(|it| format!("{}: {}", it.rule, it.text)));
+        violations.extend(
+            found
+                .iter()
+                .map(|violation| format!("{}: {}", violation.rule, violation.text)),
+        );
         Ok(Evidence {
             violations,
             precedes_faults,
@@ -59,60 +77,80 @@ impl Evidence {
         self.violations.is_empty()
     }
 
-    /// Returns the violations, and those of a situation's mistakes that fit the first. They tell more than the cause that the
-    /// check guesses, so that stays only if none fits.
-    pub(super) fn explain(self, exposes: &[Mistake]) -> (Vec<String>, Vec<Mistake>) {
-        let first = self.violations.first().filter(|_| !self.precedes_faults);
-        let rule = first.and_then(|text| Some(text.split_once(':')?.0));
-        let mut causes = exposes.to_vec();
-        causes.retain(|mistake| rule.is_some_and(|rule| fits(*mistake, rule)));
-        if self.has_old_message_moved && first.is_some() {
-            let of_snapshots = [m::SNAPSHOT_NOT_STORED, m::INSIDE_SNAPSHOT, m::OLD_SNAPSHOT];
-            causes.retain(|it| *it == m::REPLAYS || of_snapshots.contains(it));
-            causes.push(m::APPLIES_DIFFERENTLY);
+    /// Returns the violations, and the bugs among `suspects` that fit the first one. These bugs are
+    /// more specific than the history checker's usual cause, so that line stays only if no bug
+    /// fits.
+    pub(super) fn explain(self, suspects: &[Bug]) -> (Vec<String>, Vec<Bug>) {
+        let causes = self.causes(suspects);
+        let mut texts = Vec::new();
+        for violation in &self.violations {
+            let mut lines: Vec<_> = violation.lines().collect();
+            if !causes.is_empty() {
+                lines.retain(|line| !line.trim_start().starts_with(USUAL_CAUSE));
+            }
+            texts.push(lines.join("\n"));
         }
-        let stays = |line: &&str| causes.is_empty() || !line.trim_start().starts_with(USUAL_CAUSE);
-        let texts = self.violations.iter();
-        let texts = texts.map(|text| Vec::from_iter(text.lines().filter(stays)).join("\n"));
-        (texts.collect(), causes)
+        (texts, causes)
+    }
+
+    fn causes(&self, suspects: &[Bug]) -> Vec<Bug> {
+        if self.is_empty() || self.precedes_faults {
+            return Vec::new();
+        }
+        let mut causes = Vec::new();
+        if let Some((rule, _)) = self.violations[0].split_once(':') {
+            causes.extend(suspects.iter().copied().filter(|bug| fits(*bug, rule)));
+        }
+        if self.has_old_message_moved {
+            let snapshot_bugs = [
+                bugs::SNAPSHOT_NOT_STORED,
+                bugs::INSIDE_SNAPSHOT,
+                bugs::OLD_SNAPSHOT,
+            ];
+            causes.retain(|bug| *bug == bugs::REPLAYS || snapshot_bugs.contains(bug));
+            causes.push(bugs::APPLIES_DIFFERENTLY);
+        }
+        causes
     }
 }
 
-fn is_old_read(rule: Rule) -> bool {
+fn is_stale_read(rule: Rule) -> bool {
     [Rule::StaleRead, Rule::BackwardsRead, Rule::AppliedIndex].contains(&rule)
 }
 
-/// Whether a violation of this rule can be the first sign of the mistake.
-fn fits(mistake: Mistake, rule: &str) -> bool {
+/// Whether a violation of this rule can be the first sign of the bug.
+fn fits(bug: Bug, rule: &str) -> bool {
     use Rule::{Digest, Duplicate, FailedAppeared, Lost, OrderConflict, RealTimeOrder};
-    let reads = [m::READS_ALONE, m::READS_EARLY].contains(&mistake);
-    let rivals = [
-        m::VOTE_NOT_STORED,
-        m::TERM_NOT_STORED,
-        m::STAYS_LEADER,
-        m::FEW_VOTES,
-        m::OLD_VOTES,
+    let is_read_bug = [bugs::READS_ALONE, bugs::READS_EARLY].contains(&bug);
+    let two_leader_bugs = [
+        bugs::VOTE_NOT_STORED,
+        bugs::TERM_NOT_STORED,
+        bugs::STAYS_LEADER,
+        bugs::FEW_VOTES,
+        bugs::OLD_VOTES,
     ];
-    let moves = [
-        m::REPLAYS,
-        m::WRONG_CATCH_UP,
-        m::NO_PREV_LOG_TERM,
-        m::NO_MINIMUM,
-        m::COMMITS_OLD_TERMS,
-        m::ANSWERS_BY_INDEX,
-        m::SNAPSHOT_NOT_STORED,
-        m::INSIDE_SNAPSHOT,
-        m::OLD_SNAPSHOT,
+    let duplicating_bugs = [
+        bugs::REPLAYS,
+        bugs::WRONG_CATCH_UP,
+        bugs::NO_PREV_LOG_TERM,
+        bugs::NO_MINIMUM,
+        bugs::COMMITS_OLD_TERMS,
+        bugs::ANSWERS_BY_INDEX,
+        bugs::SNAPSHOT_NOT_STORED,
+        bugs::INSIDE_SNAPSHOT,
+        bugs::OLD_SNAPSHOT,
     ];
+    if bug == bugs::VOTES_WITHOUT_SNAPSHOT {
+        return rule == "outdated-leader";
+    }
     match rule.parse() {
-        _ if mistake == m::VOTES_WITHOUT_SNAPSHOT => rule == "outdated-leader",
-        Ok(rule) if is_old_read(rule) => reads,
-        Ok(FailedAppeared) => mistake == m::REFUSES_OPEN_WRITES,
-        Ok(Duplicate) => moves.contains(&mistake),
+        Ok(rule) if is_stale_read(rule) => is_read_bug,
+        Ok(FailedAppeared) => bug == bugs::REFUSES_OPEN_WRITES,
+        Ok(Duplicate) => duplicating_bugs.contains(&bug),
         Ok(Lost | OrderConflict | RealTimeOrder | Digest) => {
-            !reads && ![m::REFUSES_OPEN_WRITES, m::REPLAYS].contains(&mistake)
+            !is_read_bug && ![bugs::REFUSES_OPEN_WRITES, bugs::REPLAYS].contains(&bug)
         }
-        _ => rule == "two-leaders" && rivals.contains(&mistake),
+        _ => rule == "two-leaders" && two_leader_bugs.contains(&bug),
     }
 }
 
@@ -121,7 +159,7 @@ mod tests {
     use super::*;
 
     /// Returns whether the check's guess stays, and the causes.
-    fn explained(rule: &str, precedes_faults: bool) -> (bool, Vec<Mistake>) {
+    fn explained(rule: &str, precedes_faults: bool) -> (bool, Vec<Bug>) {
         let evidence = Evidence {
             violations: vec![format!(
                 "{rule}: Something is wrong.\n  {USUAL_CAUSE} A guess."
@@ -129,17 +167,17 @@ mod tests {
             precedes_faults,
             has_old_message_moved: false,
         };
-        let (texts, causes) = evidence.explain(&[m::READS_ALONE, m::FEW_COPIES]);
+        let (texts, causes) = evidence.explain(&[bugs::READS_ALONE, bugs::FEW_COPIES]);
         (texts[0].contains("A guess"), causes)
     }
 
     #[test]
-    fn only_mistakes_that_fit_the_violation_replace_the_guess_of_the_check() {
+    fn only_bugs_that_fit_the_violation_replace_the_usual_cause() {
         assert_eq!(
             explained("stale-read", false),
-            (false, vec![m::READS_ALONE])
+            (false, vec![bugs::READS_ALONE])
         );
-        assert_eq!(explained("lost", false), (false, vec![m::FEW_COPIES]));
+        assert_eq!(explained("lost", false), (false, vec![bugs::FEW_COPIES]));
         assert_eq!(explained("lost", true), (true, vec![]));
         assert_eq!(explained("duplicate", false), (true, vec![]));
         assert_eq!(explained("term-went-down", false), (true, vec![]));
@@ -152,7 +190,7 @@ mod tests {
             precedes_faults: false,
             has_old_message_moved: true,
         };
-        let (_, causes) = evidence.explain(&[m::NO_PREV_LOG_TERM, m::NO_MINIMUM]);
-        assert_eq!(causes, [m::APPLIES_DIFFERENTLY]);
+        let (_, causes) = evidence.explain(&[bugs::NO_PREV_LOG_TERM, bugs::NO_MINIMUM]);
+        assert_eq!(causes, [bugs::APPLIES_DIFFERENTLY]);
     }
 }

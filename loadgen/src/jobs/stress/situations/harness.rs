@@ -1,4 +1,5 @@
-//! The actions of the scripts. Each acts on the cluster or waits for an effect, and notes a step for the user.
+//! The actions of the scripts. Each acts on the cluster or waits for an effect, and notes a step
+//! for the user.
 
 mod links;
 mod sends;
@@ -18,10 +19,10 @@ use telegraft_generator::driver::telegraft::inspector::{Inspector, Statuses, lea
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
+use super::bugs::Bug;
 use super::clients::Clients;
-use super::mistakes::Mistake;
-use super::seen::{Pace, Seen};
-use crate::check::interface::stall::Wait;
+use super::observed_status::{ObservedStatus, Pace};
+use crate::check::interface::stall::StallDetector;
 use crate::jobs::stress::RunFailure;
 use crate::jobs::stress::leaders::CONFIRMATION;
 use crate::jobs::stress::sequence::Actions;
@@ -29,25 +30,26 @@ use crate::jobs::stress::sequence::Actions;
 /// The pause between two polls of the replicas.
 const POLL: Duration = Duration::from_millis(8);
 /// More entries than most programs put into one AppendEntries.
-pub(super) const MANY: usize = 200;
-/// The entries that a cut-off leader cannot commit. They outnumber those that its successors append meanwhile.
-pub(super) const UNCOMMITTED: usize = 25;
+pub(super) const MANY_ENTRIES: usize = 200;
+/// The entries that a cut-off leader cannot commit. They outnumber those that its successors append
+/// meanwhile.
+pub(super) const UNCOMMITTED_ENTRIES: usize = 25;
 const DEPOSED: &str = "the leader was deposed during a step";
 /// A delay that no message outlasts.
 const FOR_EVER: Duration = Duration::from_secs(3600);
 
 /// Why a script has not reached its situation.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::jobs::stress) enum Miss {
-    /// An election or a race went another way.
+pub(in crate::jobs::stress) enum ScriptError {
+    /// An election or a race had another outcome than the script needs.
     #[error("{0}")]
-    Chance(&'static str),
+    LostRace(&'static str),
     #[error("timed out waiting until {0}")]
     Timeout(String),
     /// The program works in a way that rules the situation out.
     #[error("{0}")]
-    Design(String),
-    /// A replica has ended by itself.
+    RuledOut(String),
+    /// A replica has crashed.
     #[error("{0}")]
     Crash(String),
     /// The cluster has not started, or not recovered.
@@ -59,11 +61,16 @@ pub(in crate::jobs::stress) enum Miss {
     Run(#[from] RunFailure),
 }
 
-pub(in crate::jobs::stress) type Played<T = ()> = Result<T, Miss>;
+pub(in crate::jobs::stress) type ScriptResult<T = ()> = Result<T, ScriptError>;
 
-/// Gives this try up unless the situation is as planned. `otherwise` says what has happened instead.
-pub(in crate::jobs::stress) fn require(is_planned: bool, otherwise: &'static str) -> Played {
-    is_planned.then_some(()).ok_or(Miss::Chance(otherwise))
+/// Abandons this attempt unless the situation is as planned. `otherwise` says what has happened
+/// instead.
+pub(in crate::jobs::stress) fn require(is_planned: bool, otherwise: &'static str) -> ScriptResult {
+    if is_planned {
+        Ok(())
+    } else {
+        Err(ScriptError::LostRace(otherwise))
+    }
 }
 
 /// Something that a script has done or seen.
@@ -76,22 +83,23 @@ pub(super) struct Step {
 
 /// A cluster for one try of a script. Dropping it kills the replicas.
 pub(super) struct Harness {
-    pub(super) seen: Seen,
+    pub(super) observed: ObservedStatus,
     pub(super) pace: Pace,
-    /// How long the cluster may stand still while the script waits for it.
+    /// How long the cluster may make no progress while the script waits for it.
     pub(super) stall_timeout: Duration,
     /// The time of the first fault, since the first line of the history.
     pub(super) first_fault: Option<Duration>,
-    /// From 1.
-    pub(super) nth_try: u32,
-    /// Whether a correct program may lose the script's races in every try, for example because it dials slowly.
+    /// The number of this attempt, from 1.
+    pub(super) attempt: u32,
+    /// Whether a correct program may lose the script's races in every try, for example because it
+    /// dials slowly.
     pub(super) may_skip: bool,
-    /// The script's mistakes, without those that the outcome of a step has ruled out.
-    pub(super) suspects: Vec<Mistake>,
+    /// The script's bugs, without those that the outcome of a step has ruled out.
+    pub(super) suspects: Vec<Bug>,
     pub(super) steps: Vec<Step>,
     pub(super) clients: Clients,
-    /// The sends that nobody waits for.
-    open: JoinSet<bool>,
+    /// The sends that are in flight in the background.
+    pending_sends: JoinSet<bool>,
     cluster: LocalCluster,
     /// One for each replica, so that a paused one delays no poll.
     inspectors: BTreeMap<NodeId, Inspector>,
@@ -100,14 +108,14 @@ pub(super) struct Harness {
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
     /// The replicas that have missed the last poll.
-    silent: Vec<NodeId>,
+    unresponsive: Vec<NodeId>,
     /// Whether any status had a last index above its applied index.
     has_shown_unapplied: bool,
     began: Instant,
 }
 
 /// Formats replicas: `1, 2 and 3`.
-fn list(ids: &[NodeId]) -> String {
+fn ids_text(ids: &[NodeId]) -> String {
     let mut ids: Vec<String> = ids.iter().map(NodeId::to_string).collect();
     ids.sort();
     match ids.pop() {
@@ -120,28 +128,33 @@ fn list(ids: &[NodeId]) -> String {
 impl Harness {
     pub(super) fn new(cluster: LocalCluster, clients: Clients, pace: Pace) -> Harness {
         let replicas = cluster.replicas().into_iter();
-        let inspectors = replicas.map(|it| (it.id, Inspector::new(slice::from_ref(&it.url))));
+        let inspectors =
+            replicas.map(|replica| (replica.id, Inspector::new(slice::from_ref(&replica.url))));
         let mut harness = Harness {
-            seen: Seen::default(),
+            observed: ObservedStatus::default(),
             pace,
-            stall_timeout: pace.stall_timeout(false),
+            stall_timeout: pace.stall_timeout(),
             first_fault: None,
-            nth_try: 1,
+            attempt: 1,
             may_skip: false,
             suspects: Vec::new(),
             steps: Vec::new(),
             clients,
-            open: JoinSet::new(),
+            pending_sends: JoinSet::new(),
             inspectors: inspectors.collect(),
-            linked: cluster.replicas().iter().map(|it| it.id).collect(),
+            linked: cluster
+                .replicas()
+                .iter()
+                .map(|replica| replica.id)
+                .collect(),
             cluster,
             down: BTreeSet::new(),
             paused: BTreeSet::new(),
-            silent: Vec::new(),
+            unresponsive: Vec::new(),
             has_shown_unapplied: false,
             began: Instant::now(),
         };
-        harness.fault(EventKind::Start, &harness.all(), "start");
+        harness.record_fault(EventKind::Start, &harness.all(), "start");
         harness.first_fault = None;
         harness
     }
@@ -152,54 +165,75 @@ impl Harness {
     }
 
     /// Notes a fault of replicas, in the history too.
-    fn fault(&mut self, kind: EventKind, ids: &[NodeId], verb: &str) {
+    fn record_fault(&mut self, kind: EventKind, ids: &[NodeId], verb: &str) {
         self.first_fault.get_or_insert(self.began.elapsed());
         for id in ids {
-            (self.clients.readers.journal).nemesis(kind.name(), Some(*id), "");
-            self.seen.0.remove(id);
+            self.clients
+                .readers
+                .journal
+                .nemesis(kind.name(), Some(*id), "");
+            self.observed.statuses.remove(id);
         }
-        self.note(format!("{verb} {}", list(ids)));
+        self.note(format!("{verb} {}", ids_text(ids)));
     }
 
-    /// Polls the replicas that run.
-    pub(super) async fn look(&mut self) -> Played {
-        if let Some((_, last_words)) = self.cluster.ended().into_iter().next() {
-            return Err(Miss::Crash(last_words));
+    /// Whether the replica is neither killed nor paused.
+    fn is_running(&self, id: NodeId) -> bool {
+        !self.down.contains(&id) && !self.paused.contains(&id)
+    }
+
+    async fn fetch_statuses(&self) -> Statuses {
+        let running = self
+            .inspectors
+            .iter()
+            .filter(|(id, _)| self.is_running(**id));
+        let requests = running.map(|(id, inspector)| async {
+            // Each inspector has a single replica, which it numbers 1.
+            let status = inspector.statuses().await.remove(&1)?;
+            Some((*id, status))
+        });
+        join_all(requests).await.into_iter().flatten().collect()
+    }
+
+    /// Polls the running replicas, and updates `observed`.
+    pub(super) async fn poll(&mut self) -> ScriptResult {
+        if let Some((_, output)) = self.cluster.ended().into_iter().next() {
+            return Err(ScriptError::Crash(output));
         }
-        let is_awake = |id| !self.down.contains(id) && !self.paused.contains(id);
-        let awake = self.inspectors.iter().filter(|(id, _)| is_awake(*id));
-        let asked = awake.map(|(id, one)| async { Some((*id, one.statuses().await.remove(&1)?)) });
-        let poll = async { Statuses::from_iter(join_all(asked).await.into_iter().flatten()) };
-        let statuses = self.clients.readers.live.check_poll(poll).await;
+        let live = &self.clients.readers.live;
+        let statuses = live.check_poll(self.fetch_statuses()).await;
         // A replica may miss a poll on a busy machine, so the scripts go on with its last status.
-        self.silent = Vec::from_iter(self.seen.0.keys().copied());
-        self.silent.retain(|id| !statuses.contains_key(id));
+        self.unresponsive = self.observed.statuses.keys().copied().collect();
+        self.unresponsive.retain(|id| !statuses.contains_key(id));
         for (id, status) in statuses {
-            if status.leads() && !(self.seen.leads(id) && self.seen.term(id) == status.term) {
-                let (term, last) = (status.term, status.last_index);
+            let is_known_leader = self.observed.leads(id) && self.observed.term(id) == status.term;
+            if status.leads() && !is_known_leader {
+                let term = status.term;
+                let last = status.last_index;
                 self.note(format!(
                     "{id} leads term {term}, and its log ends at {last}"
                 ));
             }
             self.has_shown_unapplied |= status.last_index > status.applied_index;
-            self.seen.0.insert(id, status);
+            self.observed.statuses.insert(id, status);
         }
         Ok(())
     }
 
     /// Waits for something that need not happen. Returns whether it has.
-    pub(super) async fn within(
+    pub(super) async fn wait_up_to(
         &mut self,
         limit: Duration,
-        has_happened: impl Fn(&Seen) -> bool,
-    ) -> Played<bool> {
+        has_happened: impl Fn(&ObservedStatus) -> bool,
+    ) -> ScriptResult<bool> {
         let deadline = Instant::now() + limit;
         loop {
-            // On a busy machine the poll itself may outlast the limit, so the last one begins after it.
+            // On a busy machine the poll itself may outlast the limit, so the last one begins after
+            // it.
             let is_last = Instant::now() >= deadline;
-            self.look().await?;
-            if has_happened(&self.seen) || is_last {
-                return Ok(has_happened(&self.seen));
+            self.poll().await?;
+            if has_happened(&self.observed) || is_last {
+                return Ok(has_happened(&self.observed));
             }
             // A poll must fit into the time that a message needs on a slow link.
             sleep(POLL.min(self.pace.delay / 2)).await;
@@ -207,76 +241,82 @@ impl Harness {
     }
 
     /// Waits for something that must happen.
-    pub(super) async fn until(
+    pub(super) async fn wait_until(
         &mut self,
         what: &str,
-        has_happened: impl Fn(&Seen) -> bool,
-    ) -> Played {
-        let mut wait = Wait::new(self.stall_timeout);
-        while !self.within(POLL, &has_happened).await? {
-            self.go_on(&mut wait, what)?;
+        has_happened: impl Fn(&ObservedStatus) -> bool,
+    ) -> ScriptResult {
+        let mut wait = StallDetector::new(self.stall_timeout);
+        while !self.wait_up_to(POLL, &has_happened).await? {
+            self.check_progress(&mut wait, what)?;
         }
         Ok(())
     }
 
     /// Waits for something that must happen while this replica leads.
-    pub(super) async fn until_led(
+    pub(super) async fn wait_while_leading(
         &mut self,
         leader: NodeId,
         what: &str,
-        has_happened: impl Fn(&Seen) -> bool,
-    ) -> Played {
-        let term = self.seen.term(leader);
-        self.until(what, |now| {
+        has_happened: impl Fn(&ObservedStatus) -> bool,
+    ) -> ScriptResult {
+        let term = self.observed.term(leader);
+        self.wait_until(what, |now| {
             has_happened(now) || now.is_deposed(leader, term)
         })
         .await?;
-        require(has_happened(&self.seen), DEPOSED)
+        require(has_happened(&self.observed), DEPOSED)
     }
 
-    /// Ends a wait if the cluster has broken a promise, or has stalled.
-    fn go_on(&self, wait: &mut Wait, what: &str) -> Played {
+    /// Fails if the cluster has violated a guarantee, or has stalled.
+    fn check_progress(&self, wait: &mut StallDetector, what: &str) -> ScriptResult {
         let is_sound = self.clients.readers.live.wrong().is_empty();
         require(is_sound, "a status showed a violation")?;
-        let (mut ids, mut statuses) = (self.linked.clone(), self.seen.0.clone());
-        ids.retain(|id| !self.down.contains(id) && !self.paused.contains(id));
-        statuses.retain(|id, _| ids.contains(id) && !self.silent.contains(id));
-        if !wait.is_over(&statuses) {
+        let mut ids = self.linked.clone();
+        ids.retain(|id| self.is_running(*id));
+        let mut statuses = self.observed.statuses.clone();
+        statuses.retain(|id, _| ids.contains(id) && !self.unresponsive.contains(id));
+        if !wait.has_stalled(&statuses) {
             return Ok(());
         }
         let states = wait.explain(&statuses, &ids);
-        Err(Miss::Timeout(format!("{what}{states}")))
+        Err(ScriptError::Timeout(format!("{what}{states}")))
     }
 
     /// Gives messages time to travel, where no status shows that they have arrived.
-    pub(super) async fn linger(&mut self, time: Duration) -> Played {
-        self.within(time, |_| false).await.map(drop)
+    pub(super) async fn poll_for(&mut self, time: Duration) -> ScriptResult {
+        self.wait_up_to(time, |_| false).await.map(drop)
     }
 
     /// Waits until one of these replicas leads, and returns it.
-    pub(super) async fn elect(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let what = format!("a leader is elected among {}", list(among));
-        self.until(&what, |now| now.leader(among).is_some()).await?;
-        Ok(self.seen.leader(among).expect("it was just seen"))
+    pub(super) async fn elect(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
+        let what = format!("a leader is elected among {}", ids_text(among));
+        self.wait_until(&what, |now| now.leader(among).is_some())
+            .await?;
+        Ok(self.observed.leader(among).expect("it was just seen"))
     }
 
     /// Commits a message on all these replicas, and returns their leader.
-    pub(super) async fn steady(&mut self, among: &[NodeId]) -> Played<NodeId> {
+    pub(super) async fn commit_on_all(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
         let leader = self.serve(among).await?;
-        self.caught_up(leader, among).await.map(|()| leader)
+        self.wait_for_catch_up(leader, among).await.map(|()| leader)
     }
 
     /// Waits until these replicas have applied the leader's whole log.
-    pub(super) async fn caught_up(&mut self, leader: NodeId, among: &[NodeId]) -> Played {
-        let what = format!("{} have applied their leader's log", list(among));
-        self.until_led(leader, &what, |now| now.follow(leader, among))
+    pub(super) async fn wait_for_catch_up(
+        &mut self,
+        leader: NodeId,
+        among: &[NodeId],
+    ) -> ScriptResult {
+        let what = format!("{} have applied their leader's log", ids_text(among));
+        self.wait_while_leading(leader, &what, |now| now.have_caught_up(leader, among))
             .await
     }
 
     /// Commits a first message everywhere. Returns all replicas, the leader first.
-    pub(super) async fn begin<const N: usize>(&mut self) -> Played<[NodeId; N]> {
+    pub(super) async fn begin<const N: usize>(&mut self) -> ScriptResult<[NodeId; N]> {
         let mut all = self.all();
-        let leader = self.steady(&all).await?;
+        let leader = self.commit_on_all(&all).await?;
         all.sort_by_key(|id| *id != leader);
         Ok(all.try_into().expect("the script names each replica"))
     }
@@ -284,26 +324,26 @@ impl Harness {
 
 // Processes
 impl Harness {
-    pub(super) async fn kill(&mut self, ids: &[NodeId]) -> Played {
-        self.fault(EventKind::Kill, ids, "kill");
+    pub(super) async fn kill(&mut self, ids: &[NodeId]) -> ScriptResult {
+        self.record_fault(EventKind::Kill, ids, "kill");
         self.down.extend(ids);
         Ok(self.cluster.kill_together(ids).await?)
     }
 
-    pub(super) async fn restart(&mut self, id: NodeId) -> Played {
+    pub(super) async fn restart(&mut self, id: NodeId) -> ScriptResult {
         self.kill(&[id]).await?;
         self.start(&[id]).await
     }
 
-    pub(super) async fn pause(&mut self, id: NodeId) -> Played {
-        self.fault(EventKind::Pause, &[id], "pause");
+    pub(super) async fn pause(&mut self, id: NodeId) -> ScriptResult {
+        self.record_fault(EventKind::Pause, &[id], "pause");
         self.paused.insert(id);
         Ok(self.cluster.pause(id).await?)
     }
 
-    pub(super) async fn resume(&mut self, id: NodeId) -> Played {
+    pub(super) async fn resume(&mut self, id: NodeId) -> ScriptResult {
         if self.paused.remove(&id) {
-            self.fault(EventKind::Resume, &[id], "resume");
+            self.record_fault(EventKind::Resume, &[id], "resume");
             self.cluster.resume(id).await?;
         }
         Ok(())
@@ -317,68 +357,84 @@ impl Actions for Harness {
         self.inspectors.keys().copied().collect()
     }
 
-    async fn roles(&mut self) -> Played<(NodeId, Vec<NodeId>)> {
-        let leader = self.steady(&self.all()).await?;
+    async fn roles(&mut self) -> ScriptResult<(NodeId, Vec<NodeId>)> {
+        let leader = self.commit_on_all(&self.all()).await?;
         Ok((leader, self.without(&[leader])))
     }
 
-    async fn deafen(&mut self, leader: NodeId) -> Played {
-        let (start, followers) = (self.seen.last(leader), self.without(&[leader]));
-        followers.iter().try_for_each(|id| self.slow(leader, *id))?;
+    async fn deafen(&mut self, leader: NodeId) -> ScriptResult {
+        let start = self.observed.last_index(leader);
+        let followers = self.without(&[leader]);
+        for follower in &followers {
+            self.slow_link(leader, *follower)?;
+        }
         self.open_writes(leader, 3).await?;
-        let has_one = |now: &Seen| followers.iter().any(|id| now.last(*id) > start);
-        self.until_led(leader, "a follower has a pending write", has_one)
+        let has_arrived =
+            |now: &ObservedStatus| followers.iter().any(|id| now.last_index(*id) > start);
+        self.wait_while_leading(leader, "a follower has a pending write", has_arrived)
             .await
     }
 
-    async fn cut_off(&mut self, ids: &[NodeId]) -> Played {
+    async fn cut_off(&mut self, ids: &[NodeId]) -> ScriptResult {
         self.link_only(&self.without(ids))
     }
 
-    async fn strand_writes(&mut self, leader: NodeId) -> Played {
+    async fn strand_writes(&mut self, leader: NodeId) -> ScriptResult {
         // A leader may append nothing more until its earlier entries are committed.
         self.offer_writes(leader, 3).await.map(drop)
     }
 
-    async fn send_many(&mut self, leader: NodeId) -> Played {
-        self.send(leader, MANY).await
+    async fn send_many(&mut self, leader: NodeId) -> ScriptResult {
+        self.send(leader, MANY_ENTRIES).await
     }
 
-    async fn pause_leader(&mut self, leader: NodeId) -> Played {
+    async fn pause_leader(&mut self, leader: NodeId) -> ScriptResult {
         self.pause(leader).await?;
         self.cut_off(&[leader]).await
     }
 
-    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> Played {
-        // The more sends are open, the sooner a leader that acknowledges too early is ahead of its followers.
-        let count = if ids == self.all() { 1 } else { UNCOMMITTED };
+    async fn kill_after_sends(&mut self, leader: NodeId, ids: &[NodeId]) -> ScriptResult {
+        // The more sends are open, the sooner a leader that acknowledges too early is ahead of its
+        // followers.
+        let count = if ids == self.all() {
+            1
+        } else {
+            UNCOMMITTED_ENTRIES
+        };
         self.send(leader, count).await?;
         self.kill(ids).await
     }
 
-    /// Also waits until they answer.
-    async fn start(&mut self, ids: &[NodeId]) -> Played {
+    /// Starts the replicas, and waits until they respond.
+    async fn start(&mut self, ids: &[NodeId]) -> ScriptResult {
         for id in ids {
-            self.fault(EventKind::Start, &[*id], "start");
+            self.record_fault(EventKind::Start, &[*id], "start");
             self.down.remove(id);
             self.clients.readers.live.replica_starts(*id);
             self.cluster.restart(*id).await?;
         }
-        let answer = |now: &Seen| ids.iter().all(|id| now.0.contains_key(id));
-        let has_started = self.within(START_LIMIT, answer).await?;
-        let late = || Miss::Timeout(format!("a status arrives from {}", list(ids)));
-        has_started.then_some(()).ok_or_else(late)
+        let all_respond = |now: &ObservedStatus| ids.iter().all(|id| now.statuses.contains_key(id));
+        if !self.wait_up_to(START_LIMIT, all_respond).await? {
+            return Err(ScriptError::Timeout(format!(
+                "a status arrives from {}",
+                ids_text(ids)
+            )));
+        }
+        Ok(())
     }
 
-    async fn serve(&mut self, among: &[NodeId]) -> Played<NodeId> {
-        let what = format!("a leader among {} serves a read and a send", list(among));
-        let mut wait = Wait::new(self.stall_timeout);
+    async fn serve(&mut self, among: &[NodeId]) -> ScriptResult<NodeId> {
+        let what = format!(
+            "a leader among {} serves a read and a send",
+            ids_text(among)
+        );
+        let mut wait = StallDetector::new(self.stall_timeout);
         // A leader that was deposed meanwhile may never answer.
         let limit = self.pace.elections(2) + Duration::from_secs(1);
         loop {
-            self.look().await?;
-            self.go_on(&mut wait, &what)?;
-            if let Some(leader) = self.seen.leader(among) {
+            self.poll().await?;
+            self.check_progress(&mut wait, &what)?;
+            if let Some(leader) = self.observed.leader(among) {
                 // A leader without an entry of its own term may refuse reads until it gets a send.
                 let has_read = self.clients.read(leader, limit).await;
                 if self.clients.send(leader, limit).await && has_read {
@@ -390,7 +446,7 @@ impl Actions for Harness {
         }
     }
 
-    async fn ask_old_leader(&mut self, old: NodeId) -> Played {
+    async fn ask_old_leader(&mut self, old: NodeId) -> ScriptResult {
         self.note(format!("read from {old}"));
         let limit = self.pace.elections(1) + self.pace.round_trips(1) / 2;
         let read = self.clients.read(old, limit);
@@ -398,24 +454,26 @@ impl Actions for Harness {
             sleep(self.pace.round_trips(1) / 2).await;
             self.resume(old).await
         };
-        tokio::join!(read, waking).1
+        let (_, resumed) = tokio::join!(read, waking);
+        resumed
     }
 }
 
-// The end
+// Final checks
 impl Harness {
-    /// Watches two leaders of one term until that is confirmed or over.
-    pub(super) async fn confirm_rivals(&mut self) -> Played {
+    /// If two replicas lead one term, polls until that is confirmed as a violation or has ended.
+    pub(super) async fn confirm_two_leaders(&mut self) -> ScriptResult {
         let live = Arc::clone(&self.clients.readers.live);
-        let is_clear = |now: &Seen| !now.has_rivals() || !live.wrong().is_empty();
-        self.within(3 * CONFIRMATION, is_clear).await.map(drop)
+        let is_clear = |now: &ObservedStatus| !now.has_two_leaders() || !live.wrong().is_empty();
+        self.wait_up_to(3 * CONFIRMATION, is_clear).await.map(drop)
     }
 
-    /// Reports a violation if a replica that has missed acknowledged sends leads a later term without them. A voter with a
-    /// snapshot accepts no entry of such a leader, so no client would ever see the loss.
-    pub(super) fn check_outdated(&self, id: NodeId, (term, committed): (u64, u64)) {
-        let last = self.seen.last(id);
-        if self.seen.leads(id) && self.seen.term(id) > term && last < committed {
+    /// Reports a violation if a replica that has missed acknowledged sends leads a later term
+    /// without them. A voter with a snapshot accepts no entry of such a leader, so no client would
+    /// ever see the loss.
+    pub(super) fn check_outdated(&self, id: NodeId, term: u64, committed: u64) {
+        let last = self.observed.last_index(id);
+        if self.observed.leads(id) && self.observed.term(id) > term && last < committed {
             self.clients.readers.live.add_wrong(|| format!(
                 "outdated-leader: Replica {id} was elected with a log that ends at {last}, but entry {committed} was committed before.\n  \
                  The rule: A leader has all entries that were committed in earlier terms."
@@ -423,43 +481,56 @@ impl Harness {
         }
     }
 
-    /// Reads from the newest leader, without waiting for a recovery that may never come. This tells a stale read from a loss.
+    /// Reads from the newest leader, without waiting for a recovery that may never come. This tells
+    /// a stale read from a loss.
     pub(super) async fn read_leader(&mut self) {
-        if let Some((id, _)) = leader(&self.seen.0) {
-            self.clients.read(id, self.pace.stall_timeout(true)).await;
+        if let Some((id, _)) = leader(&self.observed.statuses) {
+            self.clients.read(id, self.pace.short_stall_timeout()).await;
         }
     }
 
     /// Ends all faults, waits until the replicas have caught up, and reads everything.
-    pub(super) async fn repair_and_read(&mut self) -> Played {
-        self.mend_all()?;
+    pub(super) async fn repair_and_read(&mut self) -> ScriptResult {
+        self.heal_all()?;
         for id in self.all() {
             self.resume(id).await?;
         }
-        self.start(&Vec::from_iter(self.down.clone())).await?;
+        let down: Vec<_> = self.down.iter().copied().collect();
+        self.start(&down).await?;
         // The final reads would wait long for a leader that does not serve.
         self.serve(&self.all()).await.map_err(|miss| match miss {
-            Miss::Timeout(_) => Miss::Failure(format!("the cluster did not recover: {miss}")),
+            ScriptError::Timeout(_) => {
+                ScriptError::Failure(format!("the cluster did not recover: {miss}"))
+            }
             other => other,
         })?;
-        let urls: Vec<String> = (self.cluster.replicas().into_iter().map(|it| it.url)).collect();
-        let (inspector, readers) = (Inspector::new(&urls), self.clients.readers.clone());
-        let (slowness, stall_timeout) = (self.pace.slowness(), self.stall_timeout);
+        let urls: Vec<String> = self
+            .cluster
+            .replicas()
+            .into_iter()
+            .map(|replica| replica.url)
+            .collect();
+        let inspector = Inspector::new(&urls);
+        let readers = self.clients.readers.clone();
+        let slowness = self.pace.slowness();
+        let stall_timeout = self.stall_timeout;
         let reading = async {
-            let index = readers.settled(&inspector, stall_timeout).await?;
+            let index = readers
+                .wait_until_settled(&inspector, stall_timeout)
+                .await?;
             readers.read_all(&inspector, index, slowness).await
         };
         tokio::select! {
             read = reading => read?,
             // This notices a replica that dies, and a second leader.
-            Err(miss) = self.linger(FOR_EVER) => return Err(miss),
+            Err(miss) = self.poll_for(FOR_EVER) => return Err(miss),
         }
         self.note("read all messages".to_owned());
         Ok(())
     }
 
-    /// Gives up the open sends, so that nothing writes to the history any more.
-    pub(super) async fn give_up(&mut self) {
-        self.open.shutdown().await;
+    /// Cancels the pending sends, so that nothing writes to the history any more.
+    pub(super) async fn cancel_sends(&mut self) {
+        self.pending_sends.shutdown().await;
     }
 }

@@ -1,27 +1,27 @@
-//! `stress --situations`: brings about the situations in which the mistakes inside Raft show. Each runs alone on a fresh
-//! cluster, with only proxies, signals and HTTP, so it works for any program.
+//! `stress --situations`: runs scripted fault scenarios that expose Raft bugs. Each runs alone on a
+//! fresh cluster, with only proxies, signals and HTTP, so it works for any program.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `scripts.rs`, `mistakes.rs` | the situations, and the mistakes that they expose |
-//! | `harness.rs`, `harness/`, `seen.rs`, `clients.rs` | the actions of the scripts |
-//! | `tries.rs`, `evidence.rs` | trying a script until it is reached; the violations of a try, and the mistakes that fit them |
+//! | `scripts.rs`, `bugs.rs` | the situations, and the bugs that they expose |
+//! | `harness.rs`, `harness/`, `observed_status.rs`, `clients.rs` | the actions of the scripts |
+//! | `tries.rs`, `evidence.rs` | retrying a script; its violations, and the bugs that fit them |
 //! | `report.rs` | the printed lines, and `situations.json` |
 
+mod bugs;
 mod clients;
 mod evidence;
 mod harness;
-mod mistakes;
+mod observed_status;
 mod report;
 mod scripts;
-mod seen;
 mod tries;
 
 use std::fs;
 use std::path::PathBuf;
 
 use futures_util::future::LocalBoxFuture;
-pub(super) use harness::{Miss, Played, require};
+pub(super) use harness::{ScriptError, ScriptResult, require};
 use report::SituationResult;
 pub use report::{Outcome, Report};
 pub(super) use scripts::ALL;
@@ -44,7 +44,9 @@ const LINKS: Links = Links::Faulty { seed: 0 };
 
 /// Returns the values of `--situations`.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    [EVERY].into_iter().chain(ALL.iter().map(|it| it.name))
+    [EVERY]
+        .into_iter()
+        .chain(ALL.iter().map(|script| script.name))
 }
 
 /// The situations that the user wants, and the system to test.
@@ -52,14 +54,19 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 pub struct Request {
     scripts: Vec<&'static Script>,
     job: Job,
-    /// Whether the job's directory has an earlier run, whose finished situations stay.
+    /// Whether the job's directory has an earlier run, whose finished situations are not repeated.
     resumes: bool,
 }
 
 impl Request {
-    /// Takes the situations with these [`names`]. The job's replicas are the most that a situation may have.
+    /// Takes the situations with these [`names`]. The job's replicas are the most that a situation
+    /// may have.
     pub fn new(names: &[String], job: Job) -> Request {
-        let is_named = |it: &&Script| names.iter().any(|name| name == EVERY || name == it.name);
+        let is_named = |script: &&Script| {
+            names
+                .iter()
+                .any(|name| name == EVERY || name == script.name)
+        };
         Request {
             scripts: ALL.iter().filter(is_named).collect(),
             job,
@@ -70,17 +77,18 @@ impl Request {
     /// Takes those of the named situations that `directory` lacks.
     pub(in crate::jobs) fn resuming(names: &[String], directory: PathBuf, job: Job) -> Request {
         let mut request = Request::new(names, job);
-        (request.resumes, request.job.out) = (directory.exists(), Some(directory));
+        request.resumes = directory.exists();
+        request.job.out = Some(directory);
         request
     }
 
     fn missing(&self, finished: &[SituationResult]) -> Vec<&'static Script> {
         let mut scripts = self.scripts.clone();
-        scripts.retain(|script| finished.iter().all(|it| it.name != script.name));
+        scripts.retain(|script| finished.iter().all(|result| result.name != script.name));
         scripts
     }
 
-    /// Lists the situations with their mistakes.
+    /// Lists the situations with their bugs.
     pub fn explain(&self) -> String {
         report::explain(&self.scripts)
     }
@@ -91,13 +99,15 @@ impl Request {
 
     /// Returns the command that runs some situations again.
     fn command(&self, names: &[&str]) -> String {
-        let (options, replicas) = (self.job.system_options(), self.job.replicas);
+        let options = self.job.system_options();
+        let replicas = self.job.replicas;
         let names = names.join(",");
         format!("telegraft stress{options} --replicas {replicas} --situations {names}")
     }
 }
 
-/// Runs the situations, and passes a line to `show` as each one ends. When `interrupt` completes, the current one is given up.
+/// Runs the situations, and passes a line to `show` as each one ends. When `interrupt` completes,
+/// the current one is given up.
 ///
 /// # Errors
 /// When the program cannot be started, or the results cannot be written. Violations are not errors.
@@ -107,10 +117,17 @@ pub fn run<'a>(
     show: &'a mut dyn FnMut(&str),
 ) -> LocalBoxFuture<'a, Result<Report, StressError>> {
     Box::pin(async move {
-        let (job, system, stop) = (&request.job, request.job.system, Stop::default());
-        let (mut begun, mut finished) = (None, Vec::new());
-        if let Some(path) = job.out.as_ref().filter(|_| request.resumes) {
-            finished = report::read(begun.insert(ResultDir::open_to_write(path)?))?;
+        let job = &request.job;
+        let system = job.system;
+        let stop = Stop::default();
+        let mut resumed_results = None;
+        let mut finished = Vec::new();
+        if request.resumes
+            && let Some(path) = &job.out
+        {
+            let results = ResultDir::open_to_write(path)?;
+            finished = report::read(&results)?;
+            resumed_results = Some(results);
             if request.missing(&finished).is_empty() {
                 return Ok(Report::new(request, &finished, false, path));
             }
@@ -123,9 +140,13 @@ pub fn run<'a>(
         if stop.is_stopped() {
             return Err(StressError::Interrupted);
         }
-        let results = begun.map_or_else(|| result_dir(job.out.as_deref(), "situations"), Ok)?;
+        let results = match resumed_results {
+            Some(results) => results,
+            None => result_dir(job.out.as_deref(), "situations")?,
+        };
         system_files::copy(&[system], &results)?;
-        let [histories, data] = ["history", DATA].map(|it| results.path().join(it));
+        let histories = results.path().join("history");
+        let data = results.path().join(DATA);
         for path in [&histories, &data] {
             fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         }
@@ -136,7 +157,7 @@ pub fn run<'a>(
                 // If this process is killed, the file has the outcomes so far.
                 let so_far = Report::new(request, &finished, true, results.path());
                 results.write_json(report::FILE, &so_far)?;
-                let result = runner.result(script).await?;
+                let result = runner.run_script(script).await?;
                 show(&result.line());
                 finished.push(result);
             }
@@ -148,11 +169,14 @@ pub fn run<'a>(
             () = interrupt => None,
         };
         let report = Report::new(request, &finished, played.is_none(), results.path());
-        // These stay only if they have something.
+        // Remove these directories if they are empty.
         for directory in [data, results.path().join("latency")] {
             let _ = fs::remove_dir(directory);
         }
         results.write_json(report::FILE, &report)?;
-        played.transpose().map(|_| report)
+        if let Some(Err(error)) = played {
+            return Err(error);
+        }
+        Ok(report)
     })
 }

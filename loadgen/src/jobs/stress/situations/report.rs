@@ -7,8 +7,8 @@ use telegraft_formats::results::{ResultDir, ResultsError, SCHEMA_VERSION};
 use telegraft_formats::workload::{counted, printable};
 
 use super::Request;
+use super::bugs::Bug;
 use super::harness::Step;
-use super::mistakes::Mistake;
 use super::scripts::{self, Script};
 use crate::jobs::stress::summary::field;
 
@@ -35,13 +35,13 @@ const NOT_TESTED: &str = "a missing fsync, because the page cache survives a kil
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
 pub enum Outcome {
-    /// The cluster broke a promise.
+    /// The cluster violated a guarantee.
     Violated,
     /// A signal ended the run.
     Interrupted,
-    /// A replica ended by itself, or the cluster did not recover.
+    /// A replica crashed, or the cluster did not recover.
     Failed,
-    /// No try brought the situation about.
+    /// No attempt reached the situation.
     #[strum(to_string = "not reached")]
     NotReached,
     /// The situation was reached, and the history is consistent.
@@ -58,21 +58,22 @@ pub(super) struct SituationResult {
     text: &'static str,
     #[serde(rename = "standing")]
     pub(super) outcome: Outcome,
-    /// What the script aims at, and was not seen to test. Only readers of the file need it.
+    /// The feature that the script targets but cannot observe, such as a snapshot. Only readers of
+    /// the file need it.
     #[serde(default)]
     unseen: Option<String>,
     /// Why the script did not come to its end.
     pub(super) reason: Option<String>,
-    /// Whether the reason is that a replica has ended by itself.
+    /// Whether the reason is that a replica has crashed.
     #[serde(skip)]
     pub(super) has_crashed: bool,
     pub(super) tries: u32,
     pub(super) duration_s: f64,
     pub(super) steps: Vec<Step>,
     pub(super) violations: Vec<String>,
-    exposes: Vec<Mistake>,
-    /// Those of these mistakes that fit the first violation.
-    pub(super) causes: Vec<Mistake>,
+    exposes: Vec<Bug>,
+    /// The bugs in `exposes` that fit the first violation.
+    pub(super) causes: Vec<Bug>,
     #[serde(serialize_with = "lossy")]
     pub(super) history: Option<PathBuf>,
     /// The replicas' logs and data, if something went wrong.
@@ -86,9 +87,11 @@ pub(super) fn read(results: &ResultDir) -> Result<Vec<SituationResult>, ResultsE
     if !path.exists() {
         return Ok(Vec::new());
     }
-    // The results borrow their texts for ever, as they do from the scripts. A command reads the file once.
+    // The results hold `&'static str`, as the scripts do. The leak is bounded, because a command
+    // reads the file once.
     let json: &'static serde_json::Value = Box::leak(results.read_json(FILE)?);
-    Vec::deserialize(&json["situations"]).map_err(|it| ResultsError::io("read", &path)(it.into()))
+    Vec::deserialize(&json["situations"])
+        .map_err(|error| ResultsError::io("read", &path)(error.into()))
 }
 
 /// Writes a path even if it is not UTF-8.
@@ -112,16 +115,20 @@ impl SituationResult {
         self.outcome < Outcome::Passed
     }
 
-    /// Returns what a situation that has passed was not seen to test.
-    fn passed_without(&self) -> Option<&str> {
-        scripts::unseen(self.name).filter(|_| self.outcome == Outcome::Passed)
+    /// If the situation has passed, returns the feature that it targets but cannot observe.
+    fn unverified_feature(&self) -> Option<&str> {
+        if self.outcome == Outcome::Passed {
+            scripts::unseen(self.name)
+        } else {
+            None
+        }
     }
 
     pub(super) fn line(&self) -> String {
-        let (name, text) = (self.name, self.text);
+        let SituationResult { name, text, .. } = self;
         let unseen = self
-            .passed_without()
-            .map_or(String::new(), |it| format!(", no {it} seen"));
+            .unverified_feature()
+            .map_or(String::new(), |feature| format!(", no {feature} seen"));
         let mut outcome = self.outcome.to_string();
         if self.needs_attention() {
             outcome.make_ascii_uppercase();
@@ -137,8 +144,8 @@ impl SituationResult {
         format!("{outcome:<12}{name:<23}{rest}\n")
     }
 
-    /// Adds the steps, what went wrong, and the mistakes that can cause it.
-    fn details(&self, lines: &mut Vec<String>) {
+    /// Adds the steps, what went wrong, and the bugs that can cause it.
+    fn push_details(&self, lines: &mut Vec<String>) {
         lines.push(format!("{}: {}", self.name, self.text));
         lines.push("  The steps:".to_owned());
         let steps = self.steps.iter();
@@ -147,31 +154,42 @@ impl SituationResult {
             Outcome::NotReached => "Why the last attempt ended",
             _ => "The failure",
         };
-        // A stall only follows from a violation, but a crash may show its place.
-        let reason =
-            (self.reason.as_ref()).filter(|_| self.has_crashed || self.violations.is_empty());
-        for (title, text) in [(ending, reason), ("The violation", self.violations.first())] {
-            lines.extend(text.map(|_| format!("  {title}:")));
-            let text = text.into_iter().flat_map(|text| text.lines());
-            lines.extend(text.map(|line| format!("    {}", printable(&line.replace('\t', "  ")))));
+        // After a violation, a stall is only a consequence. A crash is still shown, because it may
+        // locate the bug.
+        if let Some(reason) = &self.reason
+            && (self.has_crashed || self.violations.is_empty())
+        {
+            push_section(ending, reason, lines);
         }
-        lines.extend(match self.causes.len() {
-            0 => None,
-            1 => Some("  The usual cause in this situation:".to_owned()),
-            _ => Some("  The cause is unclear. These bugs fit the observations:".to_owned()),
-        });
-        list(&self.causes, lines);
-        let logs = self.data.as_ref().map(|data| data.join("node-<id>.log"));
-        for (name, path) in [("History", &self.history), ("Logs", &logs)] {
-            lines.extend(path.iter().map(|it| format!("  {name}: {}", it.display())));
+        if let Some(violation) = self.violations.first() {
+            push_section("The violation", violation, lines);
+        }
+        match self.causes.len() {
+            0 => {}
+            1 => lines.push("  The usual cause in this situation:".to_owned()),
+            _ => lines.push("  The cause is unclear. These bugs fit the observations:".to_owned()),
+        }
+        push_bugs(&self.causes, lines);
+        if let Some(history) = &self.history {
+            lines.push(format!("  History: {}", history.display()));
+        }
+        if let Some(data) = &self.data {
+            lines.push(format!("  Logs: {}", data.join("node-<id>.log").display()));
         }
         lines.push(String::new());
     }
 }
 
-fn list(mistakes: &[Mistake], lines: &mut Vec<String>) {
-    let items = mistakes.iter();
-    lines.extend(items.map(|it| format!("    - {}\n      {}", it.what, it.rule)));
+fn push_section(title: &str, text: &str, lines: &mut Vec<String>) {
+    lines.push(format!("  {title}:"));
+    for line in text.lines() {
+        lines.push(format!("    {}", printable(&line.replace('\t', "  "))));
+    }
+}
+
+fn push_bugs(suspects: &[Bug], lines: &mut Vec<String>) {
+    let items = suspects.iter();
+    lines.extend(items.map(|bug| format!("    - {}\n      {}", bug.what, bug.rule)));
 }
 
 pub(super) fn explain(scripts: &[&Script]) -> String {
@@ -179,7 +197,7 @@ pub(super) fn explain(scripts: &[&Script]) -> String {
     for script in scripts {
         let needs = counted(script.replicas, "replica");
         lines.push(format!("{}: {} (needs {needs})", script.name, script.text));
-        list(script.exposes, &mut lines);
+        push_bugs(script.exposes, &mut lines);
     }
     let paper = "Figures and sections are those of the extended Raft paper.";
     format!(
@@ -208,9 +226,15 @@ impl Report {
         interrupted: bool,
         directory: &Path,
     ) -> Report {
-        let rest = request.missing(situations).into_iter().map(|it| it.name);
-        let wrong = situations.iter().filter(|it| it.needs_attention());
-        let names: Vec<&str> = wrong.map(|it| it.name).chain(rest).collect();
+        let unfinished = request
+            .missing(situations)
+            .into_iter()
+            .map(|script| script.name);
+        let unsuccessful = situations.iter().filter(|result| result.needs_attention());
+        let names: Vec<&str> = unsuccessful
+            .map(|result| result.name)
+            .chain(unfinished)
+            .collect();
         Report {
             schema_version: SCHEMA_VERSION,
             system: request.job.system.to_string(),
@@ -221,39 +245,65 @@ impl Report {
         }
     }
 
-    fn wrong(&self) -> impl Iterator<Item = &SituationResult> {
-        self.situations.iter().filter(|it| it.needs_attention())
+    fn unsuccessful(&self) -> impl Iterator<Item = &SituationResult> {
+        self.situations
+            .iter()
+            .filter(|result| result.needs_attention())
     }
 
     /// Returns the worst outcome. It is `Skipped` only if nothing was tested.
     pub fn outcome(&self) -> Outcome {
-        let all = self.situations.iter().map(|it| it.outcome);
+        let outcomes = self.situations.iter().map(|result| result.outcome);
         let interrupted = self.interrupted.then_some(Outcome::Interrupted);
-        all.chain(interrupted).min().unwrap_or(Outcome::Skipped)
+        outcomes
+            .chain(interrupted)
+            .min()
+            .unwrap_or(Outcome::Skipped)
     }
 
-    /// Returns what follows the lines of the situations.
-    pub fn text(&self) -> String {
+    /// Returns texts like `3 passed`. Passes with an unverified feature are counted separately.
+    fn outcome_counts(&self) -> Vec<String> {
         use Outcome::{Failed, NotReached, Passed, Skipped, Violated};
-        let mut lines = vec![String::new()];
-        self.wrong().for_each(|result| result.details(&mut lines));
+        let (unverified, others): (Vec<_>, Vec<_>) = self
+            .situations
+            .iter()
+            .partition(|result| result.unverified_feature().is_some());
         let mut counts = Vec::new();
-        let (partial, whole): (Vec<_>, Vec<_>) =
-            (self.situations.iter()).partition(|it| it.passed_without().is_some());
-        for of in [Passed, Violated, Failed, NotReached, Skipped] {
-            let count = whole.iter().filter(|it| it.outcome == of).count();
-            let is_named = count > 0 || of == Passed && partial.is_empty();
-            counts.extend(is_named.then(|| format!("{count} {of}")));
+        for outcome in [Passed, Violated, Failed, NotReached, Skipped] {
+            let count = others
+                .iter()
+                .filter(|result| result.outcome == outcome)
+                .count();
+            if count > 0 || (outcome == Passed && unverified.is_empty()) {
+                counts.push(format!("{count} {outcome}"));
+            }
         }
-        let unseen = partial.first().and_then(|it| it.passed_without());
-        counts.extend(unseen.map(|it| format!("{} passed with no {it} seen", partial.len())));
+        if let Some(feature) = unverified
+            .first()
+            .and_then(|result| result.unverified_feature())
+        {
+            counts.push(format!(
+                "{} passed with no {feature} seen",
+                unverified.len()
+            ));
+        }
+        counts
+    }
+
+    /// Returns the details and the summary, which are printed after the one-line results.
+    pub fn text(&self) -> String {
+        let mut lines = vec![String::new()];
+        for result in self.unsuccessful() {
+            result.push_details(&mut lines);
+        }
+        let counts = self.outcome_counts();
         let outcome = self.outcome().to_string().to_uppercase();
         lines.push(format!(
             "{outcome} ({}): {}",
             self.system,
             counts.join(", ")
         ));
-        if self.wrong().count() > 1 {
+        if self.unsuccessful().count() > 1 {
             let advice = "One bug can show up in several situations. Begin with the first.";
             lines.push(field("Note", advice));
         }

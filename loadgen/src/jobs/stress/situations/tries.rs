@@ -1,4 +1,5 @@
-//! Tries a script on fresh clusters until it reaches its situation, and checks the history of each try.
+//! Tries a script on fresh clusters until it reaches its situation, and checks the history of each
+//! try.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,22 +14,22 @@ use tokio::time::Instant;
 
 use super::clients::Clients;
 use super::evidence::Evidence;
-use super::harness::{Harness, Miss, Played};
+use super::harness::{Harness, ScriptError, ScriptResult};
+use super::observed_status::Pace;
 use super::report::{Outcome, SituationResult};
 use super::scripts::Script;
-use super::seen::Pace;
 use super::{LINKS, Request, USUAL_REPLICAS};
 use crate::jobs::stress::StressError;
 use crate::jobs::stress::journal::Journal;
 use crate::jobs::stress::sequence::Actions as _;
 use crate::launch::Spec;
 
-/// The most tries of a script. One in which an election goes another way takes only seconds.
+/// The most attempts at a script. An attempt that loses a race takes only seconds.
 const MAX_TRIES: u32 = 10;
 /// The most tries that end with a long wait, or that the program's design rules out.
 const MAX_HOPELESS: u32 = 2;
 
-/// What all tries of a run share.
+/// Runs the scripts, with the state that all their attempts share.
 pub(super) struct SituationRunner<'a> {
     request: &'a Request,
     nonce: String,
@@ -36,7 +37,7 @@ pub(super) struct SituationRunner<'a> {
     data: PathBuf,
     pace: Pace,
     /// Whether the program has stalled for the whole timeout in a situation that went wrong.
-    is_wrong: bool,
+    has_failed_by_stall: bool,
 }
 
 impl<'a> SituationRunner<'a> {
@@ -52,7 +53,7 @@ impl<'a> SituationRunner<'a> {
             histories,
             data,
             pace: Pace::new(Pace::ASSUMED),
-            is_wrong: false,
+            has_failed_by_stall: false,
         }
     }
 
@@ -71,7 +72,8 @@ impl<'a> SituationRunner<'a> {
         data: &Path,
     ) -> Result<Harness, StressError> {
         // An interrupted run may have begun this try.
-        let _ = (fs::remove_file(history), fs::remove_dir_all(data));
+        let _ = fs::remove_file(history);
+        let _ = fs::remove_dir_all(data);
         let job = &self.request.job;
         let spec = Spec {
             system: job.system,
@@ -86,62 +88,79 @@ impl<'a> SituationRunner<'a> {
         let cluster = LocalCluster::start_with(options, spec.extras(None)).await?;
         let journal = Journal::create(history, None, Stop::default());
         let journal = Arc::new(journal.map_err(ResultsError::io("write", history))?);
-        let urls: Vec<String> = cluster.replicas().into_iter().map(|it| it.url).collect();
+        let urls: Vec<String> = cluster
+            .replicas()
+            .into_iter()
+            .map(|replica| replica.url)
+            .collect();
         let clients = Clients::set_up(&urls, job.system.promises(), &self.nonce, journal).await?;
         Ok(Harness::new(cluster, clients, self.pace))
     }
 
-    /// Times two elections, and takes the shorter one, because the other may have had a split vote. Then tries elections on a
-    /// slow link, with ever shorter delays: a program may give up a call before its reply arrives. If the program fails here,
-    /// the situations will say how.
+    /// Times two elections, and takes the shorter one, because the other may have had a split vote.
+    /// Then tries elections on a slow link, with ever shorter delays: a program's RPC may time out
+    /// before its reply arrives. If the program fails here, the situations will say how.
     pub(super) async fn measure_pace(&mut self) -> Result<(), StressError> {
         if self.request.job.replicas < USUAL_REPLICAS {
             return Ok(());
         }
         let (history, data) = self.files("pace");
         let mut harness = self.harness(USUAL_REPLICAS, &history, &data).await?;
-        let mut times = Vec::new();
+        let mut election_times = Vec::new();
         for _ in 0..MAX_TRIES {
-            let is_slow = times.len() == 2;
-            match replace_leader(&mut harness, is_slow).await {
-                Ok(_) if is_slow => {
+            let has_slow_link = election_times.len() == 2;
+            match replace_leader(&mut harness, has_slow_link).await {
+                Ok(_) if has_slow_link => {
                     self.pace = harness.pace;
                     break;
                 }
                 Ok(time) => {
-                    times.push(time);
-                    self.pace = Pace::new(time.min(times[0]));
+                    election_times.push(time);
+                    self.pace = Pace::new(time.min(election_times[0]));
                     harness.pace = self.pace;
                 }
-                Err(Miss::Timeout(_)) if is_slow && harness.pace.shorten_delay() => {}
-                Err(Miss::Chance(_)) => {}
+                Err(ScriptError::Timeout(_)) if has_slow_link && harness.pace.shorten_delay() => {}
+                Err(ScriptError::LostRace(_)) => {}
                 Err(_) => break,
             }
         }
         drop(harness);
-        let _ = (fs::remove_file(history), fs::remove_dir_all(data));
-        if let Some(time) = times.iter().min().filter(|_| !self.request.job.quiet) {
-            let (time, delay) = (time.as_millis(), self.pace.delay.as_millis());
+        let _ = fs::remove_file(history);
+        let _ = fs::remove_dir_all(data);
+        if !self.request.job.quiet
+            && let Some(time) = election_times.iter().min()
+        {
+            let time = time.as_millis();
+            let delay = self.pace.delay.as_millis();
             say!("an election takes about {time} ms, and slow links get a delay of {delay} ms");
         }
         Ok(())
     }
 
     /// Tries a script until it has an outcome.
-    pub(super) async fn result(&mut self, script: &Script) -> Result<SituationResult, StressError> {
-        let (mut result, began) = (SituationResult::skipped(script), Instant::now());
+    pub(super) async fn run_script(
+        &mut self,
+        script: &Script,
+    ) -> Result<SituationResult, StressError> {
+        let mut result = SituationResult::skipped(script);
+        let began = Instant::now();
         if script.replicas > self.request.job.replicas {
             result.reason = Some(format!("it needs --replicas {}", script.replicas));
             return Ok(result);
         }
         let replicas = script.replicas.max(self.request.usual_replicas());
-        let (mut timeouts, mut designs) = (0, 0);
+        let mut timeouts = 0;
+        let mut ruled_out = 0;
         loop {
             result.tries += 1;
             let (history, data) = self.files(&format!("{}-{}", script.name, result.tries));
             let played = match self.harness(replicas, &history, &data).await {
                 Ok(mut harness) => {
-                    harness.stall_timeout = self.pace.stall_timeout(self.is_wrong);
+                    harness.stall_timeout = if self.has_failed_by_stall {
+                        self.pace.short_stall_timeout()
+                    } else {
+                        self.pace.stall_timeout()
+                    };
                     if timeouts > 0 {
                         // The program's calls may get through a slow link only now and then.
                         harness.pace.shorten_delay();
@@ -151,24 +170,30 @@ impl<'a> SituationRunner<'a> {
                 // The outcomes so far must not get lost.
                 Err(error @ (StressError::Start(_) | StressError::Run(_))) => {
                     result.steps.clear();
-                    Err(Miss::Failure(error.to_string()))
+                    Err(ScriptError::Failure(error.to_string()))
                 }
                 Err(error) => return Err(error),
             };
-            timeouts += u32::from(matches!(played, Err(Miss::Timeout(_))));
-            designs += u32::from(matches!(played, Err(Miss::Design(_))));
+            match played {
+                Err(ScriptError::Timeout(_)) => timeouts += 1,
+                Err(ScriptError::RuledOut(_)) => ruled_out += 1,
+                _ => {}
+            }
             let has_stalled = matches!(
                 played,
-                Err(Miss::Timeout(_) | Miss::Failure(_) | Miss::Run(_))
+                Err(ScriptError::Timeout(_) | ScriptError::Failure(_) | ScriptError::Run(_))
             );
-            result.reason = played.as_ref().err().map(Miss::to_string);
+            result.reason = played.as_ref().err().map(ScriptError::to_string);
             result.outcome = match played {
                 _ if !result.violations.is_empty() => Outcome::Violated,
                 Ok(()) => Outcome::Passed,
-                Err(Miss::Crash(_) | Miss::Failure(_) | Miss::Cluster(_) | Miss::Run(_)) => {
-                    Outcome::Failed
-                }
-                Err(_) if designs == MAX_HOPELESS => Outcome::Skipped,
+                Err(
+                    ScriptError::Crash(_)
+                    | ScriptError::Failure(_)
+                    | ScriptError::Cluster(_)
+                    | ScriptError::Run(_),
+                ) => Outcome::Failed,
+                Err(_) if ruled_out == MAX_HOPELESS => Outcome::Skipped,
                 Err(_) if timeouts == MAX_HOPELESS || result.tries == MAX_TRIES => {
                     Outcome::NotReached
                 }
@@ -178,7 +203,7 @@ impl<'a> SituationRunner<'a> {
                     continue;
                 }
             };
-            self.is_wrong |= has_stalled && result.outcome <= Outcome::Failed;
+            self.has_failed_by_stall |= has_stalled && result.outcome <= Outcome::Failed;
             if result.needs_attention() {
                 result.data = Some(data);
             } else {
@@ -191,47 +216,54 @@ impl<'a> SituationRunner<'a> {
     }
 }
 
-/// Cuts the leader off, and returns the time until another replica leads. On a slow link, that one must also serve.
-async fn replace_leader(harness: &mut Harness, is_slow: bool) -> Played<Duration> {
+/// Isolates the leader, and returns the time until another replica leads. On a slow link, the new
+/// leader must also serve a read and a send.
+async fn replace_leader(harness: &mut Harness, has_slow_link: bool) -> ScriptResult<Duration> {
     harness.link_only(&harness.all())?;
-    harness.stall_timeout = harness.pace.stall_timeout(false);
+    harness.stall_timeout = harness.pace.stall_timeout();
     let [_, a, b] = harness.begin().await?;
     harness.link_only(&[a, b])?;
     let cut = Instant::now();
-    if is_slow {
-        harness.stall_timeout = harness.pace.stall_timeout(true);
-        harness.slow(a, b)?;
+    if has_slow_link {
+        harness.stall_timeout = harness.pace.short_stall_timeout();
+        harness.slow_link(a, b)?;
         harness.serve(&[a, b]).await?;
     }
     harness.elect(&[a, b]).await.map(|_| cut.elapsed())
 }
 
-/// Makes one try, and puts its steps and violations into `outcome`. Violations count even if the situation was not reached.
+/// Makes one attempt, and puts its steps and violations into `result`. Violations are reported even
+/// if the situation was not reached.
 async fn play(
     script: &Script,
     mut harness: Harness,
     history: &Path,
     result: &mut SituationResult,
-) -> Result<Played, StressError> {
-    harness.nth_try = result.tries;
+) -> Result<ScriptResult, StressError> {
+    harness.attempt = result.tries;
     harness.suspects = script.exposes.to_vec();
-    let may_skip = |harness: &Harness| harness.may_skip && harness.nth_try > MAX_TRIES / 2;
-    let mut played = match (script.play)(&mut harness).await {
-        Err(Miss::Chance(why)) if may_skip(&harness) => Err(Miss::Design(why.to_owned())),
-        played => played,
-    };
-    played = harness.confirm_rivals().await.and(played);
-    // A cluster that has broken a promise may never recover, so check before waiting for that.
-    if !Evidence::of(&harness, history).await?.is_empty() {
+    let mut played = (script.play)(&mut harness).await;
+    if let Err(ScriptError::LostRace(why)) = played
+        && harness.may_skip
+        && harness.attempt > MAX_TRIES / 2
+    {
+        played = Err(ScriptError::RuledOut(why.to_owned()));
+    }
+    played = harness.confirm_two_leaders().await.and(played);
+    // A cluster that has violated a guarantee may never recover, so check the history before
+    // waiting for recovery.
+    if !Evidence::collect(&harness, history).await?.is_empty() {
         harness.read_leader().await;
-    } else if matches!(played, Ok(()) | Err(Miss::Timeout(_))) {
+    } else if matches!(played, Ok(()) | Err(ScriptError::Timeout(_))) {
         played = harness.repair_and_read().await.and(played);
     }
-    harness.give_up().await;
-    let evidence = Evidence::of(&harness, history).await?;
-    // The place of a crash tells more than the situation.
-    result.has_crashed = matches!(played, Err(Miss::Crash(_)));
-    harness.suspects.retain(|_| !result.has_crashed);
+    harness.cancel_sends().await;
+    let evidence = Evidence::collect(&harness, history).await?;
+    result.has_crashed = matches!(played, Err(ScriptError::Crash(_)));
+    if result.has_crashed {
+        // The crash's own output locates the bug better than the situation does.
+        harness.suspects.clear();
+    }
     (result.violations, result.causes) = evidence.explain(&harness.suspects);
     result.steps = std::mem::take(&mut harness.steps);
     Ok(played)

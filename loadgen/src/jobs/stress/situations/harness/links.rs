@@ -7,18 +7,22 @@ use telegraft_cluster::raft::NodeId;
 use telegraft_formats::results::{EventKind, Word as _};
 use tokio::sync::watch;
 
-use super::{Actions as _, FOR_EVER, Harness, Played, list, require};
+use super::{Actions as _, FOR_EVER, Harness, ScriptResult, ids_text, require};
 use crate::faults::targets::both_ways;
 
 impl Harness {
     fn note_links(&mut self, text: String) {
         self.first_fault.get_or_insert(self.began.elapsed());
-        (self.clients.readers.journal).nemesis(EventKind::Partition.name(), None, &text);
+        self.clients
+            .readers
+            .journal
+            .nemesis(EventKind::Partition.name(), None, &text);
         self.note(text);
     }
 
-    /// Cuts all other links first. A cut breaks the connections, and drops what is on its way.
-    fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> Played {
+    /// Connects exactly the pairs for which `is_linked` holds, and cuts the other links first. A
+    /// cut resets the connections, and drops the messages in flight.
+    fn relink(&mut self, is_linked: impl Fn(NodeId, NodeId) -> bool) -> ScriptResult {
         let all = self.all();
         let linked = both_ways(&all, &is_linked);
         let cut = both_ways(&all, |from, to| !is_linked(from, to));
@@ -35,36 +39,43 @@ impl Harness {
     }
 
     /// Links these replicas with each other at full speed, and cuts all other links.
-    pub(in super::super) fn link_only(&mut self, ids: &[NodeId]) -> Played {
+    pub(in super::super) fn link_only(&mut self, ids: &[NodeId]) -> ScriptResult {
         self.relink(|from, to| ids.contains(&from) && ids.contains(&to))?;
         self.note_links(match ids.len() {
             0 => "cut all links".to_owned(),
             all if all == self.inspectors.len() => "heal all links".to_owned(),
-            _ => format!("connect only {}", list(ids)),
+            _ => format!("connect only {}", ids_text(ids)),
         });
         Ok(())
     }
 
-    /// Mends all links, and delivers the held messages.
-    pub(in super::super) fn mend_all(&mut self) -> Played {
+    /// Heals all links, and delivers the held messages.
+    pub(in super::super) fn heal_all(&mut self) -> ScriptResult {
         self.link_only(&self.all())?;
         for from in self.all() {
             for to in self.without(&[from]) {
-                self.hold_of(from, to).send_replace(Hold::Released);
+                self.hold_control(from, to).send_replace(Hold::Released);
             }
         }
         Ok(())
     }
 
     /// Links `center` with each of the others, and cuts all other links.
-    pub(in super::super) fn link_star(&mut self, center: NodeId, others: &[NodeId]) -> Played {
-        let is_ray = |from, to| from == center && others.contains(&to);
-        self.relink(|from, to| is_ray(from, to) || is_ray(to, from))?;
-        self.note_links(format!("connect only {center} to each of {}", list(others)));
+    pub(in super::super) fn link_star(
+        &mut self,
+        center: NodeId,
+        others: &[NodeId],
+    ) -> ScriptResult {
+        let is_spoke = |from, to| from == center && others.contains(&to);
+        self.relink(|from, to| is_spoke(from, to) || is_spoke(to, from))?;
+        self.note_links(format!(
+            "connect only {center} to each of {}",
+            ids_text(others)
+        ));
         Ok(())
     }
 
-    fn delay(&mut self, from: NodeId, to: NodeId, delay: Duration) -> Played {
+    fn delay(&mut self, from: NodeId, to: NodeId, delay: Duration) -> ScriptResult {
         let fault = LinkFault {
             delay,
             ..LinkFault::default()
@@ -72,7 +83,7 @@ impl Harness {
         Ok(self.cluster.set_link(from, to, fault)?)
     }
 
-    pub(in super::super) fn slow(&mut self, a: NodeId, b: NodeId) -> Played {
+    pub(in super::super) fn slow_link(&mut self, a: NodeId, b: NodeId) -> ScriptResult {
         let delay = self.pace.delay;
         self.delay(a, b, delay)?;
         self.delay(b, a, delay)?;
@@ -82,39 +93,45 @@ impl Harness {
     }
 
     /// Stops the messages of one direction, also those on their way.
-    pub(in super::super) fn mute(&mut self, from: NodeId, to: NodeId) -> Played {
+    pub(in super::super) fn mute(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
         self.delay(from, to, FOR_EVER)?;
         self.note_links(format!("stop all messages from {from} to {to}"));
         Ok(())
     }
 
-    /// Breaks the connections between two replicas, until this direction is mended. All other faults stay.
-    pub(in super::super) fn cut(&mut self, from: NodeId, to: NodeId) -> Played {
+    /// Resets the connections between two replicas, until this direction is healed. All other
+    /// faults stay.
+    pub(in super::super) fn cut(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
         self.note_links(format!("cut the link from {from} to {to}"));
-        Ok((self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Reset))?)
+        Ok(self
+            .cluster
+            .set_link(from, to, LinkFault::cut(LinkCut::Reset))?)
     }
 
-    pub(in super::super) fn mend(&mut self, from: NodeId, to: NodeId) -> Played {
+    pub(in super::super) fn heal(&mut self, from: NodeId, to: NodeId) -> ScriptResult {
         self.note_links(format!("let messages from {from} to {to} pass"));
         self.delay(from, to, Duration::ZERO)
     }
 
-    /// Lets new connections wait in the proxy, with their first bytes, until the replicas are linked.
-    pub(in super::super) fn stall(&mut self, a: NodeId, b: NodeId) -> Played {
+    /// Lets new connections wait in the proxy, with their first bytes, until the replicas are
+    /// linked.
+    pub(in super::super) fn stall(&mut self, a: NodeId, b: NodeId) -> ScriptResult {
         for (from, to) in [(a, b), (b, a)] {
-            (self.cluster).set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
+            self.cluster
+                .set_link(from, to, LinkFault::cut(LinkCut::Silent))?;
         }
         self.note_links(format!("hold messages between {a} and {b}"));
         Ok(())
     }
 
-    fn hold_of(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
+    fn hold_control(&self, from: NodeId, to: NodeId) -> watch::Sender<Hold> {
         self.cluster.hold(from, to).expect("the proxies pass bytes")
     }
 
-    /// Takes a step in holding back the next message from one replica to another, with its connection.
+    /// Sets the state of the proxy's [`Hold`], which holds back the next message from one replica
+    /// to another, with its connection.
     pub(in super::super) fn hold(&mut self, from: NodeId, to: NodeId, step: Hold) {
-        self.hold_of(from, to).send_replace(step);
+        self.hold_control(from, to).send_replace(step);
         self.note_links(match step {
             Hold::Answered | Hold::Released => {
                 format!("deliver the held message from {from} to {to}")
@@ -126,11 +143,15 @@ impl Harness {
         });
     }
 
-    /// Waits until that message is in the proxy.
-    pub(in super::super) async fn held(&mut self, from: NodeId, to: NodeId) -> Played {
-        let hold = self.hold_of(from, to);
-        let is_held = self.within(self.pace.elections(4), |_| *hold.borrow() == Hold::Holding);
+    /// Waits until the proxy holds a message.
+    pub(in super::super) async fn wait_until_held(
+        &mut self,
+        from: NodeId,
+        to: NodeId,
+    ) -> ScriptResult {
+        let hold = self.hold_control(from, to);
+        let is_held = self.wait_up_to(self.pace.elections(4), |_| *hold.borrow() == Hold::Holding);
         require(is_held.await?, "no message arrived to hold back")?;
-        self.look().await
+        self.poll().await
     }
 }

@@ -8,36 +8,42 @@ use telegraft_formats::workload::counted;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::{DEPOSED, Harness, Miss, POLL, Played, Seen, require};
-use crate::check::interface::stall::{WRONG_LAST_INDEX, Wait, conclusion};
+use super::{DEPOSED, Harness, ObservedStatus, POLL, ScriptError, ScriptResult, require};
+use crate::check::interface::stall::{StallDetector, WRONG_LAST_INDEX, conclusion};
 
 /// The most sends that begin together. A small server may have a short queue of connections.
 const BURST: usize = 40;
-/// How long a send stays open, unless a script gives it up.
-const OPEN_SEND: Duration = Duration::from_secs(60);
-/// A program that takes a snapshot every 5, 10 or 20 entries takes one at each multiple of this index.
+/// How long a send stays pending, unless a script cancels it.
+const SEND_TIMEOUT: Duration = Duration::from_secs(60);
+/// A program that takes a snapshot every 5, 10 or 20 entries takes one at each multiple of this
+/// index.
 const SNAPSHOT_STEP: u64 = 20;
 
 impl Harness {
     /// Sends messages, and waits until all are acknowledged.
-    pub(in super::super) async fn send(&mut self, leader: NodeId, count: usize) -> Played {
-        let (mut left, term) = (count, self.seen.term(leader));
+    pub(in super::super) async fn send(&mut self, leader: NodeId, count: usize) -> ScriptResult {
+        let mut left = count;
+        let term = self.observed.term(leader);
         let what = format!("{leader} acknowledges {}", counted(count, "send"));
-        let mut wait = Wait::new(self.stall_timeout);
-        // A burst can keep a slow leader from its heartbeats, so later tries are gentler.
-        let most = (BURST >> (self.nth_try - 1)).max(2);
+        let mut wait = StallDetector::new(self.stall_timeout);
+        // A burst can delay a slow leader's heartbeats, so each attempt halves its size.
+        let burst_size = (BURST >> (self.attempt - 1)).max(2);
         while left > 0 {
-            let mut burst = JoinSet::from_iter(
-                (0..left.min(most)).map(|_| self.clients.send(leader, OPEN_SEND)),
-            );
+            let mut burst: JoinSet<bool> = (0..left.min(burst_size))
+                .map(|_| self.clients.send(leader, SEND_TIMEOUT))
+                .collect();
             while !burst.is_empty() {
                 match timeout(self.pace.elections(1), burst.join_next()).await {
-                    Ok(Some(Ok(true))) => (left, wait) = (left - 1, Wait::new(self.stall_timeout)),
-                    // A new leader may refuse sends for a moment, and a deposed one may never answer.
+                    Ok(Some(Ok(true))) => {
+                        left -= 1;
+                        wait = StallDetector::new(self.stall_timeout);
+                    }
+                    // A new leader may refuse sends for a moment, and a deposed one may never
+                    // answer.
                     _ => {
-                        self.linger(POLL).await?;
-                        require(!self.seen.is_deposed(leader, term), DEPOSED)?;
-                        self.go_on(&mut wait, &what)?;
+                        self.poll_for(POLL).await?;
+                        require(!self.observed.is_deposed(leader, term), DEPOSED)?;
+                        self.check_progress(&mut wait, &what)?;
                     }
                 }
             }
@@ -46,83 +52,109 @@ impl Harness {
         Ok(())
     }
 
-    /// Commits about ten to thirty messages, until the log ends `short_by` entries before a multiple of [`SNAPSHOT_STEP`].
+    /// Commits about ten to thirty messages, until the log ends `short_by` entries before a
+    /// multiple of [`SNAPSHOT_STEP`].
     pub(in super::super) async fn send_to_snapshot(
         &mut self,
         leader: NodeId,
         short_by: u64,
-    ) -> Played {
-        self.look().await?;
-        let last = self.seen.last(leader);
+    ) -> ScriptResult {
+        self.poll().await?;
+        let last = self.observed.last_index(leader);
         let count = (last + SNAPSHOT_STEP / 2).next_multiple_of(SNAPSHOT_STEP) - short_by - last;
         self.send(leader, count as usize).await
     }
 
     /// Opens one send after the other, without waiting, until the first is acknowledged.
-    pub(in super::super) async fn send_until_acknowledged(&mut self, leader: NodeId) -> Played {
+    pub(in super::super) async fn send_until_acknowledged(
+        &mut self,
+        leader: NodeId,
+    ) -> ScriptResult {
         for _ in 0..2 * BURST {
-            self.open.spawn(self.clients.send(leader, OPEN_SEND));
-            if let Ok(answer) = timeout(POLL.max(self.pace.delay / 2), self.open.join_next()).await
+            self.pending_sends
+                .spawn(self.clients.send(leader, SEND_TIMEOUT));
+            if let Ok(outcome) = timeout(
+                POLL.max(self.pace.delay / 2),
+                self.pending_sends.join_next(),
+            )
+            .await
             {
-                let is_acknowledged = matches!(answer, Some(Ok(true)));
+                let is_acknowledged = matches!(outcome, Some(Ok(true)));
                 require(is_acknowledged, "the leader stopped acknowledging sends")?;
                 self.note(format!("{leader} acknowledges the first of several sends"));
                 return Ok(());
             }
         }
-        Err(Miss::Chance("the leader acknowledged none of the sends"))
+        Err(ScriptError::LostRace(
+            "the leader acknowledged none of the sends",
+        ))
     }
 
-    /// Begins sends, and waits only until they are in the leader's log. A program may take fewer at a time, or join them.
-    pub(in super::super) async fn open_writes(&mut self, leader: NodeId, count: usize) -> Played {
-        while self.open.try_join_next().is_some() {}
+    /// Starts sends, and waits only until they are in the leader's log. A program may accept fewer
+    /// at a time, or batch them into one entry.
+    pub(in super::super) async fn open_writes(
+        &mut self,
+        leader: NodeId,
+        count: usize,
+    ) -> ScriptResult {
+        while self.pending_sends.try_join_next().is_some() {}
         if self.offer_writes(leader, count).await? {
             return Ok(());
         }
-        let (term, end) = (self.seen.term(leader), self.seen.last(leader));
+        let term = self.observed.term(leader);
+        let end = self.observed.last_index(leader);
         require(
-            self.open.try_join_next().is_none(),
+            self.pending_sends.try_join_next().is_none(),
             "the leader accepted no more sends",
         )?;
-        let has_ended = |now: &Seen| now.last(leader) > end || now.is_deposed(leader, term);
+        let has_ended =
+            |now: &ObservedStatus| now.last_index(leader) > end || now.is_deposed(leader, term);
         if self
-            .within(self.pace.stall_timeout(true), has_ended)
+            .wait_up_to(self.pace.short_stall_timeout(), has_ended)
             .await?
         {
-            return require(self.seen.last(leader) > end, DEPOSED);
+            return require(self.observed.last_index(leader) > end, DEPOSED);
         }
-        // A status that has counted uncommitted entries before is not the cause.
-        let is_suspect = !self.has_shown_unapplied && self.silent.is_empty();
+        // If last_index has included uncommitted entries before, a wrong last_index is not the
+        // cause.
+        let is_suspect = !self.has_shown_unapplied && self.unresponsive.is_empty();
         let cause = conclusion(is_suspect.then_some(WRONG_LAST_INDEX));
         let what = format!("the pending sends raise the last_index of {leader} above {end}");
-        Err(Miss::Timeout(what + &cause))
+        Err(ScriptError::Timeout(what + &cause))
     }
 
-    /// Whether a send that nobody waits for was acknowledged.
+    /// Whether one of the background sends was acknowledged.
     pub(in super::super) fn has_acknowledged(&mut self) -> bool {
-        iter::from_fn(|| self.open.try_join_next()).any(|answer| matches!(answer, Ok(true)))
+        iter::from_fn(|| self.pending_sends.try_join_next())
+            .any(|outcome| matches!(outcome, Ok(true)))
     }
 
-    /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether its log has grown.
+    /// Like [`open_writes`](Self::open_writes), for a leader that may refuse them. Returns whether
+    /// its log has grown.
     pub(in super::super) async fn offer_writes(
         &mut self,
         leader: NodeId,
         count: usize,
-    ) -> Played<bool> {
-        self.look().await?;
-        let (start, mut opened) = (self.seen.last(leader), 0);
+    ) -> ScriptResult<bool> {
+        self.poll().await?;
+        let start = self.observed.last_index(leader);
+        let mut opened = 0;
         while opened < count {
             for _ in 0..BURST.min(count - opened) {
-                self.open.spawn(self.clients.send(leader, OPEN_SEND));
+                self.pending_sends
+                    .spawn(self.clients.send(leader, SEND_TIMEOUT));
                 opened += 1;
             }
-            let is_done =
-                |now: &Seen| now.last(leader) >= start + opened as u64 || !now.leads(leader);
-            if !self.within(self.pace.elections(1), is_done).await? || !self.seen.leads(leader) {
+            let is_done = |now: &ObservedStatus| {
+                now.last_index(leader) >= start + opened as u64 || !now.leads(leader)
+            };
+            if !self.wait_up_to(self.pace.elections(1), is_done).await?
+                || !self.observed.leads(leader)
+            {
                 break;
             }
         }
-        let last = self.seen.last(leader);
+        let last = self.observed.last_index(leader);
         let sends = counted(opened, "send");
         self.note(format!(
             "start {sends} at {leader}, whose log then ends at {last}"

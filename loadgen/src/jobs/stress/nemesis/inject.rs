@@ -12,13 +12,15 @@ use telegraft_formats::systems::Promise;
 use tokio::time::{Instant, sleep};
 
 use super::members::RemovedReplica;
-use super::{Current, EXTENSION, FaultId, LAST_ANSWERS, Nemesis, OVERTIME, POLL};
+use super::{
+    ActiveFault, FaultId, MAX_FAULT_EXTENSION, MAX_LOAD_EXTENSION, Nemesis, POLL, RESTART_DELAY,
+};
 use crate::faults::FaultError;
 use crate::faults::kind::Action;
 use crate::faults::schedule::ScheduledFault;
 use crate::faults::targets::{Target, links_text};
 use crate::jobs::stress::RunFailure;
-use crate::jobs::stress::plan::FLOOD;
+use crate::jobs::stress::plan::FLOOD_MESSAGES;
 
 /// The metric that counts how often a replica has found its disk full.
 const DISK_FULLS: &str = "telegraft_disk_fulls_total";
@@ -26,24 +28,26 @@ const DISK_FULLS: &str = "telegraft_disk_fulls_total";
 const LOWEST_THROTTLE: u64 = 1 << 10;
 
 impl Nemesis<'_> {
-    /// Begins a random fault while all clients write. A fault can only harm operations that are open when it
-    /// begins.
+    /// Begins a random fault while all clients write. A fault can only harm operations that are
+    /// open when it begins.
     pub(super) async fn begin(
         &mut self,
-        nth: usize,
+        index: usize,
         fault: &ScheduledFault,
         is_required: bool,
     ) -> Result<(), RunFailure> {
-        let (action, at) = (self.fitted(fault.action), fault.at);
+        let action = self.adapt_throttle(fault.action);
+        let at = fault.at;
         let leader = self.leader_for(action).await;
         let target = self
-            .choice(leader, action.kind(), fault.draw)
+            .picker(leader, action.kind(), fault.draw)
             .target(action);
-        if let Some(why) = self.obstacle(&target, is_required) {
+        if let Some(why) = self.reason_to_skip(&target, is_required) {
             self.state.notes.push(format!("{action} at {at:?}: {why}"));
             return Ok(());
         }
-        // Telegraft's own replicas must also stop cleanly while they replay their logs.
+        // Wait only for other programs to boot: Telegraft's own replicas must stop cleanly even
+        // while they replay their logs.
         if action.kind() == FaultKind::Restart && !self.readers.promises.has(Promise::Metrics) {
             let booting = self.injector.wait_until_listening(&target.hit);
             if self.stop.unless_stopped(booting).await.is_none() {
@@ -51,36 +55,44 @@ impl Nemesis<'_> {
             }
         }
         self.rush(true).await;
-        let begun = self.strike(FaultId::Random(nth), target, fault.lasts).await;
+        let begun = self
+            .inject(FaultId::Random(index), target, fault.lasts)
+            .await;
         self.rush(false).await;
         begun
     }
 
-    /// Lowers a throttle to half of what the leader's links have carried on average, so that a slow program feels it too.
-    /// Only the proxies that pass bytes count them.
-    fn fitted(&self, action: Action) -> Action {
+    /// Lowers a throttle to half the mean traffic of the leader's links, so that it affects a slow
+    /// program too. Only byte-level proxies count this traffic; with others the throttle stays as
+    /// it is.
+    fn adapt_throttle(&self, action: Action) -> Action {
         let Action::Throttle { on, bytes_per_s } = action else {
             return action;
         };
         let cluster = &self.injector.cluster;
-        let carried @ 1.. = cluster.carried_bytes() else {
+        let carried = cluster.carried_bytes();
+        if carried == 0 {
             return action;
-        };
+        }
         let links = 2 * (cluster.replicas().len() as u64 - 1);
-        let seen = carried / links / self.from.elapsed().as_secs().max(1);
+        let mean_bytes_per_s = carried / links / self.from.elapsed().as_secs().max(1);
         Action::Throttle {
             on,
-            bytes_per_s: bytes_per_s.min((seen / 2).max(LOWEST_THROTTLE)),
+            bytes_per_s: bytes_per_s.min((mean_bytes_per_s / 2).max(LOWEST_THROTTLE)),
         }
     }
 
     /// Says why a random fault cannot begin.
-    fn obstacle(&self, target: &Target, is_required: bool) -> Option<&'static str> {
-        let is_away = self.state.away.as_ref().is_some_and(|away| !away.is_over());
-        if !is_required && Instant::now() >= self.over {
+    fn reason_to_skip(&self, target: &Target, is_required: bool) -> Option<&'static str> {
+        let has_removed_replica = self
+            .state
+            .removed
+            .as_ref()
+            .is_some_and(|removed| !removed.has_rejoined());
+        if !is_required && Instant::now() >= self.load_end {
             // Earlier faults have lasted longer than planned.
             Some("the load ended before it could start")
-        } else if target.action.kind() == FaultKind::Members && is_away {
+        } else if target.action.kind() == FaultKind::Members && has_removed_replica {
             Some("another replica has not rejoined yet")
         } else if target.hit.is_empty() && target.links.is_empty() {
             Some("no target replica is running")
@@ -90,32 +102,35 @@ impl Nemesis<'_> {
     }
 
     /// Begins a fault.
-    pub(super) async fn strike(
+    pub(super) async fn inject(
         &mut self,
         id: FaultId,
         target: Target,
         lasts: Duration,
     ) -> Result<(), RunFailure> {
-        let (action, hit) = (target.action, target.hit.clone());
+        let action = target.action;
+        let hit = target.hit.clone();
         let kind = action.kind();
-        let whom = if kind.is_of_links() {
+        let targets = if kind.is_of_links() {
             links_text(target.links.keys())
         } else {
             ids_text(&hit)
         };
-        let led = match target.leader {
+        let leader = match target.leader {
             Some(id) => format!("{id} leads"),
             None => "no known leader".to_owned(),
         };
-        let detail = format!("{action}: {whom} ({led})");
-        self.live.fault_begins(id, &format!("{action} ({whom})"));
+        let detail = format!("{action}: {targets} ({leader})");
+        self.live.fault_begins(id, &format!("{action} ({targets})"));
         let mut disk_fulls = BTreeMap::new();
-        for id in hit.iter().filter(|_| kind == FaultKind::DiskFull) {
-            // A replica that does not answer has just been started.
-            let count = self.inspector.counter(*id, DISK_FULLS).await.unwrap_or(0);
-            disk_fulls.insert(*id, (self.live.life(*id), count));
+        if kind == FaultKind::DiskFull {
+            for id in &hit {
+                // A replica that does not answer has just been started.
+                let count = self.inspector.counter(*id, DISK_FULLS).await.unwrap_or(0);
+                disk_fulls.insert(*id, (self.live.incarnation(*id), count));
+            }
         }
-        let mut current = Current {
+        let mut active = ActiveFault {
             target,
             until: Instant::now() + lasts,
             before: self.link_counts()?,
@@ -132,42 +147,42 @@ impl Nemesis<'_> {
         match action {
             Action::Kill(_) => {
                 self.injector.kill(&hit).await?;
-                current.had_effect = true;
+                active.had_effect = true;
             }
             Action::Pause(_) => {
                 for id in &hit {
                     self.injector.pause(*id).await?;
                 }
-                current.had_effect = true;
+                active.had_effect = true;
             }
             Action::Restart(_) => {
                 for id in &hit {
-                    current.had_effect |= self.restart(*id).await?;
+                    active.had_effect |= self.restart(*id).await?;
                 }
             }
             Action::DiskFull(_) => {
                 for id in &hit {
                     self.injector.fill_disk(*id)?;
                 }
-                self.live.flood.store(FLOOD, Ordering::Relaxed);
+                self.live.flood.store(FLOOD_MESSAGES, Ordering::Relaxed);
             }
             Action::Members(_) => {
                 let mut replicas = self.injector.cluster.replicas().into_iter();
                 let replica = replicas.find(|replica| hit.contains(&replica.id));
-                self.state.away =
+                self.state.removed =
                     replica.map(|replica| RemovedReplica::begin(&self.inspector, &replica));
             }
             _ => {}
         }
         self.state.tallies.entry(kind).or_default().done += 1;
-        self.state.current.insert(id, current);
+        self.state.active.insert(id, active);
         self.set_links()?;
         self.state.first_fault.get_or_insert_with(Instant::now);
         Ok(())
     }
 
-    /// Ends a replica with SIGTERM and starts it again. Returns whether it ended cleanly. If it takes too
-    /// long, the launcher kills it, and the run notes it like a replica that ended by itself.
+    /// Ends a replica with SIGTERM and starts it again. Returns whether it ended cleanly. If it
+    /// takes too long, the launcher kills it, and the run records a crash.
     async fn restart(&mut self, id: NodeId) -> Result<bool, RunFailure> {
         let ended = self.injector.terminate(id).await;
         let clean = ended.is_ok();
@@ -176,12 +191,12 @@ impl Nemesis<'_> {
                 .record(EventKind::Kill, id, "it did not exit cleanly on SIGTERM");
             self.state.deaths.push(error.to_string());
         }
-        sleep(LAST_ANSWERS + self.injector.margin).await;
+        sleep(RESTART_DELAY + self.injector.margin).await;
         self.injector.start(id).await?;
         Ok(clean)
     }
 
-    /// Ends a fault, if it goes on.
+    /// Ends a fault, if it is active.
     pub(super) async fn end(&mut self, id: FaultId) -> Result<(), RunFailure> {
         let released = self.release(id).await;
         self.set_links().and(released)
@@ -189,26 +204,26 @@ impl Nemesis<'_> {
 
     /// Ends a fault, but leaves the links as they are.
     pub(super) async fn release(&mut self, id: FaultId) -> Result<(), RunFailure> {
-        let Some(current) = self.state.current.remove(&id) else {
+        let Some(active) = self.state.active.remove(&id) else {
             return Ok(());
         };
-        let kind = current.target.action.kind();
+        let kind = active.target.action.kind();
         // If this fails, end the fault first and return the error afterwards.
-        let had_effect = self.had_effect(&current).await;
+        let had_effect = self.had_effect(&active).await;
         if matches!(had_effect, Ok(true)) {
             self.state.tallies.entry(kind).or_default().happened += 1;
         }
         let end = kind.end();
-        for id in &current.target.hit {
-            // Undo only what the fault still does: a paused replica that has ended by itself was restarted
-            // since.
+        for id in &active.target.hit {
+            // Undo only what is still in effect: a paused replica may have crashed and been
+            // restarted since.
             match kind {
                 FaultKind::Kill if self.injector.is_down(*id) => self.injector.start(*id).await?,
                 FaultKind::Pause => self.injector.resume(*id).await?,
                 FaultKind::DiskFull => self.injector.free_disk(*id)?,
                 FaultKind::Members => {
-                    if let Some(away) = &self.state.away {
-                        away.end();
+                    if let Some(removed) = &self.state.removed {
+                        removed.end();
                     }
                     self.injector.record(end, *id, "");
                 }
@@ -220,48 +235,50 @@ impl Nemesis<'_> {
         }
         if kind.is_of_links() {
             self.injector
-                .record(end, 0, &current.target.action.to_string());
+                .record(end, 0, &active.target.action.to_string());
         }
         self.live.fault_ends(id);
         had_effect.map(drop)
     }
 
-    /// Waits until a fault has had an effect, if it is the first of its kind, but at most [`EXTENSION`]. Only a
-    /// required fault prolongs the load, by up to [`OVERTIME`].
+    /// Waits until a fault has had an effect, if it is the first of its kind, but at most
+    /// [`MAX_FAULT_EXTENSION`]. Only a required fault prolongs the load, by up to
+    /// [`MAX_LOAD_EXTENSION`].
     pub(super) async fn wait_for_effect(
         &mut self,
         id: FaultId,
         is_required: bool,
     ) -> Result<(), RunFailure> {
         let until = if is_required {
-            Instant::now() + OVERTIME * self.slowness
+            Instant::now() + MAX_LOAD_EXTENSION * self.slowness
         } else {
-            self.over.min(Instant::now() + EXTENSION * self.slowness)
+            self.load_end
+                .min(Instant::now() + MAX_FAULT_EXTENSION * self.slowness)
         };
-        while let Some(current) = self.state.current.get(&id) {
-            let first = self.is_first(current.target.action.kind());
-            if !first || self.had_effect(current).await? || Instant::now() >= until {
+        while let Some(active) = self.state.active.get(&id) {
+            let first = self.is_first(active.target.action.kind());
+            if !first || self.had_effect(active).await? || Instant::now() >= until {
                 break;
             }
-            if !self.reached(Instant::now() + POLL).await? {
+            if !self.wait_until(Instant::now() + POLL).await? {
                 break;
             }
         }
         Ok(())
     }
 
-    /// Whether a fault has had an effect: judged by the counts of the links and the replicas' metrics since
-    /// it began.
+    /// Whether a fault has had an effect: judged by the counts of the links and the replicas'
+    /// metrics since it began.
     ///
     /// # Errors
     /// When the links cannot be counted.
-    async fn had_effect(&self, current: &Current) -> Result<bool, RunFailure> {
-        if current.had_effect {
+    async fn had_effect(&self, active: &ActiveFault) -> Result<bool, RunFailure> {
+        if active.had_effect {
             return Ok(true);
         }
         let now = self.link_counts()?;
-        let before = current.before;
-        Ok(match current.target.action.kind() {
+        let before = active.before;
+        Ok(match active.target.action.kind() {
             FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => false,
             FaultKind::Partition => {
                 // All cuts belong to this fault: there is one partition at a time.
@@ -274,18 +291,18 @@ impl Nemesis<'_> {
             FaultKind::Reorder => now.reordered > before.reordered,
             FaultKind::Members => self
                 .state
-                .away
+                .removed
                 .as_ref()
                 .is_some_and(RemovedReplica::is_removed),
-            FaultKind::DiskFull => self.noticed_full_disk(current).await,
+            FaultKind::DiskFull => self.noticed_full_disk(active).await,
         })
     }
 
     /// Whether a replica that the fault has hit has found its disk full since.
-    async fn noticed_full_disk(&self, current: &Current) -> bool {
-        for (id, (life, count)) in &current.disk_fulls {
+    async fn noticed_full_disk(&self, active: &ActiveFault) -> bool {
+        for (id, (incarnation, count)) in &active.disk_fulls {
             // A restart resets the metrics.
-            let before = if self.live.life(*id) == *life {
+            let before = if self.live.incarnation(*id) == *incarnation {
                 *count
             } else {
                 0
@@ -305,10 +322,10 @@ impl Nemesis<'_> {
             .map_err(FaultError::Links)
     }
 
-    /// Gives the links the current faults.
+    /// Applies the active faults to the links.
     fn set_links(&mut self) -> Result<(), RunFailure> {
-        let current = self.state.current.values();
-        let faults = current.flat_map(|current| current.target.links.clone());
+        let active = self.state.active.values();
+        let faults = active.flat_map(|active| active.target.links.clone());
         Ok(self.injector.set_links(faults)?)
     }
 }
