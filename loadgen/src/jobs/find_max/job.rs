@@ -22,7 +22,7 @@ use telegraft_generator::engine::Stop;
 
 pub use super::outcome::SearchResult;
 use super::outcome::title;
-use super::probing::{End, ProbeLog, ProbeTarget, Prober};
+use super::probing::{EarlyEnd, ProbeLog, ProbeTarget, Prober};
 use super::{MAX_RATE_PER_S, MIN_RATE_PER_S, Options, search};
 use crate::check::interface::PeerLinks;
 use crate::hosts::overview::warn_of_timeouts;
@@ -40,13 +40,13 @@ use crate::jobs::{
 pub const DURATION: Duration = Duration::from_secs(5);
 /// The default warm-up of a probe.
 pub const WARMUP: Duration = Duration::from_secs(1);
-/// The default rate of the first probe if the workload has none, in operations a second.
+/// The default rate of the first probe if the workload has none, in operations per second.
 pub const START_PER_S: f64 = 500.0;
-/// About so many probes make one search.
+/// The typical number of probes in one search.
 const USUAL_PROBES: u32 = 10;
-/// How long open operations may take after a probe's window. A probe above the highest rate always has
-/// a backlog. One that takes longer than this has missed the SLO already, so there is no reason to
-/// wait for it.
+/// How long open operations may take after a probe's window. A probe above the highest rate always
+/// has a backlog. One that takes longer than this has missed the SLO already, so there is no reason
+/// to wait for it.
 pub(super) const DRAIN: Duration = Duration::from_secs(2);
 
 /// What to search, and how.
@@ -61,9 +61,9 @@ pub struct Job {
     pub slo_p99: Option<Duration>,
     /// The same for the 95th percentile.
     pub slo_p95: Option<Duration>,
-    /// The rate of the first probe, in operations a second.
+    /// The rate of the first probe, in operations per second.
     pub start_per_s: Option<f64>,
-    /// The highest rate that is tried, in operations a second.
+    /// The highest rate that is tried, in operations per second.
     pub max_per_s: Option<f64>,
     /// See [`Options::precision`].
     pub precision: f64,
@@ -87,8 +87,8 @@ pub struct Job {
     pub quiet: bool,
 }
 
-/// Searches the highest rate. When `interrupt` completes, the current probe ends early, and the search
-/// with it.
+/// Searches the highest rate. When `interrupt` completes, the current probe ends early, and the
+/// search with it.
 ///
 /// # Errors
 /// When a probe fails. It is not an error if no rate meets the SLO or an audit finds something: the
@@ -104,12 +104,12 @@ pub async fn run(
 /// Boxes the search, so that this crate compiles it and not each caller of [`run`].
 fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<SearchResult, JobError>>>> {
     Box::pin(async move {
-        let mut subject = Subject::check(&job, &stop).await?;
-        let machines = subject.machines(&job, &stop).await?;
-        let place = subject
-            .begin(&job, machines, job.out.as_deref(), &stop)
+        let mut configuration = SearchConfiguration::check(&job, &stop).await?;
+        let machines = configuration.machines(&job, &stop).await?;
+        let context = configuration
+            .create_context(&job, machines, job.out.as_deref(), &stop)
             .await?;
-        subject.search_until(job.repeats, &place).await
+        configuration.search_until(job.repeats, &context).await
     })
 }
 
@@ -118,12 +118,13 @@ fn boxed(job: Job, stop: Stop) -> Pin<Box<dyn Future<Output = Result<SearchResul
 pub struct SizeResults {
     /// The directory that has a result directory for each size.
     pub directory: PathBuf,
-    /// The sizes that have begun. After an interruption, each has the answer of its finished searches.
+    /// The cluster sizes that have begun. After an interruption, each has the result of its
+    /// finished searches.
     pub sizes: Vec<SearchResult>,
 }
 
-/// Like [`run`], for each of these numbers of replicas. The sizes take turns with one search each, so that a drift of the
-/// machine affects all of them.
+/// Like [`run`], for each of these numbers of replicas. Their searches are interleaved, so that a
+/// drift of the machine affects all of them.
 ///
 /// # Errors
 /// As for [`run`].
@@ -138,30 +139,28 @@ pub async fn run_sizes(
 }
 
 async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResults, JobError> {
-    let mut subjects = Vec::new();
+    let mut configurations = Vec::new();
     for &replicas in sizes {
-        subjects.push(
-            Subject::check(
-                &Job {
-                    replicas,
-                    ..job.clone()
-                },
-                stop,
-            )
-            .await?,
-        );
+        let sized_job = Job {
+            replicas,
+            ..job.clone()
+        };
+        configurations.push(SearchConfiguration::check(&sized_job, stop).await?);
     }
-    let largest = subjects.iter().max_by_key(|subject| subject.work.replicas);
+    let largest = configurations
+        .iter()
+        .max_by_key(|configuration| configuration.work.replicas);
     let largest = largest.expect("there is a size");
     let machines = largest.machines(&job, stop).await?;
     let parent = result_dir(job.out.as_deref(), &largest.suite.name)?;
     let directory = parent.path().to_owned();
     let unused = directory.join("latency");
     fs::remove_dir(&unused).map_err(ResultsError::io("remove", &unused))?;
-    let (mut places, mut sizes) = (Vec::new(), Vec::<SearchResult>::new());
+    let mut contexts = Vec::new();
+    let mut results: Vec<SearchResult> = Vec::new();
     'rounds: for round in 1..=job.repeats {
-        for (index, subject) in subjects.iter_mut().enumerate() {
-            let replicas = subject.work.replicas;
+        for (index, configuration) in configurations.iter_mut().enumerate() {
+            let replicas = configuration.work.replicas;
             if !job.quiet {
                 say!(
                     "Search {round} of {} with {}:",
@@ -171,34 +170,38 @@ async fn interleave(job: Job, sizes: &[usize], stop: &Stop) -> Result<SizeResult
             }
             if round == 1 {
                 let out = directory.join(format!("replicas-{replicas}"));
-                places.push(
-                    subject
-                        .begin(&job, Arc::clone(&machines), Some(&out), stop)
+                contexts.push(
+                    configuration
+                        .create_context(&job, Arc::clone(&machines), Some(&out), stop)
                         .await?,
                 );
             }
-            let mut outcome = subject.search_until(round, &places[index]).await?;
+            let mut outcome = configuration.search_until(round, &contexts[index]).await?;
             let has_stopped = outcome.found.is_none();
-            if let Some(earlier) = sizes.get_mut(index) {
+            if let Some(earlier) = results.get_mut(index) {
                 if has_stopped && !outcome.violated {
+                    // Keep the result of the earlier rounds.
                     outcome.found = earlier.found.take();
                     earlier.notes.retain(|note| !outcome.notes.contains(note));
                     outcome.notes.append(&mut earlier.notes);
                 }
                 *earlier = outcome;
             } else {
-                sizes.push(outcome);
+                results.push(outcome);
             }
             if has_stopped {
                 break 'rounds;
             }
         }
     }
-    Ok(SizeResults { directory, sizes })
+    Ok(SizeResults {
+        directory,
+        sizes: results,
+    })
 }
 
-/// Checks the job. Returns the suite that the result directory has for the probes, and the options of
-/// the search.
+/// Checks the job. Returns the probes' suite, which is stored in the result directory, and the
+/// search options.
 fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     let mut overrides = Overrides {
         duration: job.overrides.duration.or(Some(DURATION)),
@@ -208,18 +211,18 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
         rate: None,
         ..job.overrides.clone()
     };
-    let own = suite::load_workload(&job.workload, &overrides)?;
-    if matches!(own.arrival, Arrival::Trace { .. }) {
-        return Err(SearchError::Recording(own.name).into());
+    let workload = suite::load_workload(&job.workload, &overrides)?;
+    if matches!(workload.arrival, Arrival::Trace { .. }) {
+        return Err(SearchError::Recording(workload.name).into());
     }
-    if !own.faults.is_empty() {
-        return Err(SearchError::Faults(own.name).into());
+    if !workload.faults.is_empty() {
+        return Err(SearchError::Faults(workload.name).into());
     }
     let max_per_s = job.max_per_s.unwrap_or(MAX_RATE_PER_S);
-    let usual = own.arrival.peak().unwrap_or(START_PER_S);
+    let default_rate = workload.arrival.peak().unwrap_or(START_PER_S);
     let start_per_s = job
         .start_per_s
-        .unwrap_or(usual.max(MIN_RATE_PER_S).min(max_per_s));
+        .unwrap_or(default_rate.max(MIN_RATE_PER_S).min(max_per_s));
     let options = Options {
         start_per_s,
         max_per_s,
@@ -230,18 +233,18 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     overrides.rate = Some(start_per_s);
     let mut suite = single_run_suite(&job.workload, &overrides)?;
     suite.systems = vec![job.system];
-    check_seen(&own, job.system, Share::WHOLE, suite.duration)?;
+    check_seen(&workload, job.system, Share::WHOLE, suite.duration)?;
     suite.replicas = vec![job.replicas];
     if suite.sweep.has(Setting::Cpus) {
         suite.fit_cpus(job.hosts.is_some(), false)?;
     }
     if let Some(file) = job.system.file() {
-        if let Some(promise) = job.system.promises().missing_for(&own) {
+        if let Some(promise) = job.system.promises().missing_for(&workload) {
             let lack = file.lacks(promise);
-            let why = format!("{} cannot run {}: {lack}", job.system, own.name);
+            let why = format!("{} cannot run {}: {lack}", job.system, workload.name);
             return Err(SuiteError::Override(why).into());
         }
-        // This refuses the settings that cannot reach the program.
+        // This rejects settings that cannot be passed to the user's program.
         suite.resolve()?;
     }
     let workload = &mut suite.workloads[0];
@@ -253,21 +256,7 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
         let slo = workload.slo.entry(kind.name().to_owned()).or_default();
         slo.response_p95 = job.slo_p95.or(slo.response_p95);
         slo.response_p99 = job.slo_p99.or(slo.response_p99);
-        // A limit also bounds all lower percentiles. `suite.toml` could not be read if one of them had a higher limit.
-        let mut limit = slo
-            .response_p999
-            .or(slo.response_max)
-            .unwrap_or(Duration::MAX);
-        let descending = [
-            &mut slo.response_p99,
-            &mut slo.response_p95,
-            &mut slo.response_p90,
-            &mut slo.response_p50,
-        ];
-        for own in descending.into_iter().flatten() {
-            limit = limit.min(*own);
-            *own = limit;
-        }
+        cap_lower_percentiles(slo);
     }
     workload.slo.retain(|_, slo| *slo != Slo::default());
     if workload.slo.is_empty() {
@@ -282,8 +271,27 @@ fn prepare(job: &Job) -> Result<(Suite, Options), JobError> {
     Ok((suite, options))
 }
 
+/// A limit also bounds all lower percentiles. `suite.toml` could not be read if one of them had a
+/// higher limit.
+fn cap_lower_percentiles(slo: &mut Slo) {
+    let mut cap = slo
+        .response_p999
+        .or(slo.response_max)
+        .unwrap_or(Duration::MAX);
+    let descending = [
+        &mut slo.response_p99,
+        &mut slo.response_p95,
+        &mut slo.response_p90,
+        &mut slo.response_p50,
+    ];
+    for limit in descending.into_iter().flatten() {
+        cap = cap.min(*limit);
+        *limit = cap;
+    }
+}
+
 /// A configuration whose highest rate is searched.
-struct Subject {
+struct SearchConfiguration {
     suite: Suite,
     /// The cluster, if it is already up.
     cluster: Option<TargetCluster>,
@@ -291,9 +299,9 @@ struct Subject {
     work: SearchRuns,
 }
 
-impl Subject {
+impl SearchConfiguration {
     /// Checks the job and its system, and writes nothing.
-    async fn check(job: &Job, stop: &Stop) -> Result<Subject, JobError> {
+    async fn check(job: &Job, stop: &Stop) -> Result<SearchConfiguration, JobError> {
         let uploads = Upload::all(&[job.system], job.hosts.as_ref())?;
         let (mut suite, options) = prepare(job)?;
         let workload = &suite.workloads[0];
@@ -302,8 +310,8 @@ impl Subject {
         } else {
             GENERATOR_RESERVE
         };
-        let enough = descriptors::check(workload.connections() + workload.listeners(), reserve);
-        enough.map_err(JobError::in_run(&suite.name))?;
+        descriptors::check(workload.connections() + workload.listeners(), reserve)
+            .map_err(JobError::in_run(&suite.name))?;
         let cluster = if job.targets.is_empty() {
             None
         } else {
@@ -320,10 +328,10 @@ impl Subject {
             None => 0,
         };
         suite.replicas = vec![replicas.max(1)];
-        let (binary, quiet) = (&job.binary, job.quiet);
         let probe = PlannedRun::single(&suite.name, &suite, job.system, replicas);
         let links = PeerLinks::proxied_if(probe.needs_proxies(), Links::Direct);
-        let checking = system_files::check(job.system, replicas, links, binary, stop, quiet);
+        let checking =
+            system_files::check(job.system, replicas, links, &job.binary, stop, job.quiet);
         if let Some(warning) = checking.await? {
             say!("{warning}");
         }
@@ -333,7 +341,7 @@ impl Subject {
             given: ExplicitOptions::by(&job.overrides),
             log: ProbeLog::default(),
         };
-        Ok(Subject {
+        Ok(SearchConfiguration {
             suite,
             cluster,
             uploads,
@@ -342,68 +350,75 @@ impl Subject {
     }
 
     async fn machines(&self, job: &Job, stop: &Stop) -> Result<Arc<Machines>, JobError> {
-        let needs = (
-            self.work.replicas.max(1),
-            self.suite.sweep.tls() == Some(Tls::On),
-        );
+        let replicas = self.work.replicas.max(1);
+        let has_tls = self.suite.sweep.tls() == Some(Tls::On);
+        let needs = (replicas, has_tls);
         let hosts = job.hosts.as_ref();
         Machines::prepare(&job.binary, hosts, &self.uploads, needs, stop, job.quiet).await
     }
 
     /// Creates the result directory.
-    async fn begin(
+    async fn create_context(
         &self,
         job: &Job,
         machines: Arc<Machines>,
         out: Option<&Path>,
         stop: &Stop,
     ) -> Result<JobContext, JobError> {
-        let (suite, replicas) = (&self.suite, self.work.replicas);
+        let suite = &self.suite;
+        let replicas = self.work.replicas;
         let added = suite.sweep.added();
         warn_of_timeouts(machines.testbed(), &[(job.system, replicas, &added)]);
-        let mut place = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
-        system_files::copy(&suite.systems, &place.results)?;
-        place.results.write_suite(&place.suite_text(suite))?;
-        place.results.write(UNFINISHED, b"")?;
+        let mut context = JobContext::create(machines, out, &suite.name, stop.clone(), job.quiet)?;
+        system_files::copy(&suite.systems, &context.results)?;
+        context.results.write_suite(&context.suite_text(suite))?;
+        context.results.write(UNFINISHED, b"")?;
         let length = suite.duration * USUAL_PROBES;
-        let probed = place.probe(&job.build, length).await?;
-        place.record(&probed)?;
-        Ok(place)
+        let probed = context.probe(&job.build, length).await?;
+        context.record(&probed)?;
+        Ok(context)
     }
 
     /// Continues until `repeats` searches are finished.
     async fn search_until(
         &mut self,
         repeats: usize,
-        place: &JobContext,
+        context: &JobContext,
     ) -> Result<SearchResult, JobError> {
-        let (mut work, suite) = (self.work.clone(), self.suite.clone());
+        let mut work = self.work.clone();
+        let suite = self.suite.clone();
         work.options.repeats = repeats;
-        fs::create_dir_all(&place.data_dir).map_err(ResultsError::io("make", &place.data_dir))?;
+        fs::create_dir_all(&context.data_dir)
+            .map_err(ResultsError::io("make", &context.data_dir))?;
         let searched = match self.cluster.clone() {
             Some(cluster) => {
-                work.search(suite, ProbeTarget::Target(cluster), place)
+                work.search(suite, ProbeTarget::Target(cluster), context)
                     .await
             }
-            None if place.has_generator() => {
+            None if context.has_generator() => {
                 let work = generator::Delegation::FindMax(work);
-                place.delegate(work, Some(&suite)).await
+                context.delegate(work, Some(&suite)).await
             }
-            None => work.execute(suite, place).await,
+            None => work.execute(suite, context).await,
         };
         // If the data of a probe was kept, the directory is not empty and stays.
-        let _ = fs::remove_dir(&place.data_dir);
-        let lost = || place.machines.lost();
-        let (outcome, log) = searched.map_err(|error| lost().map_or(error, JobError::from))?;
+        let _ = fs::remove_dir(&context.data_dir);
+        // A lost host explains any other error.
+        let (outcome, log) =
+            searched.map_err(|error| context.machines.lost().map_or(error, JobError::from))?;
         self.work.log = log;
         if outcome.found.is_some() && repeats < self.work.options.repeats {
             let finished = outcome.probes.len().to_string();
-            place.results.write(UNFINISHED, finished.as_bytes())?;
+            context.results.write(UNFINISHED, finished.as_bytes())?;
         } else if outcome.found.is_some() {
-            let path = place.results.path().join(UNFINISHED);
+            let path = context.results.path().join(UNFINISHED);
             fs::remove_file(&path).map_err(ResultsError::io("remove", &path))?;
         }
-        let lost = lost().filter(|_| outcome.interrupted);
+        let lost = if outcome.interrupted {
+            context.machines.lost()
+        } else {
+            None
+        };
         Ok(SearchResult {
             system: self.suite.systems[0],
             lost_host: lost.map(|host| host.to_string()),
@@ -412,7 +427,7 @@ impl Subject {
     }
 }
 
-type Searched = Result<(SearchResult, ProbeLog), JobError>;
+type ResultWithLog = Result<(SearchResult, ProbeLog), JobError>;
 
 /// A search whose result directory is prepared.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -425,41 +440,48 @@ pub(in crate::jobs) struct SearchRuns {
 }
 
 impl SearchRuns {
-    /// Searches on the generator's host. The outcome lacks its system, because a user's program cannot be deserialized.
+    /// Searches on the generator's host. The outcome lacks its system, because a user's program
+    /// cannot be deserialized.
     pub(in crate::jobs) async fn execute_on_generator(
         self,
         suite: Suite,
-        place: &JobContext,
-    ) -> Searched {
-        let (mut outcome, log) = self.execute(suite, place).await?;
+        context: &JobContext,
+    ) -> ResultWithLog {
+        let (mut outcome, log) = self.execute(suite, context).await?;
         outcome.system = System::default();
         Ok((outcome, log))
     }
 
     /// Searches with a fresh cluster for each probe.
-    async fn execute(self, suite: Suite, place: &JobContext) -> Searched {
-        let mut bench = Runner::new(place, &suite.name);
-        bench.options.drain = DRAIN;
-        bench.options.preheat = self.log.preheat;
-        self.search(suite, ProbeTarget::Fresh(Box::new(bench)), place)
+    async fn execute(self, suite: Suite, context: &JobContext) -> ResultWithLog {
+        let mut runner = Runner::new(context, &suite.name);
+        runner.options.drain = DRAIN;
+        runner.options.preheat = self.log.preheat;
+        self.search(suite, ProbeTarget::Fresh(Box::new(runner)), context)
             .await
     }
 
-    async fn search(self, suite: Suite, on: ProbeTarget, place: &JobContext) -> Searched {
-        let (system, replicas, mut workload) =
-            (suite.systems[0], self.replicas, suite.workloads[0].clone());
-        if let ProbeTarget::Target(cluster) = &on {
+    async fn search(
+        self,
+        suite: Suite,
+        target: ProbeTarget,
+        context: &JobContext,
+    ) -> ResultWithLog {
+        let system = suite.systems[0];
+        let replicas = self.replicas;
+        let mut workload = suite.workloads[0].clone();
+        if let ProbeTarget::Target(cluster) = &target {
             workload.targets = cluster.reachable(workload.targets);
         }
         let mut prober = Prober {
-            progress: Progress::new(place.quiet, self.log.probes.len(), None),
+            progress: Progress::new(context.quiet, self.log.probes.len(), None),
             title: title(&suite, system, replicas),
             suite,
             workload,
             system,
             replicas,
-            on,
-            place: place.clone(),
+            target,
+            context: context.clone(),
             log: self.log,
         };
         if self.given.needs_pilot(system, &prober.workload) {
@@ -469,17 +491,19 @@ impl SearchRuns {
         let searched = search(self.options, probe).await;
         prober.progress.finish();
         let mut notes = prober.log.notes.clone();
-        let (found, violated, interrupted) = match searched {
+        let violated = matches!(searched, Err(EarlyEnd::Violated));
+        let interrupted = matches!(searched, Err(EarlyEnd::Interrupted))
+            || (violated && context.stop.is_stopped());
+        let found = match searched {
             Ok(mut found) => {
                 notes.extend(prober.explain(&mut found));
-                (Some(found), false, false)
+                Some(found)
             }
-            Err(End::Violated) => (None, true, place.stop.is_stopped()),
-            Err(End::Interrupted) => (None, false, true),
-            Err(End::Failed(error)) => return Err(error),
+            Err(EarlyEnd::Violated | EarlyEnd::Interrupted) => None,
+            Err(EarlyEnd::Failed(error)) => return Err(error),
         };
         let outcome = SearchResult {
-            directory: place.results.path().to_owned(),
+            directory: context.results.path().to_owned(),
             title: prober.title,
             workload: prober.workload.name,
             system,

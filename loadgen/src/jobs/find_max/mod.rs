@@ -1,17 +1,19 @@
 //! Searches the highest arrival rate that meets an SLO.
 //!
-//! A probe is a run at one rate. The search doubles the rate until a probe misses the SLO, or halves it
-//! until one meets the SLO. Then it bisects the logarithm of the rate until the lowest rate that missed and
-//! the highest rate that met are within the precision. The result is one estimate: a rate that met the SLO,
-//! with a slightly higher one that missed it.
+//! A probe is a run at one rate. The search doubles the rate until a probe misses the SLO, or
+//! halves it until one meets the SLO. Then it bisects the logarithm of the rate until the lowest
+//! rate that missed and the highest rate that met are within the precision. The result is one
+//! estimate: a rate that met the SLO, with a slightly higher one that missed it.
 //!
-//! One estimate says little about a noisy system, so the search makes several. Each further one begins with
-//! a bracket around the first estimate, which grows until one end meets the SLO and the other misses it. No
-//! estimate uses the probes of another. The answer is the median of the estimates; of an even number, the
-//! lower of the two in the middle, because that is a rate that met the SLO. If the highest estimate is more
-//! than [`UNSTABLE_SPREAD`] times the lowest, the answer is called unstable.
+//! One estimate says little about a noisy system, so the search makes several. Each further one
+//! begins with a bracket around the first estimate, which grows until one end meets the SLO and the
+//! other misses it. No estimate uses the probes of another. The result is the median of the
+//! estimates; of an even number, the lower of the two in the middle, because that is a rate that
+//! met the SLO. If the highest estimate is more than [`UNSTABLE_SPREAD`] times the lowest, the
+//! result is called unstable.
 //!
-//! ⚠ Reports tell the estimates apart by the order of the rates (`results/searches.rs` in `loadgen/formats`).
+//! ⚠ Reports tell the estimates apart by the order of the rates (`results/searches.rs` in
+//! `loadgen/formats`).
 
 pub mod job;
 mod outcome;
@@ -26,10 +28,10 @@ pub use telegraft_formats::results::searches::{GENERATOR_TRIES, MAX_PROBES, UNST
 
 use crate::jobs::SearchError;
 
-/// The lowest rate that is tried, in operations a second. At a lower one, a run of some seconds has too few
-/// operations for a percentile.
+/// The lowest rate that is tried, in operations per second. At a lower one, a run of some seconds
+/// has too few operations for a percentile.
 pub const MIN_RATE_PER_S: f64 = 1.0;
-/// The highest rate that may be tried, in operations a second. No generator reaches it.
+/// The highest rate that may be tried, in operations per second. No generator reaches it.
 pub const MAX_RATE_PER_S: f64 = 10_000_000.0;
 /// The highest number of estimates. With more there would not be enough probes.
 pub const MAX_REPEATS: usize = 10;
@@ -42,12 +44,12 @@ const BRACKET: f64 = 1.1;
 /// The options of a search.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct Options {
-    /// The rate of the first probe, in operations a second.
+    /// The rate of the first probe, in operations per second.
     pub start_per_s: f64,
-    /// The highest rate that is tried, in operations a second.
+    /// The highest rate that is tried, in operations per second.
     pub max_per_s: f64,
-    /// The precision of an estimate: the search stops when the lowest failing rate is within this fraction
-    /// of the highest passing rate.
+    /// The precision of an estimate: the search stops when the lowest failing rate is within this
+    /// fraction of the highest passing rate.
     pub precision: f64,
     /// The number of estimates.
     pub repeats: usize,
@@ -87,7 +89,8 @@ pub enum Limit {
     Slo,
     /// The generator could not keep up at a higher rate. The system may do more.
     Generator,
-    /// At a higher rate, operations missed the SLO because they waited for the generator's connections. The system may do more.
+    /// At a higher rate, operations missed the SLO because they waited for the generator's
+    /// connections. The system may do more.
     Connections,
     /// The rate is [`Options::max_per_s`]. The system may do more.
     MaxRate,
@@ -97,11 +100,11 @@ pub enum Limit {
     Probes,
 }
 
-/// The answer of a search.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct FoundMax {
-    /// The estimates in order, in operations a second; 0 if no rate met the SLO. They are fewer than
-    /// [`Options::repeats`] if the search reached [`MAX_PROBES`].
+    /// The estimates in order, in operations per second; 0 if no rate met the SLO. They are fewer
+    /// than [`Options::repeats`] if the search reached [`MAX_PROBES`].
     pub estimates: Vec<f64>,
     /// The median of the estimates.
     pub max_rate: f64,
@@ -133,8 +136,8 @@ pub async fn search<E>(
     options: Options,
     probe: impl AsyncFnMut(f64, usize) -> Result<ProbeRow, E>,
 ) -> Result<FoundMax, E> {
-    if let Err(wrong) = options.check() {
-        panic!("the options are checked before: {wrong}");
+    if let Err(error) = options.check() {
+        panic!("the options are checked before: {error}");
     }
     let mut search = Search {
         precision: options.precision,
@@ -143,24 +146,21 @@ pub async fn search<E>(
         probes: Vec::new(),
     };
     let start = options.start_per_s;
-    let up = |nth| start * GROWTH.powi(nth);
-    let down = |nth| start / GROWTH.powi(nth);
+    let up = |step| start * GROWTH.powi(step);
+    let down = |step| start / GROWTH.powi(step);
     let first = search.estimate(start, up, down).await?;
     let mut estimates = vec![first];
-    let found = first.rate;
+    let first_rate = first.rate;
     let width = BRACKET.max((1.0 + options.precision).powi(2));
-    let repeats = match first.limit {
-        // There is no rate for a bracket to begin with.
-        Limit::MinRate | Limit::Probes => 1,
-        _ if found == 0.0 => 1,
-        _ => options.repeats,
-    };
+    // Further estimates need a passing rate to put their bracket around.
+    let has_rate = first_rate != 0.0 && !matches!(first.limit, Limit::MinRate | Limit::Probes);
+    let repeats = if has_rate { options.repeats } else { 1 };
     while estimates.len() < repeats {
         // Double the bracket's width on the logarithm each time.
-        let wider = |nth: i32| width.powi(1 << nth.min(MAX_DOUBLINGS));
-        let up = |nth: i32| found * wider(nth - 1);
-        let down = |nth: i32| found / wider(nth);
-        let estimate = search.estimate(found / width, up, down).await?;
+        let wider = |step: i32| width.powi(1 << step.min(MAX_DOUBLINGS));
+        let up = |step: i32| first_rate * wider(step - 1);
+        let down = |step: i32| first_rate / wider(step);
+        let estimate = search.estimate(first_rate / width, up, down).await?;
         if estimate.limit == Limit::Probes {
             break;
         }
@@ -169,8 +169,8 @@ pub async fn search<E>(
     Ok(search.conclude(&estimates))
 }
 
-/// The highest number of times that a bracket's width is doubled. Then it is wider than all rates: 1.1 to the
-/// power of 1024.
+/// The highest number of times that a bracket's width is doubled. Then it is wider than all rates:
+/// 1.1 to the power of 1024.
 const MAX_DOUBLINGS: i32 = 10;
 
 /// The result of all probes at one rate.
@@ -178,7 +178,14 @@ enum RateResult {
     /// The rate meets the SLO.
     Meets,
     /// The rate does not meet the SLO, or it is not known whether it does.
-    Not(Limit),
+    Fails(Limit),
+}
+
+/// A rate that was not shown to meet the SLO, and why.
+#[derive(Clone, Copy)]
+struct FailingRate {
+    rate: f64,
+    limit: Limit,
 }
 
 /// The state of a running search.
@@ -190,83 +197,90 @@ struct Search<P> {
 }
 
 impl<E, P: AsyncFnMut(f64, usize) -> Result<ProbeRow, E>> Search<P> {
-    /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe is left.
-    async fn ask(&mut self, rate: f64) -> Result<RateResult, E> {
+    /// Probes a rate, again if the generator could not keep up. Returns `Limit::Probes` if no probe
+    /// is left.
+    async fn probe_rate(&mut self, rate: f64) -> Result<RateResult, E> {
         for _ in 0..GENERATOR_TRIES {
             if self.probes.len() == MAX_PROBES {
-                return Ok(RateResult::Not(Limit::Probes));
+                return Ok(RateResult::Fails(Limit::Probes));
             }
             let probe = (self.probe)(rate, self.probes.len() + 1).await?;
-            let (valid, meets) = (probe.valid, probe.meets);
+            let ProbeRow { valid, meets, .. } = probe;
             self.probes.push(probe);
             match (valid, meets) {
                 (true, true) => return Ok(RateResult::Meets),
-                (true, false) => return Ok(RateResult::Not(Limit::Slo)),
+                (true, false) => return Ok(RateResult::Fails(Limit::Slo)),
                 (false, _) => {}
             }
         }
-        Ok(RateResult::Not(Limit::Generator))
+        Ok(RateResult::Fails(Limit::Generator))
     }
 
-    /// Makes one estimate. Begins at the rate `first`. While the SLO is met, goes on to `up(1)`, `up(2)` and
-    /// so on; while it is missed, to `down(1)`, `down(2)` and so on. Then bisects between the highest rate
-    /// that met and the lowest that missed.
+    /// Makes one estimate. Begins at the rate `first`. While the SLO is met, goes on to `up(1)`,
+    /// `up(2)` and so on; while it is missed, to `down(1)`, `down(2)` and so on. Then bisects
+    /// between the highest rate that met and the lowest that missed.
     async fn estimate(
         &mut self,
         first: f64,
         up: impl Fn(i32) -> f64,
         down: impl Fn(i32) -> f64,
     ) -> Result<Estimate, E> {
-        let most = self.max_per_s;
-        let within = |rate: f64| rounded(rate.clamp(MIN_RATE_PER_S, most)).min(most);
-        // The highest rate that met the SLO, and the lowest that did not, with the reason.
-        let mut met = None;
-        let mut above: Option<(f64, Limit)> = None;
-        let mut rate = within(first);
-        let mut nth = 1;
-        let (mut met, mut above) = loop {
-            match self.ask(rate).await? {
-                RateResult::Meets => met = Some(rate),
-                RateResult::Not(limit) => above = Some((rate, limit)),
+        let max_rate = self.max_per_s;
+        let clamped = |rate: f64| rounded(rate.clamp(MIN_RATE_PER_S, max_rate)).min(max_rate);
+        let mut passing = None;
+        let mut failing = None;
+        let mut rate = clamped(first);
+        let mut step = 1;
+        loop {
+            match self.probe_rate(rate).await? {
+                RateResult::Meets => passing = Some(rate),
+                RateResult::Fails(limit) => failing = Some(FailingRate { rate, limit }),
             }
-            rate = match (met, above) {
-                (Some(met), Some(above)) => break (met, above),
-                (Some(rate), None) if rate >= most => {
+            rate = match (passing, failing) {
+                (Some(passing), Some(failing)) => return self.bisect(passing, failing).await,
+                (Some(rate), None) if rate >= max_rate => {
                     let limit = Limit::MaxRate;
                     return Ok(Estimate { rate, limit });
                 }
-                (None, Some((rate, limit))) if rate <= MIN_RATE_PER_S || limit == Limit::Probes => {
+                (None, Some(FailingRate { rate, limit }))
+                    if rate <= MIN_RATE_PER_S || limit == Limit::Probes =>
+                {
                     let limit = match limit {
                         Limit::Slo => Limit::MinRate,
                         _ => limit,
                     };
                     return Ok(Estimate { rate: 0.0, limit });
                 }
-                (Some(_), None) => within(up(nth)),
-                (None, _) => within(down(nth)),
+                (Some(_), None) => clamped(up(step)),
+                (None, _) => clamped(down(step)),
             };
-            nth += 1;
-        };
-        // If no probe is left, the highest rate that has met the SLO so far is the estimate.
-        while above.1 != Limit::Probes && above.0 / met > 1.0 + self.precision {
-            let middle = rounded((met * above.0).sqrt());
-            match self.ask(middle).await? {
-                RateResult::Meets => met = middle,
-                RateResult::Not(limit) => above = (middle, limit),
+            step += 1;
+        }
+    }
+
+    /// Narrows a bracket to the precision. If no probe is left, the highest rate that has met the
+    /// SLO so far is the estimate.
+    async fn bisect(&mut self, mut passing: f64, mut failing: FailingRate) -> Result<Estimate, E> {
+        while failing.limit != Limit::Probes && failing.rate / passing > 1.0 + self.precision {
+            let rate = rounded((passing * failing.rate).sqrt());
+            match self.probe_rate(rate).await? {
+                RateResult::Meets => passing = rate,
+                RateResult::Fails(limit) => failing = FailingRate { rate, limit },
             }
         }
         Ok(Estimate {
-            rate: met,
-            limit: above.1,
+            rate: passing,
+            limit: failing.limit,
         })
     }
 
-    /// Returns the answer from all estimates.
+    /// Combines the estimates into the result.
     fn conclude(self, estimates: &[Estimate]) -> FoundMax {
         let mut sorted = estimates.to_vec();
         sorted.sort_by(|a, b| a.rate.total_cmp(&b.rate));
         let median = sorted[(sorted.len() - 1) / 2];
-        let (lowest, highest) = (sorted[0].rate, sorted[sorted.len() - 1].rate);
+        let lowest = sorted[0].rate;
+        let highest = sorted[sorted.len() - 1].rate;
         let spread = if lowest == highest {
             1.0
         } else {

@@ -24,12 +24,12 @@ pub struct SearchResult {
     pub system: System,
     /// The number of replicas; 0 for the null system.
     pub replicas: usize,
-    /// The answer; none if the search ended early.
+    /// The highest rate; `None` if the search ended early.
     pub found: Option<FoundMax>,
     /// All probes, in order.
     pub probes: Vec<ProbeRow>,
-    /// Whether the audit of the last probe found an acknowledged message lost, altered or duplicated, or
-    /// replicas that differ: exit code 3.
+    /// Whether the audit of the last probe found an acknowledged message lost, altered or
+    /// duplicated, or replicas that differ: exit code 3.
     pub violated: bool,
     /// The number of probes that could not be audited. They count as misses: exit code 1.
     pub not_audited: usize,
@@ -37,37 +37,41 @@ pub struct SearchResult {
     pub interrupted: bool,
     /// Names the host whose loss has interrupted the search: exit code 1.
     pub lost_host: Option<String>,
-    /// Lines for the terminal that the answer does not have.
+    /// Warnings and notes for the terminal.
     pub notes: Vec<String>,
 }
 
 impl SearchResult {
-    /// Returns the answer and a table of all probes.
+    /// Returns the result and a table of all probes.
     pub fn text(&self) -> String {
-        let answer = match &self.found {
+        let result = match &self.found {
             Some(found) => found.to_string(),
             None => "the search stopped before it found a rate".to_owned(),
         };
-        let curve = if self.probes.is_empty() {
+        let table = if self.probes.is_empty() {
             String::new()
         } else {
             format!("\n{}", self.table())
         };
-        format!("{}\n{answer}\n{curve}", self.title)
+        format!("{}\n{result}\n{table}", self.title)
     }
 
-    /// Returns the table of the probes. Only the result directory has the percentiles of some goals; without it they are left out.
+    /// Returns the table of the probes. Percentiles other than p50, p99 and p99.9 come from the
+    /// result directory, and are left out if it cannot be read.
     fn table(&self) -> String {
         let workloads = inline_workloads(&self.directory.join("suite.toml").to_string_lossy());
-        let runs = ResultDir::open(&self.directory).and_then(|it| it.read_runs());
-        let runs = Vec::from_iter(runs.into_iter().flat_map(|it| it.rows).map(|it| it.1));
+        let table = ResultDir::open(&self.directory).and_then(|results| results.read_runs());
+        let runs = match table {
+            Ok(table) => table.rows.into_iter().map(|(_, run)| run).collect(),
+            Err(_) => Vec::new(),
+        };
         table_with(&self.probes, &workloads.unwrap_or_default(), &runs)
     }
 
-    /// Returns the answer and all probes as a JSON object in one line.
+    /// Returns the result and all probes as a JSON object in one line.
     pub fn json(&self) -> String {
         let found = self.found.as_ref();
-        let answer = JsonOutcome {
+        let result = JsonOutcome {
             workload: &self.workload,
             system: self.system,
             replicas: self.replicas,
@@ -81,7 +85,7 @@ impl SearchResult {
             directory: &self.directory.to_string_lossy(),
             probes: &self.probes,
         };
-        serde_json::to_string(&answer).expect("names and numbers have a JSON form")
+        serde_json::to_string(&result).expect("names and numbers have a JSON form")
     }
 }
 
@@ -105,11 +109,11 @@ struct JsonOutcome<'a> {
 /// Describes the search in a few lines.
 pub(super) fn title(suite: &Suite, system: System, replicas: usize) -> String {
     let workload = &suite.workloads[0];
-    let of = match replicas {
+    let cluster_size = match replicas {
         0 => String::new(),
-        some => format!(", {}", counted(some, "replica")),
+        count => format!(", {}", counted(count, "replica")),
     };
-    let mut title = format!("{} on {system}{of}", workload.name);
+    let mut title = format!("{} on {system}{cluster_size}", workload.name);
     if let Some(cpus) = suite.sweep.added().cpus() {
         title.push_str(&format!(", cpus {cpus}"));
     }

@@ -1,4 +1,4 @@
-//! Makes the probes of a search.
+//! Runs the probes of a search for `job.rs`, and judges whether each one met the SLO.
 
 use std::time::Duration;
 
@@ -23,8 +23,9 @@ use crate::jobs::run::{
 };
 use crate::jobs::{JobError, Progress};
 
-/// A rate is not sustained if a smaller share of its successes came in the measured time.
-const LEAST_IN_TIME: f64 = 0.95;
+/// A rate is sustained only if at least this share of its successful operations completed within
+/// the measurement window.
+const MIN_COMPLETED_SHARE: f64 = 0.95;
 
 /// The cluster that probes run on.
 pub(super) enum ProbeTarget {
@@ -35,15 +36,15 @@ pub(super) enum ProbeTarget {
 }
 
 /// Why a search ended before it found the rate.
-pub(super) enum End {
+pub(super) enum EarlyEnd {
     Interrupted,
     Violated,
     Failed(JobError),
 }
 
-impl From<JobError> for End {
+impl From<JobError> for EarlyEnd {
     fn from(error: JobError) -> Self {
-        End::Failed(error)
+        EarlyEnd::Failed(error)
     }
 }
 
@@ -56,8 +57,8 @@ pub(super) struct Prober {
     pub(super) system: System,
     /// The number of replicas; 0 for the null system.
     pub(super) replicas: usize,
-    pub(super) on: ProbeTarget,
-    pub(super) place: JobContext,
+    pub(super) target: ProbeTarget,
+    pub(super) context: JobContext,
     pub(super) progress: Progress,
     pub(super) log: ProbeLog,
 }
@@ -80,17 +81,21 @@ pub(in crate::jobs) struct ProbeLog {
 }
 
 impl Prober {
-    /// Marks the generator's connections as the limit if the next higher rate had too few. Returns a warning for each other cause
-    /// outside the cluster.
+    /// Marks the generator's connections as the limit if the next higher rate had too few. Returns
+    /// a warning for each other cause outside the cluster.
     pub(super) fn explain(&self, found: &mut FoundMax) -> Vec<String> {
         let mut warnings = Vec::new();
-        let missed = self.log.probes.iter().filter(|it| !it.meets);
-        let rates = missed.map(|it| it.rate_per_s);
-        let next = rates.filter(|it| *it > found.max_rate).reduce(f64::min);
-        let mut told: Vec<Cause> = Vec::new();
+        let lowest_failing_rate = self
+            .log
+            .probes
+            .iter()
+            .filter(|probe| !probe.meets && probe.rate_per_s > found.max_rate)
+            .map(|probe| probe.rate_per_s)
+            .reduce(f64::min);
+        let mut reported: Vec<Cause> = Vec::new();
         for &(rate, cause) in &self.log.causes {
             let is_limit = matches!(cause, Cause::Connections(..))
-                && Some(rate) == next
+                && Some(rate) == lowest_failing_rate
                 && found.limited_by == Limit::Slo;
             if is_limit {
                 found.limited_by = Limit::Connections;
@@ -104,53 +109,57 @@ impl Prober {
                     | Cause::Backlog(..)
                     | Cause::Generator(_)
             );
-            if is_limit || !is_overload && !told.iter().any(|it| it.is_like(cause)) {
+            let is_new = !reported.iter().any(|earlier| earlier.is_like(cause));
+            if is_limit || (is_new && !is_overload) {
                 let advice = cause.advice(ArrivalModel::Open);
                 warnings.push(format!("warning: at {rate} ops/s, {cause}. {advice}"));
-                told.push(cause);
+                reported.push(cause);
             }
         }
         warnings
     }
 
-    /// Gives the probes the times that the system needs. The first search finds them with a pilot run.
-    pub(super) async fn fit_times(&mut self, given: ExplicitOptions) -> Result<(), JobError> {
-        if let Some(times) = self.log.times {
-            (self.suite.warmup, self.suite.duration) = times;
+    /// Sets the probes' warm-up and duration to what the system needs. The first search finds them
+    /// with a pilot run.
+    pub(super) async fn fit_times(&mut self, explicit: ExplicitOptions) -> Result<(), JobError> {
+        if let Some((warmup, duration)) = self.log.times {
+            self.suite.warmup = warmup;
+            self.suite.duration = duration;
             return Ok(());
         }
         self.progress.done("pilot run, to calibrate the warm-up");
         let mut planned = self.plan(self.workload.clone(), 1);
-        let found = match &mut self.on {
-            ProbeTarget::Fresh(bench) if self.system.file().is_some() => {
+        let settling = match &mut self.target {
+            ProbeTarget::Fresh(runner) if self.system.file().is_some() => {
                 planned.settings.workload = as_closed_loop(&self.workload);
-                let found = bench.pilot(&planned, true).await?;
-                bench.options.preheat = found
-                    .filter(|it| it.was_cold())
-                    .map(|it| at_least(Duration::ZERO, it.warmup()));
-                self.log.preheat = bench.options.preheat;
-                if let Some(time) = bench.options.preheat {
+                let settling = runner.pilot(&planned, true).await?;
+                runner.options.preheat = settling
+                    .filter(|settling| settling.was_cold())
+                    .map(|settling| at_least(Duration::ZERO, settling.warmup()));
+                self.log.preheat = runner.options.preheat;
+                if let Some(time) = runner.options.preheat {
                     self.log.notes.push(format!("The program starts cold, so it was warmed up in a closed loop for {time:?} before each probe."));
                 }
-                found
+                settling
             }
-            ProbeTarget::Fresh(bench) => bench.pilot(&planned, false).await?,
+            ProbeTarget::Fresh(runner) => runner.pilot(&planned, false).await?,
             ProbeTarget::Target(cluster) => {
                 let cluster = cluster.clone();
                 let mut run = self.run_on(&cluster, planned)?;
-                // The probes use the same cluster, so the pilot's operations get the usual time to end.
+                // The probes use the same cluster, so the pilot's operations get the usual time to
+                // end.
                 run.options.drain = engine::DRAIN;
                 pilot_on_target(run).await?.settling
             }
         };
-        if let Some(mut found) = found {
-            // The closed loop covers the rise.
-            found.rise = Duration::ZERO;
-            given.lengthen_single(&mut self.suite, found, self.place.quiet);
+        if let Some(mut settling) = settling {
+            // The closed loop before each probe already covers the ramp-up.
+            settling.rise = Duration::ZERO;
+            explicit.lengthen_single(&mut self.suite, settling, self.context.quiet);
         }
         self.log.times = Some((self.suite.warmup, self.suite.duration));
-        let text = self.place.suite_text(&self.suite);
-        Ok(self.place.results.write_suite(&text)?)
+        let text = self.context.suite_text(&self.suite);
+        Ok(self.context.results.write_suite(&text)?)
     }
 
     /// Plans the probe with this `number`, from 1.
@@ -165,13 +174,14 @@ impl Prober {
     }
 
     /// Makes the `nth` probe, from 1: one run at `rate`.
-    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, End> {
-        // The rates follow from the outcomes, so replaying the earlier searches leads to the start of the next one.
+    pub(super) async fn probe(&mut self, rate: f64, nth: usize) -> Result<ProbeRow, EarlyEnd> {
+        // The rates follow from the outcomes, so replaying the earlier searches leads to the start
+        // of the next one.
         if let Some(earlier) = self.log.probes.get(nth - 1) {
             return Ok(earlier.clone());
         }
-        if self.place.stop.is_stopped() {
-            return Err(End::Interrupted);
+        if self.context.stop.is_stopped() {
+            return Err(EarlyEnd::Interrupted);
         }
         let mut workload = self.workload.clone();
         if let Arrival::Open { stages, .. } = &mut workload.arrival {
@@ -185,8 +195,8 @@ impl Prober {
             &format!("{} at {rate} ops/s", planned.id),
             planned.lengths(),
         );
-        let done = match &self.on {
-            ProbeTarget::Fresh(bench) => bench.run(&planned, &mut self.progress).await?,
+        let done = match &self.target {
+            ProbeTarget::Fresh(runner) => runner.run(&planned, &mut self.progress).await?,
             ProbeTarget::Target(cluster) => {
                 let run = self.run_on(cluster, planned)?;
                 let done = run_on_target(&run, &mut self.progress).await;
@@ -194,15 +204,15 @@ impl Prober {
             }
         };
         let Some(done) = done else {
-            return Err(End::Interrupted);
+            return Err(EarlyEnd::Interrupted);
         };
         let violated = matches!(done.audited.audit, audit::Verdict::Violated(_));
         let impossible = matches!(done.audited.audit, audit::Verdict::Impossible(_));
-        if self.place.stop.is_stopped() && !violated {
-            return Err(End::Interrupted);
+        if self.context.stop.is_stopped() && !violated {
+            return Err(EarlyEnd::Interrupted);
         }
         let probe = judge(rate, nth, &done);
-        self.place
+        self.context
             .results
             .append_probe(&probe)
             .map_err(JobError::from)?;
@@ -216,14 +226,14 @@ impl Prober {
             self.log.notes.extend(done.notes);
         }
         if violated {
-            return Err(End::Violated);
+            return Err(EarlyEnd::Violated);
         }
         Ok(probe)
     }
 
     /// Returns the planned probe as a run on the cluster that is already up.
     fn run_on(&self, cluster: &TargetCluster, planned: PlannedRun) -> Result<Run, JobError> {
-        let nonce = nth_nonce(&self.place.nonce, planned.trial);
+        let nonce = nth_nonce(&self.context.nonce, planned.trial);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         Ok(Run {
             planned,
@@ -233,8 +243,8 @@ impl Prober {
                 drain: DRAIN,
                 ..RunOptions::new(&self.suite.name, &nonce)
             },
-            results: self.place.results.clone(),
-            stop: self.place.stop.clone(),
+            results: self.context.results.clone(),
+            stop: self.context.stop.clone(),
         })
     }
 }
@@ -250,15 +260,19 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     let judgement = &done.judgement;
     let total = &done.audited.measured.collected.total;
-    let (counts, seconds) = (all(total), done.audited.measured.seconds());
-    let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
-    let (kept_up, wrong) = match judgement.flaw {
-        Some(Flaw::GeneratorSaturated | Flaw::ScheduleMissed | Flaw::NothingDue) => (false, false),
-        Some(Flaw::Errors | Flaw::AuditFailed | Flaw::NotAudited) => (true, true),
-        _ => (true, false),
-    };
-    // A short probe may contain no operation of a rare kind. Ignore the SLO of such a kind, because the rate did not cause the
-    // miss.
+    let counts = all(total);
+    let seconds = done.audited.measured.seconds();
+    let latency_at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
+    let kept_up = !matches!(
+        judgement.flaw,
+        Some(Flaw::GeneratorSaturated | Flaw::ScheduleMissed | Flaw::NothingDue)
+    );
+    let has_errors = matches!(
+        judgement.flaw,
+        Some(Flaw::Errors | Flaw::AuditFailed | Flaw::NotAudited)
+    );
+    // A short probe may contain no operation of a rare kind. Ignore the SLO of such a kind, because
+    // the rate did not cause the miss.
     let absent = Kind::ALL
         .iter()
         .filter(|kind| total[kind.index()].due() == 0);
@@ -266,10 +280,11 @@ fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     let misses = judgement.misses.iter();
     let misses = misses.filter(|miss| !absent.contains(&miss.operation.as_str()));
     let mut why: Vec<String> = misses.map(Miss::to_string).collect();
-    // An overloaded rate fails even if this probe met the SLO, because a longer probe would miss any bound on response times.
+    // An overloaded rate fails even if this probe met the SLO, because a longer probe would miss
+    // any bound on response times.
     if let Some(overload) = overload(&done.line) {
         why.push(overload.to_string());
-    } else if counts.completed < LEAST_IN_TIME * counts.ok as f64 {
+    } else if counts.completed < MIN_COMPLETED_SHARE * counts.ok as f64 {
         why.push(format!(
             "it ended with a backlog, at {:.1} ops/s",
             counts.completed / seconds
@@ -277,35 +292,44 @@ fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     } else if done.unsteady == Some(Flaw::QueueGrew) {
         why.push(judgement.steady.to_string());
     }
-    let meets = why.is_empty() && !wrong && counts.due() > 0;
-    if wrong || !kept_up {
+    let meets = why.is_empty() && !has_errors && counts.due() > 0;
+    if has_errors || !kept_up {
         why.insert(0, judgement.reason.clone());
     }
-    let mut others = why_invalid(&done.line)
-        .into_iter()
-        .chain(causes(&done.line));
-    let cause = others.find(|cause| !matches!(cause, Cause::Overload(_)));
-    let cause = cause.filter(|cause| !meets && !matches!(cause, Cause::Generator(_)));
+    let cause = if meets { None } else { further_cause(done) };
+    let was_paused = matches!(cause, Some(Cause::Pause(_)));
     why.extend(cause.map(|cause| cause.to_string()));
     ProbeRow {
         schema_version: SCHEMA_VERSION,
         nth,
         rate_per_s: rate,
         achieved_per_s: counts.completed / seconds,
-        p50_us: at(500),
-        p99_us: at(990),
-        p999_us: at(999),
+        p50_us: latency_at(500),
+        p99_us: latency_at(990),
+        p999_us: latency_at(999),
         meets,
-        // Response times include the generator's own delay. If they meet the SLO with it, the system
-        // meets it, too.
-        valid: meets || kept_up && !matches!(cause, Some(Cause::Pause(_))),
+        // Response times include the generator's own delay. If they meet the SLO with it, the
+        // system meets it, too.
+        valid: meets || (kept_up && !was_paused),
         why: why.join("; "),
+    }
+}
+
+/// Returns the first cause of a miss other than overload, unless that cause is the generator.
+fn further_cause(done: &RunResult) -> Option<Cause> {
+    let mut candidates = why_invalid(&done.line)
+        .into_iter()
+        .chain(causes(&done.line));
+    match candidates.find(|cause| !matches!(cause, Cause::Overload(_)))? {
+        Cause::Generator(_) => None,
+        cause => Some(cause),
     }
 }
 
 /// Returns what a probe has shown, as a line for the user.
 fn decision_text(probe: &ProbeRow) -> String {
-    let (rate, why) = (probe.rate_per_s, &probe.why);
+    let rate = probe.rate_per_s;
+    let why = &probe.why;
     match (probe.valid, probe.meets) {
         (true, true) => format!("  {rate} ops/s meets the SLO"),
         (true, false) => format!("  {rate} ops/s misses the SLO: {why}"),
@@ -328,10 +352,12 @@ mod tests {
     use super::*;
     use crate::jobs::run::{Audited, ClusterFacts, GeneratorTotals, Measured};
 
-    /// Concludes half a minute of `chat` within its goals, with the median of each second.
+    /// Returns the result of 30 s of `chat` that meet its SLOs. `p50_us` gives each second's
+    /// median.
     fn concluded(p50_us: fn(u64) -> u64) -> RunResult {
         let mut suite = load_alone("chat", &Overrides::default()).unwrap();
-        (suite.warmup, suite.duration) = (Duration::ZERO, Duration::from_secs(30));
+        suite.warmup = Duration::ZERO;
+        suite.duration = Duration::from_secs(30);
         let planned = PlannedRun::single("chat-p01", &suite, System::Telegraft, 1);
         let directory = tempfile::tempdir().unwrap();
         let run = Run {
@@ -344,7 +370,8 @@ mod tests {
         };
         let mut total = Box::<ByKind>::default();
         for kind in run.scenario.kinds() {
-            (total[kind.index()].ok, total[kind.index()].completed) = (100, 100.0);
+            total[kind.index()].ok = 100;
+            total[kind.index()].completed = 100.0;
             total[kind.index()].response.record_n(1_000, 100).unwrap();
         }
         let window = run.window(Instant::now());
@@ -371,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unsteady_run_counts_and_a_growing_queue_is_a_miss() {
+    fn an_unsteady_run_is_valid_and_a_growing_queue_is_a_miss() {
         let steady = concluded(|_| 1_000);
         assert!(steady.unsteady.is_none() && judge(400.0, 1, &steady).meets);
         let warming = concluded(|second| 20_000 - 500 * second);

@@ -1,4 +1,4 @@
-//! The answer of a search as text, as a table and as rows.
+//! Formats the result of a search and the table of its probes for the terminal.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,10 +10,10 @@ use telegraft_formats::workload::{Slo, Workload};
 use super::{FoundMax, Limit, MAX_PROBES};
 
 /// The advice for a search that the generator limited.
-const MORE_GENERATOR: &str =
+const GENERATOR_ADVICE: &str =
     "Give it more CPU: use fewer --replicas, or a cluster on other machines (--target)";
 
-/// Formats the answer in one or two lines.
+/// Formats the result in one or two lines.
 impl fmt::Display for FoundMax {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let met = format!("{} ops/s meet the SLO", self.max_rate);
@@ -21,10 +21,10 @@ impl fmt::Display for FoundMax {
             Limit::Slo => met,
             Limit::Generator if self.max_rate == 0.0 => format!(
                 "all rates were inconclusive: the load generator could not keep up, or no operation was scheduled. \
-                 {MORE_GENERATOR}, or a longer --duration"
+                 {GENERATOR_ADVICE}, or a longer --duration"
             ),
             Limit::Generator => format!(
-                "at least {met}: above that, the load generator could not keep up. {MORE_GENERATOR}"
+                "at least {met}: above that, the load generator could not keep up. {GENERATOR_ADVICE}"
             ),
             Limit::Connections => {
                 format!("at least {met}: above that, the load generator had too few connections")
@@ -53,24 +53,33 @@ pub fn table(probes: &[ProbeRow]) -> String {
     table_with(probes, &[], &[])
 }
 
-/// Like [`table`], with the percentiles that the goals of the `workloads` limit. The probes' `runs` have these.
+/// Like [`table`], with a column for each percentile that has an SLO in `workloads`. Their values
+/// come from the probes' `runs`.
 pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[RunRow]) -> String {
-    let goals = workloads.iter().flat_map(|it| it.slo.values());
-    let limited = goals.flat_map(Slo::limits).map(|it| it.0);
-    let shown = BTreeSet::from_iter(limited.chain([500, 990, 999]));
+    let slos = workloads.iter().flat_map(|workload| workload.slo.values());
+    let mut percentiles = BTreeSet::from([500, 990, 999]);
+    percentiles.extend(slos.flat_map(Slo::limits).map(|(per_mille, ..)| per_mille));
     let mut probes: Vec<&ProbeRow> = probes.iter().collect();
     probes.sort_by(|a, b| a.rate_per_s.total_cmp(&b.rate_per_s));
-    let mut heads = vec!["offered/s".to_owned(), "achieved/s".to_owned()];
-    heads.extend(shown.iter().map(|at| Percentile::per_mille(*at).name()));
-    let mut lines = vec![(heads, "meets", "")];
+    let mut header = vec!["offered/s".to_owned(), "achieved/s".to_owned()];
+    for &per_mille in &percentiles {
+        header.push(Percentile::per_mille(per_mille).name());
+    }
+    let mut lines = vec![Line {
+        numbers: header,
+        meets: "meets",
+        why: "",
+    }];
     for probe in probes {
         let mut numbers = vec![
             probe.rate_per_s.to_string(),
             format!("{:.1}", probe.achieved_per_s),
         ];
-        let is_own = |run: &&RunRow| run.trial as usize == probe.nth && run.op == Operation::All;
-        numbers.extend(shown.iter().map(|at| {
-            cell(match (at, runs.iter().find(is_own)) {
+        let run = runs
+            .iter()
+            .find(|run| run.trial as usize == probe.nth && run.op == Operation::All);
+        for per_mille in &percentiles {
+            let latency = match (per_mille, run) {
                 (500, _) => probe.p50_us,
                 (990, _) => probe.p99_us,
                 (999, _) => probe.p999_us,
@@ -78,22 +87,45 @@ pub(super) fn table_with(probes: &[ProbeRow], workloads: &[Workload], runs: &[Ru
                 (950, Some(run)) => run.response_p95_us,
                 (1000, Some(run)) => run.response_max_us,
                 _ => LatencyUs::None,
-            })
-        }));
-        lines.push((numbers, meets(probe), &probe.why));
-    }
-    let width = |at: usize| {
-        lines
-            .iter()
-            .fold(0, |most, it| it.0[at].chars().count().max(most))
-    };
-    let of_meets = lines.iter().fold(0, |most, it| it.1.len().max(most));
-    let mut text = String::new();
-    for (numbers, meets, why) in &lines {
-        for (at, cell) in numbers.iter().enumerate() {
-            text.push_str(&format!("{cell:>width$}  ", width = width(at)));
+            };
+            numbers.push(cell(latency));
         }
-        text.push_str(format!("{meets:<of_meets$}  {why}").trim_end());
+        lines.push(Line {
+            numbers,
+            meets: meets(probe),
+            why: &probe.why,
+        });
+    }
+    align(&lines)
+}
+
+struct Line<'a> {
+    numbers: Vec<String>,
+    meets: &'a str,
+    why: &'a str,
+}
+
+/// Pads the cells to the width of their columns. The first line is the header.
+fn align(lines: &[Line<'_>]) -> String {
+    let mut widths = vec![0; lines[0].numbers.len()];
+    let mut meets_width = 0;
+    for line in lines {
+        for (width, cell) in widths.iter_mut().zip(&line.numbers) {
+            *width = cell.chars().count().max(*width);
+        }
+        meets_width = line.meets.len().max(meets_width);
+    }
+    let mut text = String::new();
+    for Line {
+        numbers,
+        meets,
+        why,
+    } in lines
+    {
+        for (cell, &width) in numbers.iter().zip(&widths) {
+            text.push_str(&format!("{cell:>width$}  "));
+        }
+        text.push_str(format!("{meets:<meets_width$}  {why}").trim_end());
         text.push('\n');
     }
     text

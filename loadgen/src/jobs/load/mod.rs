@@ -30,9 +30,11 @@ use crate::jobs::{JobError, Progress, environment, lengths, new_nonce, result_di
 
 /// The longest time until `--start-at`. A later start is taken for a mistake.
 const LONGEST_WAIT: Duration = Duration::from_secs(24 * 3600);
-/// Two thresholds for the offset between a shard's clock and the cluster's, in seconds. From the first, the shard prints a
-/// note. From the second, it uses its own clock for `--start-at`, because the user cannot have meant the cluster's.
-const CLOCK_OFFSETS_S: (f64, f64) = (0.1, 60.0);
+/// From this offset between a shard's clock and the cluster's, in seconds, the shard prints a note.
+const NOTABLE_CLOCK_OFFSET_S: f64 = 0.1;
+/// From this offset, the shard uses its own clock for `--start-at`, because the user cannot have
+/// meant the cluster's.
+const MAX_CLOCK_OFFSET_S: f64 = 60.0;
 
 /// What to load, and how.
 #[derive(Clone, Debug)]
@@ -88,7 +90,7 @@ pub struct Outcome {
     pub directory: PathBuf,
     /// What the audit found; none if the run was interrupted before the load.
     pub audit: Option<audit::Verdict>,
-    /// Whether the run counts; none if it was interrupted before the load.
+    /// Whether the run is valid; none if it was interrupted before the load.
     pub judgement: Option<Judgement>,
     /// Whether the run was interrupted.
     pub interrupted: bool,
@@ -110,7 +112,8 @@ pub fn single_run_suite(name: &str, overrides: &Overrides) -> Result<Suite, suit
     Ok(suite)
 }
 
-/// Refuses a workload that measures when messages are seen, unless the system and the generator can do that.
+/// Rejects a workload that measures delivery latency, unless the system and the generator support
+/// that.
 pub(crate) fn check_seen(
     workload: &Workload,
     system: System,
@@ -120,9 +123,10 @@ pub(crate) fn check_seen(
     if let Some(why) = workload.too_short_for_seen(duration) {
         return Err(suite::SuiteError::Override(why));
     }
-    let why = if !workload.measures_seen() {
+    if !workload.measures_seen() {
         return Ok(());
-    } else if !system.promises().has(Promise::Subscriptions) {
+    }
+    let why = if !system.promises().has(Promise::Subscriptions) {
         format!("{system} has no subscriptions")
     } else if share != Share::WHOLE {
         "a shard does not know when other shards' sends were scheduled".to_owned()
@@ -135,7 +139,8 @@ pub(crate) fn check_seen(
     )))
 }
 
-/// Loads the cluster, and judges whether the run met its goals. When `interrupt` completes, the run ends early.
+/// Loads the cluster, and judges whether the run met its SLOs. When `interrupt` completes, the run
+/// ends early.
 ///
 /// # Errors
 /// When the run fails. What the audit finds is not an error: the [`Outcome`] has it.
@@ -172,11 +177,15 @@ async fn load(
     let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
     let mut scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
-    (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
+    suite.warmup = lengths.warmup;
+    suite.duration = lengths.duration;
     let id = format!("load-{}-t1", workload.name);
-    let own = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
-    descriptors::check(own.count() + workload.listeners(), GENERATOR_RESERVE)
-        .map_err(JobError::in_run(&id))?;
+    let own_clients = (0..workload.connections() as u64).filter(|client| job.share.has(*client));
+    descriptors::check(
+        own_clients.count() + workload.listeners(),
+        GENERATOR_RESERVE,
+    )
+    .map_err(JobError::in_run(&id))?;
     let cluster = TargetCluster::identify(&job.targets, job.system).await;
     let clock_offset_s = match &cluster {
         Ok(cluster) if job.share != Share::WHOLE => cluster.clock_offset_s().await,
@@ -198,7 +207,7 @@ async fn load(
         shared_nonce(&workload, suite.seed, job.start_at)
     };
     let results = result_dir(job.out.as_deref(), &result_name(&suite, job.share))?;
-    // A flush may take seconds, and `--start-at` does not wait.
+    // With `--start-at`, skip the flush before the disk probe, because it may take seconds.
     let job_length = start_at.is_none().then_some(lengths.duration);
     let probed = environment(results.path(), &job.build, job_length).await?;
     let planned = |suite: &Suite| PlannedRun::single(&id, suite, cluster.system, cluster.replicas);
@@ -217,17 +226,20 @@ async fn load(
         results: results.clone(),
         stop: stop.clone(),
     };
-    let given = ExplicitOptions::by(&job.overrides);
+    let explicit = ExplicitOptions::by(&job.overrides);
     let mut pilot_messages = 0;
-    // Shards must agree on their times without a message.
-    if given.needs_pilot(job.system, &workload) && job.share == Share::WHOLE && start_at.is_none() {
+    // Shards get no pilot run, because they must use the same times without communicating.
+    if explicit.needs_pilot(job.system, &workload)
+        && job.share == Share::WHOLE
+        && start_at.is_none()
+    {
         if !job.quiet {
             say!("pilot run, to calibrate the warm-up");
         }
         let piloted = pilot_on_target(run.clone()).await?;
         pilot_messages = piloted.messages;
-        if let Some(found) = piloted.settling {
-            given.lengthen_single(&mut suite, found, job.quiet);
+        if let Some(settling) = piloted.settling {
+            explicit.lengthen_single(&mut suite, settling, job.quiet);
             run.planned = planned(&suite);
         }
     }
@@ -253,7 +265,7 @@ async fn load(
                 unmeasured_note(pilot_messages, done.audited.measured.totals.warmup_messages);
             outcome.notes.extend(note);
         }
-        if job.share != Share::WHOLE && workload.slo.values().any(|it| it.ok_per_s.is_some()) {
+        if job.share != Share::WHOLE && workload.slo.values().any(|slo| slo.ok_per_s.is_some()) {
             let note = "The ok_per_s SLO is checked only in the report on all shards, and affects no exit code.";
             outcome.notes.push(note.to_owned());
         }
@@ -270,39 +282,44 @@ async fn load(
     Ok((outcome, goal_outcome))
 }
 
-/// Says how many messages came before the measured ones. A user who gives a count does not expect them in the cluster.
-fn unmeasured_note(of_pilot: u64, of_warmup: u64) -> Option<String> {
-    let (senders, them) = match (of_pilot, of_warmup) {
+/// Says how many messages came before the measured ones. A user who gives a count does not expect
+/// them in the cluster.
+fn unmeasured_note(pilot_messages: u64, warmup_messages: u64) -> Option<String> {
+    let (senders, them) = match (pilot_messages, warmup_messages) {
         (0, 0) => return None,
         (0, _) => ("The warm-up", "it"),
         _ => ("The pilot run and the warm-up", "both"),
     };
     Some(format!(
         "{senders} sent {} extra messages to the cluster. --warmup 0s turns {them} off.",
-        with_commas(&(of_pilot + of_warmup).to_string())
+        with_commas(&(pilot_messages + warmup_messages).to_string())
     ))
 }
 
-/// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's clock is `offset_s` ahead.
+/// Returns when the cluster's clock shows `at`, so that all shards begin together. This machine's
+/// clock is `offset_s` ahead.
 fn start_by_cluster(at: SystemTime, offset_s: Option<f64>) -> Result<Instant, RunError> {
-    let (offset_s, (noted, usable)) = (offset_s.unwrap_or(0.0), CLOCK_OFFSETS_S);
+    let offset_s = offset_s.unwrap_or(0.0);
     let offset = Duration::from_secs_f64(offset_s.abs());
-    let (own, how) = if offset_s < 0.0 {
-        (at.checked_sub(offset), "behind")
+    let is_behind = offset_s < 0.0;
+    let local_time = if is_behind {
+        at.checked_sub(offset)
     } else {
-        (at.checked_add(offset), "ahead of")
+        at.checked_add(offset)
     };
-    let start = own
-        .filter(|_| offset_s.abs() < usable)
-        .and_then(|own| to_instant(own).ok());
-    if offset_s.abs() >= noted {
-        let whose = if start.is_some() {
+    let start = match local_time {
+        Some(time) if offset_s.abs() < MAX_CLOCK_OFFSET_S => to_instant(time).ok(),
+        _ => None,
+    };
+    if offset_s.abs() >= NOTABLE_CLOCK_OFFSET_S {
+        let direction = if is_behind { "behind" } else { "ahead of" };
+        let clock = if start.is_some() {
             "the cluster's clock"
         } else {
             "this machine's clock, so the shards may not begin together"
         };
         say!(
-            "This machine's clock is {:.1} s {how} the cluster's. --start-at uses {whose}.",
+            "This machine's clock is {:.1} s {direction} the cluster's. --start-at uses {clock}.",
             offset_s.abs()
         );
     }

@@ -1,4 +1,5 @@
-//! Clears the result directory of a job that ended during its pilot runs, so that the same command works again.
+//! Clears the result directory of a job that ended during its pilot runs, so that the same command
+//! works again.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +11,7 @@ use crate::jobs::{DATA, SCRATCH};
 /// The directory of a pilot run's replicas, inside [`DATA`].
 pub(crate) const DIRECTORY: &str = "pilot";
 
-/// Empties `path` if it has nothing but what a job makes before it stores its suite.
+/// Empties `path` if it contains only what a job creates before it writes `suite.toml`.
 ///
 /// # Errors
 /// When that job still runs, or a directory cannot be removed.
@@ -19,22 +20,25 @@ pub(crate) fn clear_leftovers(path: &Path) -> Result<(), ResultsError> {
         DATA => has_only(&path.join(DATA), |name| name == DIRECTORY),
         _ => matches!(name, "in-use" | "latency") || name.starts_with(SCRATCH),
     };
-    if has_only(&path.join("latency"), |_| false) && has_only(path, is_leftover) {
+    let has_empty_latency_dir = has_only(&path.join("latency"), |_| false);
+    if has_empty_latency_dir && has_only(path, is_leftover) {
         // The lock removes its own file.
         let _locked = ResultDir::open_to_write(path)?;
         let entries = fs::read_dir(path).map_err(ResultsError::io("read", path))?;
-        for left in entries
-            .flatten()
-            .map(|it| it.path())
-            .filter(|it| it.is_dir())
-        {
-            fs::remove_dir_all(&left).map_err(ResultsError::io("remove", &left))?;
+        for entry in entries.flatten() {
+            let leftover = entry.path();
+            if leftover.is_dir() {
+                fs::remove_dir_all(&leftover).map_err(ResultsError::io("remove", &leftover))?;
+            }
         }
     }
     Ok(())
 }
 
-fn has_only(directory: &Path, is_such: impl Fn(&str) -> bool) -> bool {
-    let is_such = |entry: fs::DirEntry| is_such(&entry.file_name().to_string_lossy());
-    fs::read_dir(directory).is_ok_and(|mut all| all.all(|it| it.is_ok_and(is_such)))
+/// Whether `directory` is readable, and `is_allowed` accepts the name of each entry.
+fn has_only(directory: &Path, is_allowed: impl Fn(&str) -> bool) -> bool {
+    let Ok(mut entries) = fs::read_dir(directory) else {
+        return false;
+    };
+    entries.all(|entry| entry.is_ok_and(|entry| is_allowed(&entry.file_name().to_string_lossy())))
 }

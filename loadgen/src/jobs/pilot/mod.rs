@@ -1,6 +1,7 @@
-//! Pilot runs, which find the warm-up and the measured time that a system needs. They leave no results.
+//! Pilot runs, which find the warm-up and the measured time that a system needs. They leave no
+//! results.
 //!
-//! `ramp.rs` decides when a pilot run has shown enough, and `times.rs` puts what it has found into the suite.
+//! `ramp.rs` detects the steady state, and `times.rs` lengthens the suite's times accordingly.
 
 mod leftovers;
 mod ramp;
@@ -16,21 +17,21 @@ use super::JobError;
 use super::run::{Run, RunError, acknowledged};
 use crate::launch::Launcher;
 pub(crate) use leftovers::{DIRECTORY, clear_leftovers};
-use ramp::{LONGEST_PILOT, Ramp, usual_response};
+use ramp::{LONGEST_PILOT, Ramp, typical_response};
 pub(crate) use ramp::{Settling, at_least};
 pub(crate) use times::{ExplicitOptions, FEWEST_TRIALS};
 
 /// The outcome of a pilot run.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Piloted {
-    /// How the system settles; none if it did not answer.
+    /// How the system reached its steady state; `None` if it did not respond.
     pub(crate) settling: Option<Settling>,
     /// The messages that the cluster has acknowledged.
     pub(crate) messages: u64,
 }
 
-/// Returns what a pilot run has found. Only wrong answers end the job, because they may not come again. After another failure,
-/// the real runs may succeed, and report their own errors in full.
+/// Returns what a pilot run has found. Only wrong responses end the job, because they may not
+/// recur. After another failure, the real runs may succeed, and report their own errors in full.
 pub(crate) fn outcome(
     found: Result<Piloted, RunError>,
     id: &str,
@@ -48,7 +49,7 @@ pub(crate) fn outcome(
 }
 
 impl Run {
-    /// Loads the cluster until its speed is known.
+    /// Loads the cluster until it reaches a steady state.
     pub(crate) async fn pilot(
         &self,
         launcher: Option<&(dyn Launcher + 'static)>,
@@ -56,7 +57,7 @@ impl Run {
     ) -> Result<Piloted, RunError> {
         let mut workload = self.workload().clone();
         if let Arrival::Open { stages, .. } = &mut workload.arrival {
-            // A warm-up has the first rate.
+            // A warm-up runs at the rate of the first stage.
             stages.truncate(1);
             stages[0].to = None;
         }
@@ -66,14 +67,14 @@ impl Run {
         let clients = clients.ok_or(RunError::Interrupted)??;
         let _limiter = self.limit_cpus(launcher)?;
         let planned = self.planned.lengths();
-        let look = |tick: Tick| {
+        let on_tick = |tick: Tick| {
             ramp.add(
                 tick.counts.answered(),
-                usual_response(&tick.counts.response),
+                typical_response(&tick.counts.response),
             );
             ramp.is_over(planned)
         };
-        let loaded = Box::pin(run.load_unrecorded(clients, LONGEST_PILOT, look)).await?;
+        let loaded = Box::pin(run.load_unrecorded(clients, LONGEST_PILOT, on_tick)).await?;
         let messages = acknowledged(&loaded.clients);
         if let Verdict::Violated(wrong) = self.with_verdict(loaded, Verdict::Skipped).audit {
             return Err(RunError::WrongInPilot(wrong));

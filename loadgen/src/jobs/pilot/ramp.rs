@@ -1,4 +1,5 @@
-//! Finds from the seconds of a pilot run how long a system needs to reach its speed, and how long it must then be measured.
+//! Estimates from the per-second samples of a pilot run how long a system needs to reach its steady
+//! state (its rise time), and how long it must then be measured.
 //!
 //! This only chooses times. The engine's `steady.rs` judges the runs that are made with them.
 
@@ -10,87 +11,104 @@ use telegraft_generator::engine::steady::drift;
 use crate::jobs::RunDurations;
 
 /// The shortest pilot run of a user's program, in seconds.
-const FEWEST_SECONDS: usize = 10;
-/// The same for a program that began below [`COLD_RATE`] of its last rate. A JVM gets faster in steps, and may stay level for 10 s between them.
-const FEWEST_SECONDS_IF_COLD: usize = 30;
+const MIN_SECONDS: usize = 10;
+/// The same for a program that began below [`COLD_RATE`] of its last rate. A JVM gets faster in
+/// steps, and may stay level for 10 s between them.
+const MIN_SECONDS_IF_COLD: usize = 30;
 const COLD_RATE: f64 = 0.5;
 /// The longest pilot run.
 pub(crate) const LONGEST_PILOT: Duration = Duration::from_secs(60);
-/// The times that may be chosen, in milliseconds. They are few, so that two jobs on one program usually choose the same.
+/// The times that may be chosen, in milliseconds. They are few, so that two jobs on one program
+/// usually choose the same.
 const TIMES_MS: [u64; 11] = [
     200, 500, 1_000, 2_000, 3_000, 5_000, 7_000, 10_000, 15_000, 20_000, 30_000,
 ];
-/// A system is warm once it has this share of its last rate. A shared machine varies by nearly as much by itself.
+/// A system is warm once it reaches this share of its final throughput. The noise of a shared
+/// machine is nearly as large.
 const WARM_RATE: f64 = 0.85;
-/// The same for the inverse of the response time, which varies more. Only this shows a cold system under a load with a set rate.
+/// The same threshold for the inverse of the response time, which varies more. In an open loop,
+/// only the response time shows a cold system.
 const WARM_RESPONSE: f64 = 0.6;
-/// With a rise of this length, a cluster for each run would spend more time on warming up than on measuring.
+/// With a rise of this length, a cluster for each run would spend more time on warming up than on
+/// measuring.
 const LONG_RISE: Duration = Duration::from_secs(2);
-/// The first second that counts as warm may have half the speed for this long.
+/// Added to each rise time, because the first warm second may still include this long at half the
+/// throughput.
 const UNSEEN_RISE: Duration = Duration::from_millis(300);
-/// The warm-up is this many times the rise and one response time, because the next cluster may be slower than the pilot's.
+/// The warm-up is this many times the rise and one response time, because the next cluster may be
+/// slower than the pilot's.
 const MARGIN: f64 = 1.5;
 /// The measured time has at least this many response times.
-const RESPONSES: u32 = 5;
-/// A pause of this many microseconds is not a slow answer. A disk or a share of a processor causes such pauses.
+const MIN_RESPONSE_TIMES: u32 = 5;
+/// Pauses up to this long, in microseconds, are not taken for slow responses. A disk or a CPU limit
+/// causes them.
 const PAUSE_US: f64 = 100_000.0;
 
-/// The seconds of a load, from its start.
+/// The per-second samples of a pilot run.
 #[derive(Debug, Default)]
 pub(crate) struct Ramp {
     is_closed: bool,
-    /// Whether a rise counts. The built-in systems are compiled ahead of time, so a rise of theirs is the machine's noise.
+    /// Whether the system may need to warm up. The built-in systems are compiled ahead of time, so
+    /// a rise of theirs is noise.
     may_be_cold: bool,
     /// The successes in each second.
     rates: Vec<f64>,
-    /// The [`usual_response`] of each second; none without a success.
+    /// The [`typical_response`] of each second; none without a success.
     responses: Vec<Option<Duration>>,
 }
 
-/// How slow and how cold a system is under one load.
+/// A system's rise time and steady-state response time under one workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Settling {
-    /// The time until the system had its speed.
+    /// The time until the system reached its steady state.
     pub(crate) rise: Duration,
     /// Its usual response time from then on.
     pub(crate) response: Duration,
 }
 
 impl Settling {
-    /// Whether the system lacked its speed in the first second.
+    /// Whether the system was not yet warm in the first second.
     pub(crate) fn was_cold(self) -> bool {
         self.rise > UNSEEN_RISE
     }
 
-    /// Whether the system needed several seconds to reach its speed.
+    /// Whether the system needed several seconds to reach its steady state.
     pub(crate) fn rises_slowly(self) -> bool {
         self.rise >= LONG_RISE
     }
 
-    /// The shortest warm-up after which the system is warm, and every client has had an answer.
+    /// The shortest warm-up after which the system is warm, and every client has had a response.
     pub(crate) fn warmup(self) -> Duration {
         (self.rise + self.response).mul_f64(MARGIN)
     }
 
-    /// The shortest measured time. It grows with the rise, so that a trial is not nearly all warm-up.
+    /// The shortest measured time. It grows with the rise, so that a trial is not nearly all
+    /// warm-up.
     pub(crate) fn duration(self) -> Duration {
-        (self.response * RESPONSES).max(self.rise / 2)
+        (self.response * MIN_RESPONSE_TIMES).max(self.rise / 2)
     }
 }
 
 /// Returns `planned` if it is enough, or else the next round time. That is at most half a minute.
 pub(crate) fn at_least(planned: Duration, needed: Duration) -> Duration {
-    let times = TIMES_MS.map(Duration::from_millis).into_iter();
-    times.fold(
-        planned,
-        |time, next| if time < needed { time.max(next) } else { time },
-    )
+    let mut time = planned;
+    for round_time in TIMES_MS.map(Duration::from_millis) {
+        if time >= needed {
+            break;
+        }
+        time = time.max(round_time);
+    }
+    time
 }
 
-/// Returns the mean of response times in microseconds. If quick reads hide slow writes in it, returns nearly the time of the writes:
-/// the mean in which each operation weighs as much as it lasted.
-pub(super) fn usual_response(times: &Histogram<u64>) -> Option<Duration> {
-    let mean = Some(times.mean()).filter(|mean| *mean > 0.0)?;
+/// Returns the mean of `times`, which are in microseconds. Fast reads can hide slow writes in the
+/// mean. So this returns the time-weighted mean less [`PAUSE_US`] if that is higher, which is close
+/// to the time of the writes.
+pub(super) fn typical_response(times: &Histogram<u64>) -> Option<Duration> {
+    let mean = times.mean();
+    if mean <= 0.0 {
+        return None;
+    }
     let weighted = mean + times.stdev().powi(2) / mean;
     Some(Duration::from_secs_f64(mean.max(weighted - PAUSE_US) / 1e6))
 }
@@ -110,54 +128,75 @@ impl Ramp {
         self.responses.push(response);
     }
 
-    /// Returns what the seconds so far show; none if the later half of them has no success.
+    /// Returns the estimate so far; `None` if the second half of the samples has no success.
     pub(crate) fn settling(&self) -> Option<Settling> {
         let later = &self.responses[self.responses.len() / 2..];
-        let mut later = Vec::from_iter(later.iter().flatten().copied());
+        let mut later: Vec<_> = later.iter().flatten().copied().collect();
         later.sort_unstable();
         let mut response = *later.get(later.len() / 2)?;
         if !self.is_closed {
-            // The queue of an overloaded open loop grows without end, so no warm-up would be long enough for its later seconds.
+            // The queue of an overloaded open loop grows without end, so no warm-up would be long
+            // enough for its later seconds.
             response = *self.responses.iter().flatten().min()?;
         }
-        let wave = wave(response);
-        let inverse = |time: &Option<Duration>| time.map_or(0.0, |it| it.as_secs_f64().recip());
-        let inverses = Vec::from_iter(self.responses.iter().map(inverse));
-        let seconds = rise(&self.rates, wave, WARM_RATE).max(rise(&inverses, wave, WARM_RESPONSE));
-        let rise =
-            (Duration::from_secs(seconds as u64) + UNSEEN_RISE) * u32::from(self.may_be_cold);
+        let rise = if self.may_be_cold {
+            self.rise_time(response)
+        } else {
+            Duration::ZERO
+        };
         Some(Settling { rise, response })
     }
 
-    /// Whether the system has kept its speed for long enough to believe it. One that cannot be cold is believed early if the `planned`
-    /// times suit it. A system that does not answer has nothing more to show.
+    /// Returns the time until both the throughput and the response time are warm.
+    fn rise_time(&self, response: Duration) -> Duration {
+        let window = smoothing_window(response);
+        let inverse_responses: Vec<f64> = self
+            .responses
+            .iter()
+            .map(|time| time.map_or(0.0, |time| time.as_secs_f64().recip()))
+            .collect();
+        let by_rate = seconds_to_reach(&self.rates, window, WARM_RATE);
+        let by_response = seconds_to_reach(&inverse_responses, window, WARM_RESPONSE);
+        Duration::from_secs(by_rate.max(by_response) as u64) + UNSEEN_RISE
+    }
+
+    /// Whether the system has been steady for long enough to end the pilot run. If it cannot be
+    /// cold and the `planned` times are enough, the run ends early. A system that does not respond
+    /// gets no extra time.
     pub(crate) fn is_over(&self, planned: RunDurations) -> bool {
         let seconds = self.rates.len();
-        let later = drift(
-            &self.rates[seconds / 2..],
-            Duration::from_secs(seconds as u64) / 2,
-        );
-        let is_long = seconds >= FEWEST_SECONDS && later.is_none_or(|it| it.to < it.from);
-        self.settling().map_or(is_long, |it| {
-            let has_doubled =
-                self.may_be_cold && rise(&self.rates, wave(it.response) + 1, COLD_RATE) > 0;
-            let has_lasted = Duration::from_secs(seconds as u64) >= it.warmup() * 2
-                && (!has_doubled || seconds >= FEWEST_SECONDS_IF_COLD);
-            let fits = it.warmup() <= planned.warmup && it.duration() <= planned.duration;
-            has_lasted && (is_long || fits && !self.may_be_cold)
-        })
+        let elapsed = Duration::from_secs(seconds as u64);
+        let recent_drift = drift(&self.rates[seconds / 2..], elapsed / 2);
+        let has_stopped_rising =
+            seconds >= MIN_SECONDS && recent_drift.is_none_or(|drift| drift.to < drift.from);
+        let Some(settling) = self.settling() else {
+            return has_stopped_rising;
+        };
+        let window = smoothing_window(settling.response) + 1;
+        let began_cold = self.may_be_cold && seconds_to_reach(&self.rates, window, COLD_RATE) > 0;
+        if elapsed < settling.warmup() * 2 || (began_cold && seconds < MIN_SECONDS_IF_COLD) {
+            return false;
+        }
+        let fits_plan =
+            settling.warmup() <= planned.warmup && settling.duration() <= planned.duration;
+        has_stopped_rising || (fits_plan && !self.may_be_cold)
     }
 }
 
-/// Returns how many seconds must be added up. Slow answers may come in waves, with empty seconds between them.
-fn wave(response: Duration) -> usize {
+/// Returns the width of the moving sum, in seconds. Slow responses may come in waves, with empty
+/// seconds between them.
+fn smoothing_window(response: Duration) -> usize {
     response.as_secs() as usize + 1
 }
 
-/// Returns the seconds before the first `wave` of them that has `share` of the median speed of the last third. A later stall does not
-/// move this point, and a system that only gets slower has no rise.
-fn rise(speeds: &[f64], wave: usize, share: f64) -> usize {
-    let sums: Vec<f64> = speeds.windows(wave).map(|it| it.iter().sum()).collect();
+/// Returns the first second at which the moving sum of `samples` reaches `share` of its median over
+/// the last third. A later stall does not move this point, and a system that only gets slower has
+/// no rise.
+fn seconds_to_reach(samples: &[f64], window: usize, share: f64) -> usize {
+    let sums: Vec<f64> = samples
+        .windows(window)
+        .map(|values| values.iter().sum())
+        .collect();
     let mut last = sums[sums.len() * 2 / 3..].to_vec();
     last.sort_unstable_by(f64::total_cmp);
     let is_warm = |sum: &f64| *sum >= share * last[last.len() / 2];
@@ -173,11 +212,11 @@ mod tests {
         duration: Duration::from_millis(350),
     };
 
-    /// Returns the length of a pilot run, and the warm-up and duration that replace 0.1 and 0.35 s. `second` gives the successes
-    /// and the response time. All times are in seconds.
-    fn chosen(is_closed: bool, second: impl Fn(u64) -> (u64, f64)) -> (usize, f64, f64) {
+    /// Returns the length of a pilot run, and the warm-up and duration that replace 0.1 and 0.35 s.
+    /// `sample` gives the successes and the response time. All times are in seconds.
+    fn simulate_pilot(is_closed: bool, sample: impl Fn(u64) -> (u64, f64)) -> (usize, f64, f64) {
         let mut ramp = Ramp::new(is_closed, true);
-        for (ok, response) in (0..LONGEST_PILOT.as_secs()).map(second) {
+        for (ok, response) in (0..LONGEST_PILOT.as_secs()).map(sample) {
             ramp.add(ok, (ok > 0).then(|| Duration::from_secs_f64(response)));
             if ramp.is_over(SHORT) {
                 break;
@@ -193,19 +232,19 @@ mod tests {
     }
 
     /// A closed loop of 64 clients.
-    fn closed(rate: impl Fn(u64) -> u64) -> (usize, f64, f64) {
-        chosen(true, |at| (rate(at), 64.0 / rate(at) as f64))
+    fn closed_loop(rate: impl Fn(u64) -> u64) -> (usize, f64, f64) {
+        simulate_pilot(true, |second| (rate(second), 64.0 / rate(second) as f64))
     }
 
     #[test]
     fn slow_writes_count_among_quick_reads_and_short_pauses_do_not() {
         let mut times = Histogram::new(3).unwrap();
-        assert_eq!(usual_response(&times), None);
+        assert_eq!(typical_response(&times), None);
         times.record_n(1_000, 90).unwrap();
         let with_ten_of = |us| {
             let mut times = times.clone();
             times.record_n(us, 10).unwrap();
-            usual_response(&times).unwrap().as_millis()
+            typical_response(&times).unwrap().as_millis()
         };
         assert_eq!(with_ten_of(86_000), 9);
         assert!((1_850..2_000).contains(&with_ten_of(2_000_000)));
@@ -214,43 +253,43 @@ mod tests {
     #[test]
     fn a_stall_a_peak_and_a_falling_rate_are_no_rise() {
         assert_eq!(
-            closed(|at| if at == 6 { 0 } else { 5_000 }),
+            closed_loop(|second| if second == 6 { 0 } else { 5_000 }),
             (10, 0.5, 0.35)
         );
         assert_eq!(
-            closed(|at| if at == 9 { 9_000 } else { 5_000 }),
+            closed_loop(|second| if second == 9 { 9_000 } else { 5_000 }),
             (10, 0.5, 0.35)
         );
-        assert_eq!(closed(|at| 9_000 - 500 * at), (10, 0.5, 0.35));
+        assert_eq!(closed_loop(|second| 9_000 - 500 * second), (10, 0.5, 0.35));
     }
 
     #[test]
     fn the_warm_up_covers_every_step_up_to_its_bound() {
-        let steps = |at| match at {
+        let steps = |second| match second {
             0..3 => 500,
             3..12 => 2_000,
             _ => 5_000,
         };
-        assert_eq!(closed(steps), (37, 20.0, 7.0));
-        assert_eq!(closed(|at| 1_000 * (at + 1)), (60, 30.0, 30.0));
+        assert_eq!(closed_loop(steps), (37, 20.0, 7.0));
+        assert_eq!(closed_loop(|second| 1_000 * (second + 1)), (60, 30.0, 30.0));
     }
 
     #[test]
     fn a_slow_system_gets_several_response_times() {
-        assert_eq!(closed(|_| 50), (10, 3.0, 7.0));
-        let waves = |at| (if at > 0 && at % 3 == 0 { 64 } else { 0 }, 2.9);
-        let (_, warmup, duration) = chosen(true, waves);
+        assert_eq!(closed_loop(|_| 50), (10, 3.0, 7.0));
+        let waves = |second| (if second > 0 && second % 3 == 0 { 64 } else { 0 }, 2.9);
+        let (_, warmup, duration) = simulate_pilot(true, waves);
         assert_eq!((warmup, duration), (7.0, 15.0));
     }
 
     #[test]
     fn an_open_loop_waits_for_its_response_time_but_not_for_an_overload() {
         assert_eq!(
-            chosen(false, |at| (20, if at < 3 { 0.04 } else { 0.004 })),
+            simulate_pilot(false, |second| (20, if second < 3 { 0.04 } else { 0.004 })),
             (10, 5.0, 2.0)
         );
         assert_eq!(
-            chosen(false, |at| (50, 0.3 + 0.6 * at as f64)),
+            simulate_pilot(false, |second| (50, 0.3 + 0.6 * second as f64)),
             (10, 1.0, 2.0)
         );
     }

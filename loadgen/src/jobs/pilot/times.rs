@@ -1,7 +1,8 @@
-//! Lengthens the times that the user has not given, to what pilot runs have found.
+//! Lengthens the warm-up and the duration to what pilot runs have found, unless the user has set
+//! them.
 //!
-//! The times go into the suite before it is written. So compared configurations share them, and `--resume` and
-//! `telegraft bench suite.toml` use them again.
+//! The times go into the suite before it is written. So compared configurations share them, and
+//! `--resume` and `telegraft bench suite.toml` use them again.
 
 use serde::{Deserialize, Serialize};
 use telegraft_cluster::say;
@@ -11,10 +12,12 @@ use telegraft_formats::workload::{Arrival, Workload};
 
 use super::ramp::{Settling, at_least};
 
-/// Longer trials become fewer, but not fewer than this. The interval of two trials is too wide to say anything.
+/// When trials get longer, their number is reduced, but not below this. The confidence interval of
+/// two trials is too wide to be useful.
 pub(crate) const FEWEST_TRIALS: u32 = 3;
-/// The most messages that a pilot run sends to fill its rooms. The real run sends them again, and a running cluster keeps both.
-const MOST_PREFILL: usize = 100_000;
+/// The most messages that a pilot run sends to fill its rooms. The real run sends them again, and a
+/// running cluster keeps both.
+const MAX_PREFILL: usize = 100_000;
 
 /// What the user set explicitly, in an option or a file. A built-in suite only has defaults.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -33,49 +36,58 @@ impl ExplicitOptions {
         }
     }
 
-    /// Whether a run gets a pilot. A user's program may be cold, which a given duration does not help.
+    /// Whether a run gets a pilot. A user's program gets one even with an explicit duration,
+    /// because it may start cold.
     pub(crate) fn needs_pilot(self, system: System, workload: &Workload) -> bool {
         let has_load = match &workload.arrival {
             Arrival::Closed { .. } => true,
-            // A warm-up has the first rate.
-            Arrival::Open { stages, .. } => stages.first().is_some_and(|it| it.rate > 0.0),
+            // A warm-up runs at the rate of the first stage.
+            Arrival::Open { stages, .. } => stages.first().is_some_and(|stage| stage.rate > 0.0),
             Arrival::Trace { .. } => false,
         };
         // A deliberate overload has no steady state.
         let can_settle = has_load && !workload.overload && system.promises().has(Promise::Stores);
         let is_wanted = !self.warmup && (!self.duration || system.file().is_some());
         let prefill = workload.population.rooms * workload.population.prefill;
-        is_wanted && can_settle && prefill <= MOST_PREFILL
+        is_wanted && can_settle && prefill <= MAX_PREFILL
     }
 
     /// Lengthens the times of a suite with one configuration, and tells the user.
-    pub(crate) fn lengthen_single(self, suite: &mut Suite, found: Settling, quiet: bool) {
-        if self.lengthen(suite, false, found) && !quiet {
-            let (warmup, duration) = (suite.warmup, suite.duration);
+    pub(crate) fn lengthen_single(self, suite: &mut Suite, settling: Settling, quiet: bool) {
+        if self.lengthen(suite, false, settling) && !quiet {
+            let Suite {
+                warmup, duration, ..
+            } = suite;
             say!("The system needs longer runs: warm-up {warmup:?}, duration {duration:?}.");
         }
     }
 
-    /// Lengthens the suite's short trials or its other ones, and takes so many that the suite lasts about as long as before.
-    /// Returns whether it has changed anything.
-    pub(crate) fn lengthen(self, suite: &mut Suite, is_short: bool, found: Settling) -> bool {
+    /// Lengthens the suite's short trials or its regular ones, and reduces their number so that the
+    /// suite lasts about as long as before. Returns whether it has changed anything.
+    pub(crate) fn lengthen(self, suite: &mut Suite, is_short: bool, settling: Settling) -> bool {
         let (warmup, duration, trials) = match &mut suite.short {
-            Some(it) if is_short => (&mut it.warmup, &mut it.duration, vec![&mut it.trials]),
+            Some(short) if is_short => (
+                &mut short.warmup,
+                &mut short.duration,
+                vec![&mut short.trials],
+            ),
             _ => {
-                let of_parts = suite.also.iter_mut().map(|part| &mut part.trials);
-                let trials = of_parts.chain([&mut suite.trials]).collect();
+                let part_trials = suite.also.iter_mut().map(|part| &mut part.trials);
+                let trials = part_trials.chain([&mut suite.trials]).collect();
                 (&mut suite.warmup, &mut suite.duration, trials)
             }
         };
         let before = *warmup + *duration;
-        *warmup = at_least(*warmup, found.warmup());
+        *warmup = at_least(*warmup, settling.warmup());
         if !self.duration {
-            *duration = at_least(*duration, found.duration());
+            *duration = at_least(*duration, settling.duration());
         }
         let share = before.div_duration_f64(*warmup + *duration);
-        for trials in trials.into_iter().filter(|_| !self.trials) {
-            let fitting = (f64::from(*trials) * share).ceil() as u32;
-            *trials = fitting.max(FEWEST_TRIALS).min(*trials);
+        if !self.trials {
+            for trials in trials {
+                let fitting = (f64::from(*trials) * share).ceil() as u32;
+                *trials = fitting.max(FEWEST_TRIALS).min(*trials);
+            }
         }
         share < 1.0
     }

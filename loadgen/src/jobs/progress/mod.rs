@@ -24,18 +24,18 @@ pub(super) const REDRAW: Duration = Duration::from_millis(250);
 pub(super) const SILENCE: Duration = Duration::from_secs(10);
 /// The width of the narrowest usual terminal.
 const COLUMNS: usize = 80;
-/// The length of the run's bar, whose position is a share.
+/// The resolution of the run's bar, which shows a fraction.
 const STEPS: u64 = 100;
 
 /// How the progress is shown.
 enum Display {
-    Nowhere,
+    Quiet,
     Lines {
         /// When the current run has printed its last line; none between two runs.
-        printed: Option<Instant>,
+        last_printed: Option<Instant>,
     },
     Bars {
-        all: MultiProgress,
+        bars: MultiProgress,
         suite: ProgressBar,
         run: ProgressBar,
     },
@@ -43,26 +43,30 @@ enum Display {
 
 /// The state that the job shares with the thread that redraws it.
 struct Screen {
-    shown: Display,
+    display: Display,
     status: Status,
 }
 
 impl Screen {
     fn draw(&mut self) {
-        let (status, now) = (&self.status, Instant::now());
-        match &mut self.shown {
-            Display::Lines { printed: Some(at) } if now - *at >= SILENCE => {
-                let left = status.time_to_go(now).map(|it| it + ", ");
+        let status = &self.status;
+        let now = Instant::now();
+        match &mut self.display {
+            Display::Lines {
+                last_printed: Some(at),
+            } if now - *at >= SILENCE => {
+                let left = status.time_remaining(now).map(|text| text + ", ");
                 say!("  {}{}", left.unwrap_or_default(), status.run_text());
                 *at = now;
             }
-            Display::Nowhere | Display::Lines { .. } => {}
+            Display::Quiet | Display::Lines { .. } => {}
             Display::Bars { suite, run, .. } => {
                 suite.set_position(status.finished() as u64);
                 suite.set_message(status.job_text(now));
-                run.set_position((status.share(now) * STEPS as f64) as u64);
+                run.set_position((status.fraction_done(now) * STEPS as f64) as u64);
                 run.set_message(status.chart() + &status.run_text());
-                // At the end of the line, the echo of Ctrl-C would begin a new one, and an old bar would stay on the screen.
+                // Move the cursor to column 0. At the end of the line, the echo of Ctrl-C would
+                // wrap, and an old bar would stay on the screen.
                 let _ = io::stderr().write_all(b"\r");
             }
         }
@@ -77,28 +81,30 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// Creates the progress of a job that has to make runs of these `lengths`, after `before` finished ones.
-    pub(crate) fn new(quiet: bool, before: usize, lengths: Option<&[RunDurations]>) -> Self {
-        let status = Status::new(before, lengths, Instant::now());
-        let all = MultiProgress::new();
-        let shown = if quiet {
-            Display::Nowhere
-        } else if all.is_hidden() {
-            Display::Lines { printed: None }
+    /// Creates the progress of a job that has to make runs of these `lengths`, after
+    /// `already_finished` finished ones.
+    pub(crate) fn new(
+        quiet: bool,
+        already_finished: usize,
+        lengths: Option<&[RunDurations]>,
+    ) -> Self {
+        let status = Status::new(already_finished, lengths, Instant::now());
+        let bars = MultiProgress::new();
+        let display = if quiet {
+            Display::Quiet
+        } else if bars.is_hidden() {
+            Display::Lines { last_printed: None }
         } else {
-            let (template, bar) = match status.runs {
-                Some(runs) => (
-                    "[{bar:10}] {pos}/{len} runs, {wide_msg}",
-                    ProgressBar::new(runs as u64),
-                ),
-                None => ("{pos} runs, {wide_msg}", ProgressBar::no_length()),
-            };
-            let suite = all.add(bar.with_style(bar_style(template)));
+            let suite = bars.add(match status.runs {
+                Some(runs) => ProgressBar::new(runs as u64)
+                    .with_style(bar_style("[{bar:10}] {pos}/{len} runs, {wide_msg}")),
+                None => ProgressBar::no_length().with_style(bar_style("{pos} runs, {wide_msg}")),
+            });
             let run = ProgressBar::new(STEPS).with_style(bar_style("[{bar:10}] {wide_msg}"));
-            let run = all.add(run);
-            Display::Bars { all, suite, run }
+            let run = bars.add(run);
+            Display::Bars { bars, suite, run }
         };
-        let screen = Arc::new(Mutex::new(Screen { shown, status }));
+        let screen = Arc::new(Mutex::new(Screen { display, status }));
         let (_redrawing, dropped) = mpsc::sync_channel(0);
         if !quiet {
             let screen = Arc::clone(&screen);
@@ -120,13 +126,13 @@ impl Progress {
 
     /// Reports that the next run begins.
     pub(crate) fn begin(&mut self, title: &str, lengths: RunDurations) {
-        let Screen { shown, status } = &mut *lock(&self.screen);
+        let Screen { display, status } = &mut *lock(&self.screen);
         let now = Instant::now();
         status.begin(title, lengths, now);
-        if let Display::Lines { printed } = shown {
-            *printed = Some(now);
+        if let Display::Lines { last_printed } = display {
+            *last_printed = Some(now);
             let nth = status.finished() + 1;
-            match (status.runs, status.time_to_go(now)) {
+            match (status.runs, status.time_remaining(now)) {
                 (Some(runs), Some(left)) => say!("[{nth}/{runs}] {title} ({left})"),
                 (Some(runs), None) => say!("[{nth}/{runs}] {title}"),
                 (None, _) => say!("[{nth}] {title}"),
@@ -139,7 +145,8 @@ impl Progress {
         self.update(|status| status.stage(what));
     }
 
-    /// Reports that the warm-up begins at `start`. The run measures in `window`, and at most `count` operations.
+    /// Reports that the warm-up begins at `start`. The run measures in `window`, and at most
+    /// `count` operations.
     pub(crate) fn load_begins(
         &self,
         start: tokio::time::Instant,
@@ -157,29 +164,30 @@ impl Progress {
 
     /// Reports the summary of a finished run.
     pub(crate) fn done(&self, summary: &str) {
-        match &mut lock(&self.screen).shown {
-            Display::Nowhere => {}
-            Display::Lines { printed } => {
-                *printed = None;
+        match &mut lock(&self.screen).display {
+            Display::Quiet => {}
+            Display::Lines { last_printed } => {
+                *last_printed = None;
                 say!("  {summary}");
             }
             // The terminal may have been closed; ignore the error.
-            Display::Bars { all, .. } => drop(all.println(wrapped(summary))),
+            Display::Bars { bars, .. } => drop(bars.println(wrapped(summary))),
         }
     }
 
-    /// Reports the summary of one of many short runs. A terminal does not show it, because it would scroll without pause.
+    /// Reports the summary of one of many short runs. A terminal does not show it, because it would
+    /// scroll without pause.
     pub(crate) fn done_briefly(&self, summary: &str) {
-        if matches!(lock(&self.screen).shown, Display::Lines { .. }) {
+        if matches!(lock(&self.screen).display, Display::Lines { .. }) {
             self.done(summary);
         }
     }
 
     /// Removes the bars at the end of the job, and ends the lines of the current run.
     pub(crate) fn finish(&self) {
-        match &mut lock(&self.screen).shown {
-            Display::Nowhere => {}
-            Display::Lines { printed } => *printed = None,
+        match &mut lock(&self.screen).display {
+            Display::Quiet => {}
+            Display::Lines { last_printed } => *last_printed = None,
             Display::Bars { suite, run, .. } => {
                 run.finish_and_clear();
                 suite.finish_and_clear();
