@@ -5,17 +5,20 @@ use std::time::Duration;
 
 use telegraft_cluster::testbed::conditions::MIN_BYTES_PER_S;
 
-/// Clients of a closed loop, or connections of an open one. One process can open about ten thousand.
+/// Clients of a closed loop, or connections of an open one. One process can open about ten
+/// thousand.
 pub const CONNECTIONS: RangeInclusive<usize> = 1..=10_000;
-/// The connections of an open loop without a fixed number. More would overwhelm a cluster that cannot keep up.
+/// The connections of an open loop without a fixed number. More would overwhelm a cluster that
+/// cannot keep up.
 pub const NEEDED_CONNECTIONS: RangeInclusive<usize> = 64..=4_096;
 /// The shortest body, in bytes, that has room for any id: eight digits of the nonce, seven of the
 /// client, eight of the number (no client sends more in a run), five of the size, four hyphens.
 pub const MIN_BODY_BYTES: usize = 32;
-/// The size of a message in bytes. A message must hold its id, and must fit with its JSON into a request of at most 64
-/// KiB.
+/// The size of a message in bytes. A message must hold its id, and must fit with its JSON into a
+/// request of at most 64 KiB.
 pub const MESSAGE_BYTES: RangeInclusive<usize> = MIN_BODY_BYTES..=60 << 10;
-/// The bandwidth of a connection, in bytes a second. No machine's own network carries more than the highest one.
+/// The bandwidth of a connection, in bytes per second. No machine's own network carries more than
+/// the highest one.
 pub const BANDWIDTH: RangeInclusive<usize> = MIN_BYTES_PER_S as usize..=4_000_000_000;
 /// Users, or rooms. Each costs a write before the load begins.
 pub const POPULATION: RangeInclusive<usize> = 1..=100_000;
@@ -27,7 +30,8 @@ pub const PREFILL: RangeInclusive<usize> = 0..=100_000;
 pub const MAX_WEIGHT: u32 = 1_000_000;
 /// The most rows in a table of message sizes, which people write by hand.
 pub const MAX_SIZES: usize = 1_000;
-/// The standard deviation of a size's logarithm. At 5, one size in six is above 150 times the median.
+/// The standard deviation of a size's logarithm. At 5, one size in six is above 150 times the
+/// median.
 pub const SIGMA: RangeInclusive<f64> = 0.001..=5.0;
 /// The exponent of a popularity. At 10, the second room gets a thousandth of the first one's share.
 pub const EXPONENT: RangeInclusive<f64> = 0.001..=10.0;
@@ -39,7 +43,8 @@ pub const MIN_RATE: f64 = 0.001;
 pub const MAX_STAGES: usize = 1_000;
 /// The speed of a replay: from a second in a quarter of an hour to a day in a minute and a half.
 pub const SPEED: RangeInclusive<f64> = 0.001..=1_000.0;
-/// The bounds of `--busiest`. A longer stretch would exceed the longest run even at the highest replay speed.
+/// The bounds of `--busiest`. A longer window would exceed the longest run even at the highest
+/// replay speed.
 pub const BUSIEST: RangeInclusive<Duration> = MIN_DURATION..=Duration::from_secs(1_000 * 3600);
 /// The most operations in a workload's `sequence`.
 pub const MAX_SEQUENCE: usize = 1_000;
@@ -55,7 +60,8 @@ pub const REPLICAS: RangeInclusive<usize> = 1..=99;
 pub const TRIALS: RangeInclusive<u32> = 1..=1_000;
 /// The most runs of a suite. A report of this many takes 8 s and 300 MB.
 pub const MAX_RUNS: u64 = 10_000;
-/// The largest seed of a first trial. The last trial's seed, which is higher by up to 999, must fit too.
+/// The largest seed of a first trial. The last trial's seed, which is higher by up to 999, must fit
+/// too.
 pub const MAX_SEED: u64 = u64::MAX - 1_000;
 /// The most entries in one of a suite's lists: workloads, replica counts or parts.
 pub const MAX_LISTED: usize = 1_000;

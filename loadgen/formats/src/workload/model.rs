@@ -22,7 +22,7 @@ pub const AS_NEEDED: usize = 0;
 /// renamed field or variant would change it, and results of older versions would no longer match.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Workload {
-    /// The name of its file without the ending, or its key in a suite.
+    /// The name of its file without the extension, or its key in a suite.
     #[serde(skip)]
     pub name: String,
     /// A description of the workload, in one sentence.
@@ -36,20 +36,20 @@ pub struct Workload {
     pub transport: Transport,
     /// The size of a message's body, in bytes.
     pub message_bytes: Sizes,
-    /// The largest share of due operations that may fail, stay unknown or stay unfinished. A run with
-    /// more is `invalid:errors`. `None` means no limit: the default with faults, which make operations
-    /// fail on purpose. The default without faults is 0.01.
+    /// The largest share of scheduled operations that may fail, stay unknown or stay unfinished. A
+    /// run with more is `invalid:errors`. `None` means no limit: the default with faults, which
+    /// make operations fail on purpose. The default without faults is 0.01.
     pub max_errors: Option<f64>,
-    /// Whether the workload is meant to overload the replicas. Then a late generator does not invalidate a run, and
-    /// each replica serves HTTP on other threads than its consensus actor's.
+    /// Whether the workload is meant to overload the replicas. Then a late generator does not
+    /// invalidate a run, and each replica serves HTTP on other threads than its consensus actor's.
     #[serde(default, skip_serializing_if = "is_default")]
     pub overload: bool,
     /// The users and rooms that exist before the load begins.
     pub population: Population,
-    /// When operations are due.
+    /// When operations are scheduled.
     pub arrival: Arrival,
-    /// The columns and the stretch of the recording, if the arrival is one. The default is not serialized,
-    /// so that results of earlier versions keep their hash.
+    /// The columns and the window of the recording, if the arrival is one. The default is not
+    /// serialized, so that results of earlier versions keep their hash.
     #[serde(default, skip_serializing_if = "is_default")]
     pub selection: Selection,
     /// Which operations clients do, and how often.
@@ -59,15 +59,15 @@ pub struct Workload {
     /// Users who get new messages by a subscription.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub listening: Option<Listening>,
-    /// The goals of a run, by the name of an operation, or `all`.
+    /// The SLOs of a run, by the name of an operation, or `all`.
     pub slo: BTreeMap<String, Slo>,
     /// The faults, in order of time.
     pub faults: Vec<Fault>,
 }
 
 impl Workload {
-    /// Returns the number of connections that a run begins with. A closed loop has one for each client. An open loop without a
-    /// fixed number adds those that it needs.
+    /// Returns the number of connections that a run begins with. A closed loop has one for each
+    /// client. An open loop without a fixed number adds those that it needs.
     pub fn connections(&self) -> usize {
         self.fixed_connections()
             .unwrap_or(*NEEDED_CONNECTIONS.start())
@@ -75,18 +75,18 @@ impl Workload {
 
     fn only_sends_and_reads(&self) -> bool {
         let Operations { send, read, .. } = self.operations;
+        let sends_and_reads = Operations {
+            send,
+            read,
+            ..Operations::default()
+        };
         self.polling.is_none()
             && (send.is_some() || read.is_some())
-            && self.operations
-                == Operations {
-                    send,
-                    read,
-                    ..Operations::default()
-                }
+            && self.operations == sends_and_reads
     }
 
-    /// Returns a copy without the parts that do not change the load: the description, and the path of
-    /// the recording, which differs from machine to machine.
+    /// Returns a copy without the parts that do not change the load: the description, and the path
+    /// of the recording, which differs from machine to machine.
     pub fn essence(&self) -> Workload {
         let mut workload = self.clone();
         workload.description.clear();
@@ -96,16 +96,18 @@ impl Workload {
         workload
     }
 
-    /// Whether each client waits for an answer before it begins the next operation.
+    /// Whether each client waits for a response before it begins the next operation.
     pub fn is_closed(&self) -> bool {
         matches!(self.arrival, Arrival::Closed { .. })
     }
 
     /// Returns the kinds of operations in this workload, in the order of [`Kind::ALL`].
     pub fn kinds(&self) -> Vec<Kind> {
-        let is_polled = |kind| kind == Kind::Inbox && self.polling.is_some();
-        let has = |kind: &Kind| weight_of(&self.operations, *kind).is_some() || is_polled(*kind);
-        Kind::ALL.into_iter().filter(has).collect()
+        let is_used = |kind: &Kind| {
+            let is_polled = *kind == Kind::Inbox && self.polling.is_some();
+            is_polled || weight_of(&self.operations, *kind).is_some()
+        };
+        Kind::ALL.into_iter().filter(is_used).collect()
     }
 }
 
@@ -121,7 +123,8 @@ impl Workload {
         }
     }
 
-    /// Returns how many file descriptors a replica needs for this workload's connections. Shared WebSockets count as none.
+    /// Returns how many file descriptors a replica needs for this workload's connections. Shared
+    /// WebSockets count as none.
     pub fn open_files(&self, has_socket: bool) -> usize {
         let is_shared =
             has_socket && self.only_sends_and_reads() && self.transport == Transport::WebSocket;
@@ -133,12 +136,14 @@ impl Workload {
         self.listening.map_or(0, |listening| listening.users)
     }
 
-    /// Whether the workload measures `seen`: the time until online users have a message.
+    /// Whether the workload measures `seen`, the delivery latency: the time until online users have
+    /// a message.
     pub fn measures_seen(&self) -> bool {
         self.listening.is_some() || self.polling.is_some_and(|polling| polling.seen)
     }
 
-    /// Returns the length of a run's end whose messages are left out of `seen`, because no poll would ask for them.
+    /// Messages sent this close to the end of a run are left out of `seen`, because no poll would
+    /// fetch them.
     pub fn unpolled(&self) -> Duration {
         /// How long a message may take until a poll can find it.
         const UNTIL_READABLE: Duration = Duration::from_millis(500);
@@ -149,13 +154,14 @@ impl Workload {
     /// Returns an error message if a run of this length is too short to measure `seen`.
     pub fn too_short_for_seen(&self, duration: Duration) -> Option<String> {
         let unpolled = self.unpolled();
-        (!unpolled.is_zero() && duration <= unpolled).then(|| {
-            format!(
-                "workload {} needs a --duration of more than {}: delivery cannot be measured for sends after the last polls",
-                self.name,
-                super::units::duration_text(unpolled)
-            )
-        })
+        if unpolled.is_zero() || duration > unpolled {
+            return None;
+        }
+        Some(format!(
+            "workload {} needs a --duration of more than {}: delivery cannot be measured for sends after the last polls",
+            self.name,
+            super::units::duration_text(unpolled)
+        ))
     }
 }
 
@@ -197,7 +203,8 @@ impl Targets {
     }
 }
 
-/// The name of the operation from a send's due time until an online member of the room has the message.
+/// The name under which delivery latency is reported: from a send's scheduled time until an online
+/// member of the room has the message.
 pub const SEEN: &str = "seen";
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -312,8 +319,8 @@ pub enum Popularity {
         /// Their share, from 0 to 1.
         share: f64,
     },
-    /// Rooms that were used recently are likely to be used again: of the rooms in the order of their
-    /// last use, the k-th has a weight of 1 / k^exponent.
+    /// Rooms that were used recently are likely to be used again: of the rooms in the order of
+    /// their last use, the k-th has a weight of 1 / k^exponent.
     Latest(f64),
 }
 
@@ -334,40 +341,42 @@ pub struct Population {
     pub prefill: usize,
 }
 
-/// When operations are due.
+/// When operations are scheduled.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Arrival {
-    /// A closed loop: each client begins its next operation after the answer to the previous one and
-    /// its think time.
+    /// A closed loop: each client begins its next operation after the response to the previous one
+    /// and its think time.
     Closed {
         /// The number of clients. Each has one operation open at a time, on its own connection.
         clients: usize,
-        /// The time between an answer and the next operation.
+        /// The time between a response and the next operation.
         think: Think,
     },
-    /// An open loop: operations are due at set times, however long the others take.
+    /// An open loop: operations are scheduled at set times, however long the others take.
     Open {
-        /// The largest number of open operations. More that are due wait for a connection. With 0, a run takes as many
-        /// as its rate and the response time need.
+        /// The most operations in flight. Further ones wait for a connection. With 0, a run takes
+        /// as many as its rate and the response time need.
         connections: usize,
         /// The times between arrivals.
         spacing: Spacing,
-        /// The rates, one stage after the other from the start of measuring. The warm-up has the first
-        /// stage's first rate. The last rate continues after the last stage.
+        /// The rates, one stage after the other from the start of measuring. The warm-up has the
+        /// first stage's first rate. The last rate continues after the last stage.
         stages: Vec<Stage>,
     },
-    /// Operations are due at the times in a recording.
+    /// Operations are scheduled at the times in a recording.
     Trace {
         /// The recording.
         file: PathBuf,
         /// The speed relative to the recording: 2 is twice as fast.
         speed: f64,
-        /// The largest number of open operations, as in [`Arrival::Open`]; 0 for as many as the run needs.
+        /// The largest number of open operations, as in [`Arrival::Open`]; 0 for as many as the run
+        /// needs.
         connections: usize,
     },
 }
 
-/// The kind of an [`Arrival`]: the key `model` in `[arrival]`, and the column `arrival` in `runs.csv`.
+/// The kind of an [`Arrival`]: the key `model` in `[arrival]`, and the column `arrival` in
+/// `runs.csv`.
 #[derive(
     Clone,
     Copy,
@@ -385,11 +394,11 @@ pub enum Arrival {
 )]
 #[strum(serialize_all = "lowercase")]
 pub enum ArrivalModel {
-    /// A closed loop: each client waits for an answer before it begins the next operation.
+    /// A closed loop: each client waits for a response before it begins the next operation.
     Closed,
-    /// An open loop: operations are due at set times.
+    /// An open loop: operations are scheduled at set times.
     Open,
-    /// Operations are due at the times in a recording.
+    /// Operations are scheduled at the times in a recording.
     Trace,
 }
 
@@ -414,7 +423,7 @@ impl Arrival {
     }
 }
 
-/// The time between an answer and the client's next operation.
+/// The time between a response and the client's next operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Think {
     /// The client starts its next operation at once.
@@ -459,8 +468,8 @@ pub enum Spacing {
     /// A Poisson process, like the arrivals of many independent users.
     #[default]
     Poisson,
-    /// Random times with bursts and pauses, like those of people who answer each other. The number of arrivals varies
-    /// more than in a Poisson process, by the generator's factor `BURSTINESS`.
+    /// Random times with bursts and pauses, like those of people who answer each other. The number
+    /// of arrivals varies more than in a Poisson process, by the generator's factor `BURSTINESS`.
     Bursts,
     /// The same time between all arrivals.
     Constant,
@@ -480,8 +489,8 @@ pub struct Stage {
 /// The operations that clients do. Weights are relative to each other.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Operations {
-    /// Operations to do one after the other, instead of by weight: each user does so in an open loop,
-    /// each client in a closed one.
+    /// Operations to do one after the other, instead of by weight: each user does so in an open
+    /// loop, each client in a closed one.
     pub sequence: Vec<Kind>,
     /// Sends a message to a room that the user is a member of.
     pub send: Option<Weight>,
@@ -520,7 +529,7 @@ pub struct Read {
     pub weight: u32,
     /// The page to read.
     pub page: ReadPage,
-    /// The largest number of messages in an answer.
+    /// The largest number of messages in a response.
     pub limit: usize,
 }
 
@@ -541,7 +550,7 @@ pub enum ReadPage {
 pub struct Inbox {
     /// How often an inbox read is chosen, relative to the other operations.
     pub weight: u32,
-    /// The largest number of messages in an answer.
+    /// The largest number of messages in a response.
     pub limit: usize,
 }
 
@@ -552,7 +561,7 @@ pub struct Polling {
     pub every: Duration,
     /// The number of online users, the first ones of the population. `None`: all of them.
     pub users: Option<usize>,
-    /// The largest number of messages in an answer.
+    /// The largest number of messages in a response.
     pub limit: usize,
     /// Whether a user keeps reading the inbox until a page is not full.
     #[serde(default, skip_serializing_if = "is_default")]
@@ -620,7 +629,8 @@ impl Polling {
     }
 }
 
-/// The goals (SLOs) for one kind of operation. An operation that did not succeed counts as slower than all others.
+/// The SLOs for one kind of operation. An operation that did not succeed counts as slower than all
+/// others.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Slo {
     /// The largest median response time.
@@ -635,23 +645,23 @@ pub struct Slo {
     pub response_p999: Option<Duration>,
     /// The longest response time.
     pub response_max: Option<Duration>,
-    /// The largest share of due operations that may fail, stay unknown or stay unfinished.
+    /// The largest share of scheduled operations that may fail, stay unknown or stay unfinished.
     pub failed: Option<f64>,
     /// The lowest number of successful operations per second.
     pub ok_per_s: Option<f64>,
 }
 
 impl Slo {
-    /// Returns each percentile that has a goal, in thousandths, with its limit.
+    /// Returns each percentile that has an SLO, in thousandths, with its limit.
     #[doc(hidden)]
     pub fn limits(&self) -> impl Iterator<Item = (u64, Duration)> {
-        let all = [500, 900, 950, 990, 999, 1000]
+        let limits = [500, 900, 950, 990, 999, 1000]
             .into_iter()
             .zip(self.responses());
-        all.filter_map(|(at, (_, limit))| Some((at, limit?)))
+        limits.filter_map(|(per_mille, (_, limit))| Some((per_mille, limit?)))
     }
 
-    /// Returns the response time goals with their names in files, in ascending order.
+    /// Returns the response time SLOs with their names in files, in ascending order.
     pub fn responses(&self) -> [(&'static str, Option<Duration>); 6] {
         [
             ("response_p50", self.response_p50),
@@ -673,8 +683,8 @@ pub struct Fault {
     pub action: FaultAction,
     /// The replica that it hits.
     pub to: FaultTarget,
-    /// The time until a paused replica continues, a killed one is started again, or a partition ends. `None`: until the
-    /// load is over.
+    /// The time until a paused replica continues, a killed one is started again, or a partition
+    /// ends. `None`: until the load is over.
     pub lasts: Option<Duration>,
 }
 
@@ -720,7 +730,8 @@ impl FaultAction {
         }
     }
 
-    /// Says what happens to the replica, and how that ends. The second text is empty if the fault does not last.
+    /// Says what happens to the replica, and how that ends. The second text is empty if the fault
+    /// does not last.
     pub fn explained(self) -> (&'static str, &'static str) {
         match self {
             FaultAction::Kill => ("is killed (SIGKILL)", "is restarted"),

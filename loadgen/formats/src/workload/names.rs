@@ -34,7 +34,7 @@ fn is_plain(name: &str) -> bool {
     !name.is_empty() && name.len() <= MAX_LETTERS && name.chars().all(allowed)
 }
 
-/// Returns the name of the suite or workload in a file: the file's name without its ending, made
+/// Returns the name of the suite or workload in a file: the file's name without its extension, made
 /// plain if necessary, as `grosse-last-v1-2` for `Große Last v1.2`.
 pub fn of_file(stem: &str) -> String {
     if is_plain(stem) {
@@ -78,7 +78,8 @@ pub fn did_you_mean<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) ->
 /// Returns the name in `known` that is most similar to `name`. At most one letter in three may
 /// differ, or one in a shorter name.
 pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    /// The longest name that is compared. A longer one resembles no known name, and comparing it would take long.
+    /// The longest name that is compared. A longer one resembles no known name, and comparing it
+    /// would take long.
     const MAX_BYTES: usize = 64;
     if name.len() > MAX_BYTES {
         return None;
@@ -90,8 +91,8 @@ pub(crate) fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) 
         .into_iter()
         // This distance counts two swapped neighbouring letters as one mistake.
         .map(|known| (strsim::osa_distance(&name, &normalized(known)), known))
-        .filter(|(mistakes, _)| *mistakes <= tolerance)
-        .min_by_key(|(mistakes, _)| *mistakes)
+        .filter(|(distance, _)| *distance <= tolerance)
+        .min_by_key(|(distance, _)| *distance)
         .map(|(_, known)| known)
 }
 

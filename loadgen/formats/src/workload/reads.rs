@@ -1,4 +1,4 @@
-//! Gives a workload another share of reads: `--reads`.
+//! Changes a workload's share of reads, for `--reads`.
 
 use super::bounds::MAX_WEIGHT;
 use super::{Arrival, Inbox, Kind, Operations, Read, ReadPage, Weight, Workload, weight_of};
@@ -22,8 +22,8 @@ pub(crate) enum FixedMix {
 }
 
 impl Workload {
-    /// Scales the weights so that `share` of the drawn operations are reads. The proportions among the reads stay, and so do those
-    /// among the writes.
+    /// Scales the weights so that `share` of the drawn operations are reads. The proportions among
+    /// the reads stay, and so do those among the writes.
     pub(crate) fn set_reads(&mut self, share: f64) -> Result<(), FixedMix> {
         if matches!(self.arrival, Arrival::Trace { .. }) {
             return Err(FixedMix::Recording);
@@ -33,16 +33,12 @@ impl Workload {
             return Err(FixedMix::NeedsWrites);
         }
         let mut old = self.operations.clone();
-        if total(&old, false) == 0 {
+        if total_weight(&old, false) == 0 {
             old.read = Some(PLAIN_READ);
-        } else if total(&old, true) == 0 {
+        } else if total_weight(&old, true) == 0 {
             old.send = Some(Weight { weight: 1 });
         }
-        let scaled = |kind: Kind| {
-            let side = if kind.is_write() { 1.0 - share } else { share };
-            let part = f64::from(weight_of(&old, kind)?) / f64::from(total(&old, kind.is_write()));
-            (side > 0.0).then(|| ((side * part * f64::from(MAX_WEIGHT)).round() as u32).max(1))
-        };
+        let scaled = |kind| scaled_weight(&old, kind, share);
         let plain = |kind| scaled(kind).map(|weight| Weight { weight });
         let read = scaled(Kind::Read).zip(old.read);
         let inbox = scaled(Kind::Inbox).zip(old.inbox);
@@ -55,17 +51,31 @@ impl Workload {
             create_room: plain(Kind::CreateRoom),
         };
         self.description.clear();
-        // No run could meet a goal for an operation that it never does.
+        // No run could meet an SLO for an operation that it never does.
         let kinds = self.kinds();
-        for gone in Kind::ALL.iter().filter(|kind| !kinds.contains(kind)) {
-            self.slo.remove(gone.name());
+        for unused in Kind::ALL.iter().filter(|kind| !kinds.contains(kind)) {
+            self.slo.remove(unused.name());
         }
         Ok(())
     }
 }
 
+/// Returns the new weight of `kind` if `read_share` of all operations are reads; `None` if the kind
+/// does not occur.
+fn scaled_weight(operations: &Operations, kind: Kind, read_share: f64) -> Option<u32> {
+    let group_share = if kind.is_write() {
+        1.0 - read_share
+    } else {
+        read_share
+    };
+    let group_weight = f64::from(total_weight(operations, kind.is_write()));
+    let share_in_group = f64::from(weight_of(operations, kind)?) / group_weight;
+    let weight = (group_share * share_in_group * f64::from(MAX_WEIGHT)).round() as u32;
+    (group_share > 0.0).then_some(weight.max(1))
+}
+
 /// Returns the sum of the weights of the writes, or of the reads.
-fn total(operations: &Operations, of_writes: bool) -> u32 {
-    let kinds = Kind::ALL.iter().filter(|it| it.is_write() == of_writes);
-    kinds.filter_map(|it| weight_of(operations, *it)).sum()
+fn total_weight(operations: &Operations, is_write: bool) -> u32 {
+    let kinds = Kind::ALL.iter().filter(|kind| kind.is_write() == is_write);
+    kinds.filter_map(|kind| weight_of(operations, *kind)).sum()
 }

@@ -12,7 +12,8 @@ impl Sizes {
             Sizes::Fixed(bytes) => *bytes as f64,
             Sizes::Uniform(from, to) => (from + to) as f64 / 2.0,
             Sizes::LogNormal { median, sigma, max } => {
-                // For a size X that is clamped to a and b, the mean is E min(X, b) - E min(X, a) + a.
+                // For a size X that is clamped to a and b, the mean is E min(X, b) - E min(X, a) +
+                // a.
                 let min = *MESSAGE_BYTES.start() as f64;
                 let up_to = |bound: f64| limited_mean(*median as f64, *sigma, bound);
                 up_to(*max as f64) - up_to(min) + min
@@ -25,8 +26,8 @@ impl Sizes {
         }
     }
 
-    /// Returns the quantile `q` of the sizes, in bytes. `z` is the same quantile of the standard normal
-    /// distribution.
+    /// Returns the quantile `q` of the sizes, in bytes. `z` is the same quantile of the standard
+    /// normal distribution.
     fn percentile(&self, q: f64, z: f64) -> usize {
         match self {
             Sizes::Fixed(bytes) => *bytes,
@@ -84,8 +85,8 @@ impl Sizes {
     }
 }
 
-/// Returns the mean of min(X, `bound`) for a log-normal X: the limited expected value (Klugman, Panjer
-/// and Willmot, "Loss Models", appendix A.5.1.1).
+/// Returns the mean of min(X, `bound`) for a log-normal X: the limited expected value (Klugman,
+/// Panjer and Willmot, "Loss Models", appendix A.5.1.1).
 fn limited_mean(median: f64, sigma: f64, bound: f64) -> f64 {
     let z = (bound / median).ln() / sigma;
     let below = median * (sigma * sigma / 2.0).exp() * Normal::standard().cdf(z - sigma);
@@ -134,7 +135,8 @@ mod tests {
         // Compares with a numerical integral of 160,000 steps.
         for (median, sigma, max) in [(90, 0.9, 4096), (40, 1.5, 512), (32, 0.2, 32)] {
             let sizes = Sizes::LogNormal { median, sigma, max };
-            let (mut sum, mut total) = (0.0, 0.0);
+            let mut sum = 0.0;
+            let mut total = 0.0;
             for step in -80_000..80_000 {
                 let z = f64::from(step) / 10_000.0;
                 let weight = (-z * z / 2.0).exp();

@@ -64,12 +64,12 @@ impl Kind {
 /// The room of an operation that has none: an inbox read, or the creation of a room.
 pub const NO_ROOM: u32 = u32::MAX;
 
-/// One operation. Users and rooms are indexes into the population. The plan does not know their ids on
-/// the server.
+/// One operation. Users and rooms are indexes into the population. The plan does not know their ids
+/// on the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The due time, in nanoseconds from the start of the warm-up. In a closed loop, the time at which
-    /// the client begins it.
+    /// The scheduled time, in nanoseconds from the start of the warm-up. In a closed loop, the time
+    /// at which the client begins it.
     pub due_ns: u64,
     /// The kind of operation.
     pub kind: Kind,
@@ -77,8 +77,8 @@ pub struct Step {
     pub user: u32,
     /// The room, or [`NO_ROOM`].
     pub room: u32,
-    /// The size of the body in bytes for a send, the largest number of messages in the answer for a
-    /// read or an inbox, and 0 for the other kinds.
+    /// The size of the body in bytes for a send, the largest number of messages in the response for
+    /// a read or an inbox, and 0 for the other kinds.
     pub size: u32,
     /// Whether a read asks for the latest page, and not for the messages since the last read.
     pub latest: bool,

@@ -1,4 +1,5 @@
-//! Decoding of files: editors save them in encodings and with line ends that TOML does not allow.
+//! Text helpers: decodes files as editors save them, makes untrusted text safe to print, and
+//! formats counts for messages.
 
 use std::io::Read as _;
 
@@ -9,8 +10,8 @@ use crate::csv_reader;
 #[error("this is UTF-16 without a byte-order mark, or not text: save the file as UTF-8")]
 pub struct NulBytes;
 
-/// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names. Lines
-/// end with `\n` in the result.
+/// Decodes a file in UTF-8, in Windows-1252, or in the encoding that its byte-order mark names.
+/// Lines end with `\n` in the result.
 pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
     let mut text = Vec::new();
     let read = csv_reader::decoded(bytes).read_to_end(&mut text);
@@ -22,8 +23,8 @@ pub fn decoded(bytes: &[u8]) -> Result<String, NulBytes> {
     Ok(unix_lines(&text))
 }
 
-/// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces. Other
-/// control characters, which could command a terminal, become U+FFFD.
+/// Returns text from a file as one line that is safe to print. Tabs and line breaks become spaces.
+/// Other control characters, which could command a terminal, become U+FFFD.
 pub fn printable(text: &str) -> String {
     let letters = text.chars().map(|letter| match letter {
         '\t' | '\n' | '\r' => ' ',
@@ -33,7 +34,7 @@ pub fn printable(text: &str) -> String {
     letters.collect()
 }
 
-/// Returns the beginning of an answer as one line that is safe to print.
+/// Returns the beginning of a response as one line that is safe to print.
 pub fn excerpt(body: &[u8]) -> String {
     const MAX_BYTES: usize = 400;
     let text = String::from_utf8_lossy(&body[..body.len().min(MAX_BYTES)]);
@@ -46,19 +47,21 @@ fn unix_lines(text: &str) -> String {
     text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
-/// Returns an error message for a character that only looks like TOML, such as a typographic quotation mark from a word
-/// processor or web page. Characters in quotes and comments are ignored.
+/// Returns an error message for a character that only looks like TOML, such as a typographic
+/// quotation mark from a word processor or web page. Characters in quotes and comments are ignored.
 pub fn look_alike(line: &str) -> Option<String> {
     if line.starts_with("```") {
         return Some("``` belongs to Markdown: remove the line".to_owned());
     }
     let mut quote: Option<char> = None;
     for letter in line.chars() {
-        let (what, instead) = match letter {
-            _ if quote.is_some() => {
-                quote.take_if(|open| *open == letter);
-                continue;
+        if quote.is_some() {
+            if quote == Some(letter) {
+                quote = None;
             }
+            continue;
+        }
+        let (what, instead) = match letter {
             '"' | '\'' => {
                 quote = Some(letter);
                 continue;
@@ -104,8 +107,8 @@ pub(crate) fn with_decimals(value: f64, decimals: usize) -> String {
 pub fn with_commas(number: &str) -> String {
     let (whole, rest) = number.split_at(number.find('.').unwrap_or(number.len()));
     let mut text = String::new();
-    for (at, digit) in whole.chars().enumerate() {
-        if at > 0 && (whole.len() - at).is_multiple_of(3) {
+    for (index, digit) in whole.chars().enumerate() {
+        if index > 0 && (whole.len() - index).is_multiple_of(3) {
             text.push(',');
         }
         text.push(digit);

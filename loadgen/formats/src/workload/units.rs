@@ -118,14 +118,16 @@ pub fn parse_number(text: &str) -> Result<f64, ValueError> {
 /// Parses `5%` or `0.05` as 0.05. The caller checks the bounds.
 #[doc(hidden)]
 pub fn parse_share(text: &str) -> Option<f64> {
-    // Append an exponent instead of dividing by 100, so that "0.7%" gives exactly 0.007, and so the same `config_hash`.
+    // Append an exponent instead of dividing by 100, so that "0.7%" gives exactly 0.007, and so the
+    // same `config_hash`.
     match text.trim().strip_suffix('%') {
         Some(percent) => format!("{}e-2", percent.trim_end()).parse().ok(),
         None => text.trim().parse().ok(),
     }
 }
 
-/// Returns a duration for people. Unlike [`duration_text`], it shows a second or more with decimals, rounded to milliseconds.
+/// Returns a duration for people. Unlike [`duration_text`], it shows a second or more with
+/// decimals, rounded to milliseconds.
 pub fn rounded_duration_text(duration: Duration) -> String {
     if duration.as_secs() == 0 || duration.subsec_nanos() == 0 {
         return duration_text(duration);

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::Trace;
 use crate::workload::{NO_ROOM, Step};
 
-/// Keeps the stretch of `length` with the most operations, and the users and rooms that appear in it. Of
-/// equal stretches, the earliest wins.
+/// Keeps the window of `length` with the most operations, and the users and rooms that appear in
+/// it. Of equal windows, the earliest wins.
 pub(super) fn keep(trace: &mut Trace, length: Duration) {
     let steps = &mut trace.steps;
     let mut best = 0..0;

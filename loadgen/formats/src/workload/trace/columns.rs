@@ -49,7 +49,7 @@ pub(super) fn operation_name(step: &Step) -> &'static str {
     let latest = step.kind == Kind::Read && step.latest;
     let (name, _, _) = OPERATIONS
         .iter()
-        .find(|(_, kind, of_latest)| *kind == step.kind && *of_latest == latest)
+        .find(|(_, kind, is_latest)| *kind == step.kind && *is_latest == latest)
         .expect("every kind has a name");
     name
 }

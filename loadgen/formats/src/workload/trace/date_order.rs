@@ -59,8 +59,13 @@ pub(super) struct Orders(u8);
 impl Orders {
     /// Returns the set of date orders for which `test` is true.
     pub(super) fn filter(test: impl Fn(DateOrder) -> bool) -> Orders {
-        let all = <DateOrder as VariantArray>::VARIANTS.iter();
-        Orders(all.fold(0, |bits, it| bits | u8::from(test(*it)) << *it as u8))
+        let mut bits = 0_u8;
+        for &order in <DateOrder as VariantArray>::VARIANTS {
+            if test(order) {
+                bits |= 1 << order as u8;
+            }
+        }
+        Orders(bits)
     }
 
     pub(super) fn has(self, order: DateOrder) -> bool {
@@ -73,8 +78,9 @@ impl Orders {
     }
 
     /// Returns the orders that both sets have; none if there is no such order.
-    fn shared(self, other: Orders) -> Option<Orders> {
-        Some(Orders(self.0 & other.0)).filter(|shared| shared.0 != 0)
+    fn intersection(self, other: Orders) -> Option<Orders> {
+        let bits = self.0 & other.0;
+        (bits != 0).then_some(Orders(bits))
     }
 
     /// Lists the options for these orders, for a message.
@@ -97,17 +103,18 @@ impl WrittenDate {
     /// Returns `None` if none of the `orders` gives a valid calendar date.
     pub(super) fn new(numbers: [i16; 3], orders: Orders) -> Option<WrittenDate> {
         let exists = Orders::filter(|order| date(numbers, order).is_some());
-        let orders = orders.shared(exists)?;
+        let orders = orders.intersection(exists)?;
         Some(WrittenDate { numbers, orders })
     }
 
-    /// Returns the date in its first possible order. A row uses this until the order of its file is known.
+    /// Returns the date in its first possible order. A row uses this until the order of its file is
+    /// known.
     pub(super) fn provisional(self) -> Date {
         self.read(self.orders.iter().next().expect("a date has an order"))
     }
 
-    /// Whether the date begins with a four-digit year. A spreadsheet writes this form into the rows that it could
-    /// convert, so such a date says nothing about the order in other rows.
+    /// Whether the date begins with a four-digit year. A spreadsheet writes this form into the rows
+    /// that it could convert, so such a date says nothing about the order in other rows.
     fn begins_with_whole_year(self) -> bool {
         self.numbers[0] >= 100
     }
@@ -131,8 +138,16 @@ fn date(numbers: [i16; 3], order: DateOrder) -> Option<Date> {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settled {
     pub(super) order: DateOrder,
-    /// Whether all dates would also be valid with the year first, and would then give different times.
+    /// Whether all dates would also be valid with the year first, and would then give different
+    /// times.
     pub(super) year_may_be_first: bool,
+}
+
+/// The first row that has a date.
+struct FirstDate {
+    line: u64,
+    text: String,
+    date: WrittenDate,
 }
 
 /// Narrows down the order of day, month and year as the dates of a file are read.
@@ -142,10 +157,10 @@ pub(super) struct OrderSearch {
     fitting: Orders,
     /// The last line that has ruled out an order.
     deciding_line: u64,
-    /// The date orders that fit the dates of all skipped rows; none if those dates contradict each other.
+    /// The date orders that fit the dates of all skipped rows; none if those dates contradict each
+    /// other.
     hinted: Option<Orders>,
-    /// The line, the time and the date of the first row with a date.
-    first: Option<(u64, String, WrittenDate)>,
+    first: Option<FirstDate>,
     /// The dates that had several possible readings, each with the index of its step.
     provisional: Vec<(u32, WrittenDate)>,
     /// For each of a date's three positions, a bit set of the values below 128 that occurred there.
@@ -173,19 +188,28 @@ impl OrderSearch {
         line: u64,
         text: &str,
     ) -> Result<(), TimeError> {
-        let fitting = self.fitting.shared(date.orders);
+        let fitting = self.fitting.intersection(date.orders);
         let fitting = fitting.ok_or_else(|| match self.given {
             Some(given) => TimeError::NotInOrder(shown(text), given),
             None => TimeError::OtherOrder(shown(text), self.deciding_line),
         })?;
         if fitting != self.fitting {
-            (self.fitting, self.deciding_line) = (fitting, line);
+            self.fitting = fitting;
+            self.deciding_line = line;
         }
-        let (first_line, _, first) = self.first.get_or_insert_with(|| (line, shown(text), date));
-        if self.given.is_none() && first.begins_with_whole_year() != date.begins_with_whole_year() {
-            return Err(TimeError::OtherOrder(shown(text), *first_line));
+        let first = self.first.get_or_insert_with(|| FirstDate {
+            line,
+            text: shown(text),
+            date,
+        });
+        if self.given.is_none()
+            && first.date.begins_with_whole_year() != date.begins_with_whole_year()
+        {
+            return Err(TimeError::OtherOrder(shown(text), first.line));
         }
-        if !date.orders.iter().take(1).eq(fitting.iter()) {
+        // The provisional reading is final if its order is the only one that still fits.
+        let is_final = date.orders.iter().take(1).eq(fitting.iter());
+        if !is_final {
             let step = u32::try_from(step).expect("the steps are bounded");
             self.provisional.push((step, date));
         }
@@ -195,33 +219,41 @@ impl OrderSearch {
         Ok(())
     }
 
-    /// Records the date of a skipped row. It can help to settle the order, but never causes an error.
+    /// Records the date of a skipped row. It can help to settle the order, but never causes an
+    /// error.
     pub(super) fn hint(&mut self, date: WrittenDate) {
         if !date.begins_with_whole_year() {
-            self.hinted = self.hinted.and_then(|hinted| hinted.shared(date.orders));
+            self.hinted = self
+                .hinted
+                .and_then(|hinted| hinted.intersection(date.orders));
         }
     }
 
-    /// Chooses the date order, and corrects the steps' times to match it. Returns none for a file without dates.
+    /// Chooses the date order, and corrects the steps' times to match it. Returns none for a file
+    /// without dates.
     ///
     /// # Errors
     /// Several orders remain, and they give different dates. The error comes with its line.
     pub(super) fn settle(self, steps: &mut [Step]) -> Result<Option<Settled>, (u64, TimeError)> {
-        let Some((line, text, _)) = self.first else {
+        let Some(FirstDate { line, text, .. }) = self.first else {
             return Ok(None);
         };
-        let hinted = self.hinted.and_then(|hinted| hinted.shared(self.fitting));
+        let hinted = self
+            .hinted
+            .and_then(|hinted| hinted.intersection(self.fitting));
         let fitting = hinted.unwrap_or(self.fitting);
-        // Nearly every date like 28.01.24 could also begin with its year. But the day changes more often than the year, and
-        // if nothing changes, both readings give the same replay.
+        // Nearly every date like 28.01.24 could also begin with its year. But the day changes more
+        // often than the year, and if nothing changes, both readings give the same replay.
         let counts = self.values.map(u128::count_ones);
-        let (is_one_day, year_seems_last) = (counts == [1; 3], counts[0] > counts[2]);
-        let likely = Orders::filter(|it| it != DateOrder::Ymd || !(is_one_day || year_seems_last));
-        let left = fitting.shared(likely).unwrap_or(fitting);
-        let order = left.iter().next().expect("an order fits");
+        let is_one_day = counts == [1; 3];
+        let year_seems_last = counts[0] > counts[2];
+        let likely =
+            Orders::filter(|order| order != DateOrder::Ymd || !(is_one_day || year_seems_last));
+        let remaining = fitting.intersection(likely).unwrap_or(fitting);
+        let order = remaining.iter().next().expect("an order fits");
         for (step, date) in self.provisional {
             let day = date.read(order);
-            if left.iter().any(|other| date.read(other) != day) {
+            if remaining.iter().any(|other| date.read(other) != day) {
                 return Err((line, TimeError::AmbiguousDate(text, fitting)));
             }
             let shift = day.duration_since(date.provisional()).as_nanos();
@@ -230,7 +262,7 @@ impl OrderSearch {
         }
         Ok(Some(Settled {
             order,
-            year_may_be_first: left != fitting && !is_one_day,
+            year_may_be_first: remaining != fitting && !is_one_day,
         }))
     }
 }

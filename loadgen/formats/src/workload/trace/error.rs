@@ -29,7 +29,8 @@ pub enum TraceError {
         path: PathBuf,
         /// The number of the line at which the record starts, from 1.
         line: u64,
-        /// The column, if it is one that Telegraft itself writes. For any other column, `reason` has the name.
+        /// The column, if it is one that Telegraft itself writes. For any other column, `reason`
+        /// has the name.
         column: Option<&'static str>,
         /// What is wrong, and what is allowed.
         reason: String,
@@ -154,7 +155,8 @@ pub enum RecordError {
         /// The recording.
         path: PathBuf,
     },
-    /// There is no operation to record. [`Trace::read`](super::Trace::read) refuses a file without lines.
+    /// There is no operation to record. [`Trace::read`](super::Trace::read) refuses a file without
+    /// lines.
     #[error("no operation was recorded, so {} was not written", path.display())]
     Nothing {
         /// The recording.

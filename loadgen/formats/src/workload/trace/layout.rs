@@ -31,12 +31,14 @@ pub(super) struct Layout {
     /// The names of all columns, as the file spells them.
     names: Vec<String>,
     /// The position of the column for each meaning.
-    places: [Option<usize>; Meaning::COUNT],
-    /// Whether the file has the five columns that Telegraft writes. If so, spaces around a user or room name are kept.
+    positions: [Option<usize>; Meaning::COUNT],
+    /// Whether the file has the five columns that Telegraft writes. If so, spaces around a user or
+    /// room name are kept.
     pub(super) is_recording: bool,
 }
 
-/// All problems with the column names. They are reported together, so that the user can fix them in one go.
+/// All problems with the column names. They are reported together, so that the user can fix them in
+/// one go.
 #[derive(Debug, thiserror::Error)]
 #[error("{}. The columns are: {names}", sentences(problems))]
 pub(super) struct LayoutError {
@@ -90,10 +92,12 @@ pub(super) fn known_names(chosen: &Columns) -> Vec<String> {
 }
 
 impl Layout {
-    /// Gives meanings to the columns with these `names`. The `chosen` names win over the usual ones.
+    /// Gives meanings to the columns with these `names`. The `chosen` names win over the usual
+    /// ones.
     ///
     /// # Errors
-    /// There is no column for the time or the user, a chosen one is missing, or a meaning has two candidates.
+    /// There is no column for the time or the user, a chosen one is missing, or a meaning has two
+    /// candidates.
     pub(super) fn find(names: &[String], chosen: &Columns) -> Result<Layout, LayoutError> {
         let normal: Vec<String> = names.iter().map(|name| normal_name(name)).collect();
         let search = ColumnSearch {
@@ -118,7 +122,7 @@ impl Layout {
                 Ok(None) if required && !search.is_superseded(meaning, &layout) => {
                     problems.push(ColumnProblem::Missing(meaning));
                 }
-                Ok(place) => layout.places[meaning as usize] = place,
+                Ok(place) => layout.positions[meaning as usize] = place,
                 Err(problem) => problems.push(problem),
             }
         }
@@ -133,7 +137,9 @@ impl Layout {
     /// Returns the name of a column that looks like a time, if `offset` is used in its place.
     pub(super) fn superseded_time(&self) -> Option<&str> {
         self.place(Meaning::Offset)?;
-        let (_, usual) = USUAL_NAMES.iter().find(|(of, _)| *of == Meaning::Time)?;
+        let (_, usual) = USUAL_NAMES
+            .iter()
+            .find(|(meaning, _)| *meaning == Meaning::Time)?;
         let mut names = self.names.iter().map(String::as_str);
         names.find(|name| usual.contains(&normal_name(name).as_str()))
     }
@@ -153,13 +159,13 @@ impl Layout {
 
     /// Returns the position of the column with a meaning, if there is one.
     pub(super) fn place(&self, meaning: Meaning) -> Option<usize> {
-        self.places[meaning as usize]
+        self.positions[meaning as usize]
     }
 
     /// Returns a function that adds the column's name to an error in a value.
     pub(super) fn error_in(&self, meaning: Meaning) -> impl Fn(FieldError) -> LineError {
         move |error| {
-            let name = self.place(meaning).map(|at| shown(&self.names[at]));
+            let name = self.place(meaning).map(|index| shown(&self.names[index]));
             LineError::Field(name.unwrap_or_else(|| meaning.to_string()), error)
         }
     }
@@ -175,8 +181,8 @@ impl Layout {
 
     /// Lists the columns that are not read.
     pub(super) fn ignored(&self) -> String {
-        let unused = (0..self.names.len()).filter(|at| !self.places.contains(&Some(*at)));
-        listed(unused.map(|at| &self.names[at]))
+        let unused = (0..self.names.len()).filter(|index| !self.positions.contains(&Some(*index)));
+        listed(unused.map(|index| &self.names[index]))
     }
 }
 
@@ -197,14 +203,14 @@ impl ColumnSearch<'_> {
             .is_some_and(|name| !name.is_empty())
     }
 
-    /// Whether another column makes the one with this meaning unnecessary. `layout` has the meanings that
-    /// come before it in [`USUAL_NAMES`].
+    /// Whether another column makes the one with this meaning unnecessary. `layout` has the
+    /// meanings that come before it in [`USUAL_NAMES`].
     fn is_superseded(&self, meaning: Meaning, layout: &Layout) -> bool {
         let time = layout.place(Meaning::Time);
         match meaning {
             Meaning::Offset => self.is_chosen(Meaning::Time),
             Meaning::Time => layout.place(Meaning::Offset).is_some(),
-            Meaning::Date => time.is_none_or(|at| self.normal[at] == "date"),
+            Meaning::Date => time.is_none_or(|index| self.normal[index] == "date"),
             Meaning::Size => self.is_chosen(Meaning::Text),
             Meaning::Text => layout.place(Meaning::Size).is_some(),
             Meaning::User | Meaning::Operation | Meaning::Room => false,
@@ -218,14 +224,14 @@ impl ColumnSearch<'_> {
             Some(name) if name.is_empty() => return Ok(None),
             Some(name) => {
                 let wanted = normal_name(name);
-                found.retain(|at| self.normal[*at] == wanted);
+                found.retain(|index| self.normal[*index] == wanted);
                 if found.is_empty() {
                     return Err(ColumnProblem::Unknown(meaning, name.clone()));
                 }
             }
-            None => found.retain(|at| self.is_candidate(&self.normal[*at], meaning, usual)),
+            None => found.retain(|index| self.is_candidate(&self.normal[*index], meaning, usual)),
         }
-        let name = |at: usize| shown(&self.names[at]);
+        let name = |index: usize| shown(&self.names[index]);
         match found[..] {
             [one, other, ..] if self.normal[one] == self.normal[other] => {
                 Err(ColumnProblem::SameName(name(one)))
@@ -240,13 +246,21 @@ impl ColumnSearch<'_> {
     }
 
     fn is_candidate(&self, name: &str, meaning: Meaning, usual: &[&str]) -> bool {
-        if !usual.contains(&name) || self.chosen.names.values().any(|it| normal_name(it) == name) {
+        if !usual.contains(&name)
+            || self
+                .chosen
+                .names
+                .values()
+                .any(|chosen| normal_name(chosen) == name)
+        {
             return false;
         }
         match meaning {
-            // If there is also a column `time`, then `date` holds only the day, and is not a candidate for the time.
+            // If there is also a column `time`, then `date` holds only the day, and is not a
+            // candidate for the time.
             Meaning::Time => name != "date" || !self.normal.iter().any(|other| other == "time"),
-            // In Telegraft's own recordings, `user` and `room` take precedence over columns such as `author` and `channel`.
+            // In Telegraft's own recordings, `user` and `room` take precedence over columns such as
+            // `author` and `channel`.
             Meaning::User | Meaning::Room => !self.has_own_columns || COLUMNS.contains(&name),
             _ => true,
         }

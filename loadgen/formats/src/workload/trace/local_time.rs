@@ -1,7 +1,8 @@
-//! Reads dates with a time of day as phones and spreadsheets write them: `4/30/25, 1:12 PM`, `12.3.2022 klo 14.08.18`.
+//! Reads dates with a time of day as phones and spreadsheets write them: `4/30/25, 1:12 PM`,
+//! `12.3.2022 klo 14.08.18`.
 //!
-//! A text with an unknown word is refused, because that word might shift the time by hours. Only the name of a zone may
-//! be unknown, if it follows the zone's offset.
+//! A text with an unknown word is refused, because that word might shift the time by hours. Only
+//! the name of a zone may be unknown, if it follows the zone's offset.
 
 use jiff::civil::Time;
 use jiff::fmt::strtime;
@@ -56,11 +57,13 @@ pub(super) fn parse(text: &str) -> Option<LocalTime> {
     in_usual_order(rest.0).or_else(|| in_usual_order(&with_year_in_date(rest.0)?))
 }
 
-/// Moves a year from behind the time of day to its date. `date`, Git and Twitter write `apr 12 20:35:01 +0000 2025`.
+/// Moves a year from behind the time of day to its date. `date`, Git and Twitter write
+/// `apr 12 20:35:01 +0000 2025`.
 fn with_year_in_date(text: &str) -> Option<String> {
     let mut words: Vec<&str> = text.split_whitespace().collect();
-    let is_year = |word: &&str| word.len() == 4 && word.bytes().all(|it| it.is_ascii_digit());
-    let year = words.remove(words.iter().skip(3).position(is_year)? + 3);
+    let is_year = |word: &&str| word.len() == 4 && word.bytes().all(|byte| byte.is_ascii_digit());
+    let year_index = words.iter().skip(3).position(is_year)? + 3;
+    let year = words.remove(year_index);
     words.insert(2, year);
     Some(words.join(" "))
 }
@@ -85,11 +88,12 @@ pub(super) fn is_time_of_day(text: &str) -> bool {
     }
 }
 
-/// Whether the text after a zone offset is only the zone's name. JavaScript writes `(central european summer time)`. Go
-/// writes `cest` or `+03`, and perhaps its monotonic clock, as `m=+0.5`.
+/// Whether the text after a zone offset is only the zone's name. JavaScript writes
+/// `(central european summer time)`. Go writes `cest` or `+03`, and perhaps its monotonic clock, as
+/// `m=+0.5`.
 fn is_name_of_offset(text: &str, offset: &str) -> bool {
     let name = text.split_once(" m=").map_or(text, |(name, _)| name);
-    let is_letters = name.bytes().all(|it| it.is_ascii_alphabetic());
+    let is_letters = name.bytes().all(|byte| byte.is_ascii_alphabetic());
     (name.starts_with('(') && name.ends_with(')'))
         || ((3..=5).contains(&name.len()) && (is_letters || offset.starts_with(name)))
 }
@@ -128,7 +132,8 @@ fn is_year_month_day(parts: [Part; 3]) -> bool {
 struct Scanner<'a>(&'a str);
 
 impl<'a> Scanner<'a> {
-    /// Skips spaces of any width, and then `word`. If `word` does not follow, skips nothing and returns false.
+    /// Skips spaces of any width, and then `word`. If `word` does not follow, skips nothing and
+    /// returns false.
     fn skip(&mut self, word: &str) -> bool {
         let after = self.0.trim_start().strip_prefix(word);
         self.0 = after.unwrap_or(self.0);
@@ -163,14 +168,15 @@ impl<'a> Scanner<'a> {
 
     fn date(&mut self) -> Option<WrittenDate> {
         let first = self.part(usize::MAX)?;
-        // After a four-digit year, read at most two digits of the day: a spreadsheet joins two cells as 2026-03-0112:00.
-        let most_digits = if first.value() < 100 { usize::MAX } else { 2 };
-        let mut next = |most_digits| {
+        // After a four-digit year, read at most two digits of the day: a spreadsheet joins two
+        // cells as 2026-03-0112:00.
+        let max_digits = if first.value() < 100 { usize::MAX } else { 2 };
+        let mut next = |max_digits| {
             self.skip(".");
             self.skip_one_of(&["/", "-", ","]);
-            self.part(most_digits)
+            self.part(max_digits)
         };
-        let parts = [first, next(usize::MAX)?, next(most_digits)?];
+        let parts = [first, next(usize::MAX)?, next(max_digits)?];
         // In `3/25 12.10.45`, the year is missing, and the third part was the hour.
         if self.skip(".") && self.0.starts_with(|next: char| next.is_ascii_digit()) {
             return None;
@@ -179,11 +185,11 @@ impl<'a> Scanner<'a> {
         WrittenDate::new(parts.map(Part::value), orders)
     }
 
-    fn part(&mut self, most_digits: usize) -> Option<Part> {
+    fn part(&mut self, max_digits: usize) -> Option<Part> {
         let word = self.take(u8::is_ascii_alphabetic);
         if word.is_empty() {
             let text = self.0;
-            let digits = self.digits().len().min(most_digits);
+            let digits = self.digits().len().min(max_digits);
             self.0 = &text[digits..];
             let value = text[..digits].parse().ok()?;
             return Some(Part::Number { value, digits });
@@ -197,10 +203,12 @@ impl<'a> Scanner<'a> {
         self.skip(",");
         self.skip_one_of(&JOINERS);
         let time = self.clock()?;
-        let Some((_, noon)) = [("a", 0), ("p", 12)]
-            .into_iter()
-            .find(|(it, _)| self.skip(it))
-        else {
+        // Read AM or PM, with or without points.
+        let added_hours = if self.skip("a") {
+            0
+        } else if self.skip("p") {
+            12
+        } else {
             return Some(time);
         };
         self.skip(".");
@@ -208,7 +216,10 @@ impl<'a> Scanner<'a> {
             return None;
         }
         self.skip(".");
-        time.with().hour(time.hour() % 12 + noon).build().ok()
+        time.with()
+            .hour(time.hour() % 12 + added_hours)
+            .build()
+            .ok()
     }
 
     /// Reads hours and minutes, and perhaps seconds with a fraction.
@@ -216,11 +227,15 @@ impl<'a> Scanner<'a> {
         let hour = self.digits().parse().ok()?;
         let mark = [":", "."].into_iter().find(|mark| self.skip(mark))?;
         let minute = self.minutes_or_seconds(mark)?;
-        let (mut second, mut nanosecond) = (0, 0);
+        let mut second = 0;
+        let mut nanosecond = 0;
         if self.skip(mark) {
             second = self.minutes_or_seconds(mark)?;
             if self.skip_one_of(&[".", ","]) {
-                let fraction = Some(self.digits()).filter(|it| (1..=9).contains(&it.len()))?;
+                let fraction = self.digits();
+                if !(1..=9).contains(&fraction.len()) {
+                    return None;
+                }
                 nanosecond = format!("{fraction:0<9}").parse().ok()?;
             }
         }
@@ -228,14 +243,17 @@ impl<'a> Scanner<'a> {
         Time::new(hour, minute, second.min(59), nanosecond).ok()
     }
 
-    /// Reads minutes or seconds. After a point they need two digits: a spreadsheet saves 18.30 as 18.3.
+    /// Reads minutes or seconds. After a point they need two digits: a spreadsheet saves 18.30 as
+    /// 18.3.
     fn minutes_or_seconds(&mut self, mark: &str) -> Option<i8> {
         let digits = self.digits();
         let is_whole = digits.len() == 2 || (digits.len() == 1 && mark == ":");
-        digits.parse().ok().filter(|it| is_whole && *it <= 60)
+        let value: i8 = digits.parse().ok()?;
+        (is_whole && value <= 60).then_some(value)
     }
 
-    /// Parses the remaining text as a zone. Returns `Some(None)` if there is no zone, and `None` for an invalid one.
+    /// Parses the remaining text as a zone. Returns `Some(None)` if there is no zone, and `None`
+    /// for an invalid one.
     fn zone(mut self) -> Option<Option<Offset>> {
         let names_utc = self.skip_one_of(&["utc", "gmt", "z"]);
         let text = self.0.trim();

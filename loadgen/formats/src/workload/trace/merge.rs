@@ -1,8 +1,8 @@
 //! Merging of a recording's parts into its file, by an external merge sort.
 //!
-//! Each part is sorted in runs that fit into memory, and these are merged (Knuth, "The Art of Computer
-//! Programming", volume 3, §5.4). A sorted run is written back to its place on the disk. The sort is stable:
-//! steps of one part with the same time stay in their order.
+//! Each part is sorted in runs that fit into memory, and these are merged (Knuth, "The Art of
+//! Computer Programming", volume 3, §5.4). A sorted run is written back to its place on the disk.
+//! The sort is stable: steps of one part with the same time stay in their order.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
@@ -16,14 +16,16 @@ use super::columns::{self, COLUMNS};
 use super::spool::Spool;
 use crate::workload::{NO_ROOM, Step};
 
-/// The most steps in one sorted run of the merge sort. They take 24 MB, and sorting them takes 12 MB more.
+/// The most steps in one sorted run of the merge sort. They take 24 MB, and sorting them takes 12
+/// MB more.
 const RUN_STEPS: usize = 1 << 20;
 /// How many steps of each sorted run are held in memory during the merge.
 const READ_STEPS: usize = 4_096;
 /// The size of the write buffer, in bytes.
 const WRITE_BYTES: usize = 1 << 18;
 
-/// Writes the steps of all parts to `file`. `path` is for error messages. `user` and `room` return names.
+/// Writes the steps of all parts to `file`. `path` is for error messages. `user` and `room` return
+/// names.
 pub(super) fn write<'n>(
     spools: Vec<Spool>,
     file: &File,
@@ -42,18 +44,19 @@ pub(super) fn write<'n>(
     };
     let failed = |error: csv::Error| RecordError::io("write", path)(error.into());
     lines.csv.write_record(COLUMNS).map_err(failed)?;
-    // The steps of one microsecond. There are few, unless a recording with a coarse clock is replayed.
-    let mut together: Vec<Step> = Vec::new();
+    // The steps of one microsecond. There are few, unless a recording with a coarse clock is
+    // replayed.
+    let mut simultaneous: Vec<Step> = Vec::new();
     while let Some(step) = runs.next()? {
-        if together
+        if simultaneous
             .first()
             .is_some_and(|first| micros(first) != micros(&step))
         {
-            lines.write(&mut together).map_err(failed)?;
+            lines.write(&mut simultaneous).map_err(failed)?;
         }
-        together.push(step);
+        simultaneous.push(step);
     }
-    lines.write(&mut together).map_err(failed)?;
+    lines.write(&mut simultaneous).map_err(failed)?;
     lines.csv.flush().map_err(RecordError::io("write", path))
 }
 
@@ -79,15 +82,17 @@ impl<'n> Lines<'_, 'n> {
     }
 
     /// Writes the steps of one microsecond in their canonical order, and clears the list.
-    fn write(&mut self, together: &mut Vec<Step>) -> Result<(), csv::Error> {
-        if together.len() > 1 {
-            // The order depends only on the contents of the lines, not on the threads that did the steps.
-            together.sort_by_cached_key(|step| {
-                let (user, room) = ((self.user)(step.user), self.room(step));
+    fn write(&mut self, simultaneous: &mut Vec<Step>) -> Result<(), csv::Error> {
+        if simultaneous.len() > 1 {
+            // The order depends only on the contents of the lines, not on the threads that did the
+            // steps.
+            simultaneous.sort_by_cached_key(|step| {
+                let user = (self.user)(step.user);
+                let room = self.room(step);
                 (user, columns::operation_name(step), room, step.size)
             });
         }
-        for step in together.drain(..) {
+        for step in simultaneous.drain(..) {
             self.text.clear();
             columns::write_offset(&mut self.text, step.due_ns);
             self.csv.write_field(&self.text)?;
@@ -117,8 +122,8 @@ struct Runs {
     spools: Vec<Spool>,
     runs: Vec<SortedRange>,
     read_steps: usize,
-    /// The time of each run's next step, with the index of the run. Steps with the same time come in the
-    /// order of the parts and of their runs.
+    /// The time of each run's next step, with the index of the run. Steps with the same time come
+    /// in the order of the parts and of their runs.
     next: BinaryHeap<Reverse<(u64, usize)>>,
 }
 
@@ -156,25 +161,25 @@ impl Runs {
     }
 
     /// Adds the next step of a run to `next`, and reads more steps from the disk if necessary.
-    fn queue_next_of(&mut self, nth: usize) -> Result<(), RecordError> {
-        let run = &mut self.runs[nth];
+    fn queue_next_of(&mut self, index: usize) -> Result<(), RecordError> {
+        let run = &mut self.runs[index];
         if run.steps.as_slice().is_empty() && !run.rest.is_empty() {
             let steps = read(&self.spools[run.part], &run.rest, self.read_steps)?;
             run.rest.start += steps.len() as u64;
             run.steps = steps.into_iter();
         }
         if let Some(step) = run.steps.as_slice().first() {
-            self.next.push(Reverse((step.due_ns, nth)));
+            self.next.push(Reverse((step.due_ns, index)));
         }
         Ok(())
     }
 
     fn next(&mut self) -> Result<Option<Step>, RecordError> {
-        let Some(Reverse((_, nth))) = self.next.pop() else {
+        let Some(Reverse((_, index))) = self.next.pop() else {
             return Ok(None);
         };
-        let step = self.runs[nth].steps.next();
-        self.queue_next_of(nth)?;
+        let step = self.runs[index].steps.next();
+        self.queue_next_of(index)?;
         Ok(step)
     }
 }
@@ -200,11 +205,11 @@ mod tests {
             let mut spool = Spool::create(&dir.path().join("chat.csv"), part).expect("a file");
             // A few times that repeat often, far out of order: 1, 3, 9, … modulo 7.
             let steps: Vec<Step> = (0..100_u32)
-                .map(|nth| Step {
-                    due_ns: 3_u64.pow(nth % 6) % 7,
+                .map(|index| Step {
+                    due_ns: 3_u64.pow(index % 6) % 7,
                     kind: Kind::Send,
                     user: u32::try_from(part).expect("three"),
-                    room: nth,
+                    room: index,
                     size: 32,
                     latest: false,
                 })

@@ -41,10 +41,10 @@ pub(super) fn parse(
     }
     let known = layout::known_names(&selection.columns);
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
-    let mut sheet = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
-    let (head_line, names) = sheet.head();
+    let mut reader = csv_reader::open_any(start.as_slice().chain(&mut input), &known)?;
+    let (header_line, names) = reader.head();
     let layout = Layout::find(names, &selection.columns).map_err(|error| {
-        OtherFormat::of_text(&start).map_or(ParseError::Line(head_line, error.into()), refusal)
+        OtherFormat::of_text(&start).map_or(ParseError::Line(header_line, error.into()), refusal)
     })?;
     let mut rows = ParsedRows {
         understood: Understood::new(layout, send_bytes),
@@ -56,23 +56,25 @@ pub(super) fn parse(
         rooms: NameNumbers::default(),
         steps: Vec::new(),
     };
-    while let Some((line, row)) = sheet.next().map_err(ParseError::Io)? {
+    while let Some((line, row)) = reader.next().map_err(ParseError::Io)? {
         let row = row.map_err(|wrong| wrong.cause.into());
         let added = row.and_then(|row| rows.add(&row, line, max_lines));
         added.map_err(|error| ParseError::Line(line, error))?;
     }
-    drop(sheet);
-    rows.finish(selection, input.hash.digest(), head_line)
+    drop(reader);
+    rows.finish(selection, input.hash.digest(), header_line)
 }
 
 /// The parser's state: the steps and names from the rows read so far.
 struct ParsedRows {
     understood: Understood,
-    /// The kind of time in the first row (offset, UTC or local). All other rows must have the same kind.
+    /// The kind of time in the first row (offset, UTC or local). All other rows must have the same
+    /// kind.
     clock: Option<Clock>,
     /// The first line whose time may be .NET's ticks, and that time.
     ticks: Option<(u64, String)>,
-    /// Whether some row's time can only be Unix nanoseconds. If so, no other row's time is read as .NET ticks.
+    /// Whether some row's time can only be Unix nanoseconds. If so, no other row's time is read as
+    /// .NET ticks.
     has_nanoseconds: bool,
     dates: OrderSearch,
     users: NameNumbers,
@@ -139,7 +141,7 @@ impl ParsedRows {
         mut self,
         selection: &Selection,
         hash: u64,
-        head_line: u64,
+        header_line: u64,
     ) -> Result<(Trace, Understood), ParseError> {
         let mut understood = self.understood;
         let Some(clock) = self.clock else {
@@ -147,13 +149,16 @@ impl ParsedRows {
                 0 => LineError::NoLines,
                 _ => LineError::NoUsers,
             };
-            return Err(ParseError::Line(head_line, error));
+            return Err(ParseError::Line(header_line, error));
         };
         let layout = &understood.layout;
         let ambiguous = |(line, error): (u64, TimeError)| {
-            ParseError::Line(line, layout.error_in(layout.time().0)(error.into()))
+            let (meaning, _) = layout.time();
+            ParseError::Line(line, layout.error_in(meaning)(error.into()))
         };
-        if let Some((line, text)) = self.ticks.filter(|_| !self.has_nanoseconds) {
+        if !self.has_nanoseconds
+            && let Some((line, text)) = self.ticks
+        {
             return Err(ambiguous((line, TimeError::Ticks(text))));
         }
         understood.dates = self.dates.settle(&mut self.steps).map_err(ambiguous)?;

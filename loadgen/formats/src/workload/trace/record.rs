@@ -1,8 +1,8 @@
 //! Recording of a load. The load threads never wait for the disk.
 //!
-//! Each load thread has a [`RecordingPart`], which collects steps in a buffer and sends full buffers to one
-//! writer thread. The writer appends them to a temporary file for each part. When the load is over,
-//! [`Recording::finish`] merges these files.
+//! Each load thread has a [`RecordingPart`], which collects steps in a buffer and sends full
+//! buffers to one writer thread. The writer appends them to a temporary file for each part. When
+//! the load is over, [`Recording::finish`] merges these files.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -35,7 +35,8 @@ const LIMITS: RecordingBounds = RecordingBounds {
     // A buffer has about 100 KB, a good size for a write.
     buffer_steps: 4_096,
     waiting_buffers: 64,
-    // 256 buffers take about 25 MB. At 100,000 operations per second they bridge a disk stall of ten seconds.
+    // 256 buffers take about 25 MB. At 100,000 operations per second they bridge a disk stall of
+    // ten seconds.
     kept_buffers: 256,
     steps: MAX_LINES,
 };
@@ -76,8 +77,8 @@ pub struct RecordingSummary {
 impl Recording {
     /// Starts a recording of a load, and returns a part for each of its `threads`.
     ///
-    /// Temporary files are created next to `path`. An existing file at `path` stays until the recording is
-    /// finished.
+    /// Temporary files are created next to `path`. An existing file at `path` stays until the
+    /// recording is finished.
     ///
     /// # Errors
     /// The temporary files cannot be created.
@@ -124,19 +125,20 @@ impl Recording {
         Ok((recording, parts))
     }
 
-    /// Merges the parts in order of time and writes the file, completely or not at all. Blocks the thread
-    /// until the file is on the disk. `user` and `room` return the names for the numbers in the steps.
+    /// Merges the parts in order of time and writes the file, completely or not at all. Blocks the
+    /// thread until the file is on the disk. `user` and `room` return the names for the numbers in
+    /// the steps.
     ///
-    /// Steps of the same microsecond are sorted by the names of users, operations and rooms, and by size. A
-    /// recording that is replayed and recorded again therefore has the same bytes, no matter how its steps
-    /// were distributed over threads.
+    /// Steps of the same microsecond are sorted by the names of users, operations and rooms, and by
+    /// size. A recording that is replayed and recorded again therefore has the same bytes, no
+    /// matter how its steps were distributed over threads.
     ///
     /// # Panics
     /// When a part still exists. The load must be over.
     ///
     /// # Errors
-    /// Writing failed, operations are missing because the disk was too slow, or there are no operations or
-    /// too many.
+    /// Writing failed, operations are missing because the disk was too slow, or there are no
+    /// operations or too many.
     pub fn finish<'n>(
         self,
         user: &dyn Fn(u32) -> Cow<'n, str>,
@@ -170,7 +172,8 @@ impl Recording {
         if steps > self.limits.steps {
             return Err(RecordError::TooMany { path });
         }
-        // Resolve a symbolic link first, or the rename would replace the link instead of the file that it points to.
+        // Resolve a symbolic link first, or the rename would replace the link instead of the file
+        // that it points to.
         let target = fs::canonicalize(&path).unwrap_or_else(|_| path.clone());
         let new = target.with_added_extension(format!("new-{}", std::process::id()));
         let file = File::create_new(&new).map_err(RecordError::io("write", &new))?;
@@ -219,15 +222,15 @@ pub struct RecordingPart {
     /// Full buffers that the channel had no room for, the oldest first.
     kept: VecDeque<Vec<Step>>,
     lost: u64,
-    // Must be dropped before `remaining`, because `finish` counts the owners of `remaining` and then waits
-    // for the channel to close.
+    // Must be dropped before `remaining`, because `finish` counts the owners of `remaining` and
+    // then waits for the channel to close.
     sender: SyncSender<Buffer>,
     remaining: Arc<Mutex<Remaining>>,
 }
 
 impl RecordingPart {
-    /// Records a step. Never waits: while the disk is too slow, steps are kept in memory up to a bound, and
-    /// lost beyond it.
+    /// Records a step. Never waits: while the disk is too slow, steps are kept in memory up to a
+    /// bound, and lost beyond it.
     pub fn push(&mut self, step: &Step) {
         if self.steps.len() == self.limits.buffer_steps {
             self.send_kept();
@@ -274,8 +277,12 @@ impl Drop for RecordingPart {
 fn publish(file: &File, temporary: TempPath, target: &Path) -> Result<(), RecordError> {
     let failed = || RecordError::io("write", target);
     file.sync_all().map_err(failed())?;
-    temporary.persist(target).map_err(|it| failed()(it.error))?;
-    let directory = target.parent().filter(|it| !it.as_os_str().is_empty());
+    temporary
+        .persist(target)
+        .map_err(|failure| failed()(failure.error))?;
+    let directory = target
+        .parent()
+        .filter(|parent| !parent.as_os_str().is_empty());
     let directory = directory.unwrap_or(Path::new("."));
     File::open(directory)
         .and_then(|directory| directory.sync_all())

@@ -1,4 +1,4 @@
-//! The values of a row, with their checks.
+//! Reads and validates the fields of one row of a recording, for `parse.rs`.
 
 use std::borrow::Cow;
 
@@ -21,7 +21,9 @@ pub(super) struct RowValues<'a> {
 impl<'a> RowValues<'a> {
     /// Returns a field; none if the file has no such column.
     fn text(&self, meaning: Meaning) -> Option<&'a str> {
-        self.layout.place(meaning).map(|at| self.row.text(at))
+        self.layout
+            .place(meaning)
+            .map(|column| self.row.text(column))
     }
 
     /// Returns the name of the user or the room, if there is one.
@@ -33,8 +35,8 @@ impl<'a> RowValues<'a> {
         (!name.is_empty()).then_some(name)
     }
 
-    /// Returns the row's time in nanoseconds on the file's `clock`, which the first row sets. Also records the row's
-    /// date in `dates`, for the step with the index `step`.
+    /// Returns the row's time in nanoseconds on the file's `clock`, which the first row sets. Also
+    /// records the row's date in `dates`, for the step with the index `step`.
     pub(super) fn time_ns(
         &self,
         clock: &mut Option<Clock>,
@@ -42,7 +44,7 @@ impl<'a> RowValues<'a> {
         step: usize,
         line: u64,
     ) -> Result<u64, LineError> {
-        let text = self.time_text(|at| self.row.text(at));
+        let text = self.time_text(|column| self.row.text(column));
         let time_ns = self.moment(&text).and_then(|moment| {
             let first = *clock.get_or_insert(moment.clock);
             if first != moment.clock {
@@ -53,12 +55,14 @@ impl<'a> RowValues<'a> {
             }
             Ok(moment.ns)
         });
-        time_ns.map_err(self.layout.error_in(self.layout.time().0))
+        let (meaning, _) = self.layout.time();
+        time_ns.map_err(self.layout.error_in(meaning))
     }
 
-    /// Returns the row's time and its text, if the time is a number of 18 digits or more, like Unix nanoseconds or .NET ticks.
+    /// Returns the row's time and its text, if the time is a number of 18 digits or more, like Unix
+    /// nanoseconds or .NET ticks.
     pub(super) fn long_number(&self) -> Option<(f64, Cow<'a, str>)> {
-        let text = self.time_text(|at| self.row.text(at));
+        let text = self.time_text(|column| self.row.text(column));
         if text.contains(':') {
             return None;
         }
@@ -66,29 +70,38 @@ impl<'a> RowValues<'a> {
         (number >= 1e17).then_some((number, text))
     }
 
-    /// Returns the date in a row's time, if it can be parsed. It is used for skipped rows, so it reports no error.
+    /// Returns the date in a row's time, if it can be parsed. It is used for skipped rows, so it
+    /// reports no error.
     pub(super) fn date(&self) -> Option<WrittenDate> {
-        let text = self.time_text(|at| self.row.text(at));
+        let text = self.time_text(|column| self.row.text(column));
         time::calendar(&text).ok()?.date
     }
 
-    /// Whether a field contains a line that looks like a row: it has a row's number of fields, and a time in the time
-    /// column. A message that begins with a quote may then have swallowed the rows up to the next quote.
+    /// Whether a field contains a line that looks like a row: it has a row's number of fields, and
+    /// a time in the time column. A message that begins with a quote may then have swallowed the
+    /// rows up to the next quote.
     pub(super) fn hides_rows(&self) -> bool {
-        let width = self.layout.width();
-        let is_row = |line: &str| {
-            ['\t', ',', ';'].into_iter().any(|separator| {
-                let fields: Vec<&str> = line.split(separator).collect();
-                fields.len() == width && self.moment(&self.time_text(|at| fields[at])).is_ok()
-            })
-        };
-        (0..width).any(|at| self.row.text(at).lines().skip(1).any(is_row))
+        (0..self.layout.width()).any(|column| {
+            let mut further_lines = self.row.text(column).lines().skip(1);
+            further_lines.any(|line| self.looks_like_row(line))
+        })
     }
 
-    /// Returns the text of the time among the fields that `field` gives. A bare time of day is joined with the date column.
+    fn looks_like_row(&self, line: &str) -> bool {
+        ['\t', ',', ';'].into_iter().any(|separator| {
+            let fields: Vec<&str> = line.split(separator).collect();
+            fields.len() == self.layout.width()
+                && self
+                    .moment(&self.time_text(|column| fields[column]))
+                    .is_ok()
+        })
+    }
+
+    /// Returns the text of the time among the fields that `field` gives. A bare time of day is
+    /// joined with the date column.
     fn time_text<'f>(&self, field: impl Fn(usize) -> &'f str) -> Cow<'f, str> {
-        let (meaning, at) = self.layout.time();
-        let text = field(at).trim();
+        let (meaning, column) = self.layout.time();
+        let text = field(column).trim();
         // In the column `offset`, `9.30` is a number of seconds, not a time of day.
         let may_be_time_of_day = meaning == Meaning::Time || text.contains(':');
         match self.layout.place(Meaning::Date) {
@@ -100,14 +113,17 @@ impl<'a> RowValues<'a> {
     }
 
     fn moment(&self, text: &str) -> Result<Moment, FieldError> {
-        let number = (!text.contains(':')).then(|| self.row.real_in(text));
-        let moment = match (number, self.layout.time().0) {
-            (Some(Ok(number)), Meaning::Offset) => {
+        if text.contains(':') {
+            return Ok(time::calendar(text)?);
+        }
+        let (meaning, _) = self.layout.time();
+        let moment = match self.row.real_in(text) {
+            Ok(number) if meaning == Meaning::Offset => {
                 time::offset(number, text, self.layout.is_recording)
             }
-            (Some(Ok(number)), _) => time::unix(number, text),
-            (None | Some(Err(Cause::NoNumber(_))), _) => time::calendar(text),
-            (Some(Err(cause)), _) => return Err(cause.into()),
+            Ok(number) => time::unix(number, text),
+            Err(Cause::NoNumber(_)) => time::calendar(text),
+            Err(cause) => return Err(cause.into()),
         };
         Ok(moment?)
     }
@@ -121,8 +137,9 @@ impl<'a> RowValues<'a> {
         operation.map_err(self.layout.error_in(Meaning::Operation))
     }
 
-    /// Returns the bytes of a send, the largest number of messages in the answer to a read or an inbox, or 0
-    /// for the other operations. A send without a size has the length of its text, or else `send_bytes`.
+    /// Returns the bytes of a send, the largest number of messages in the response to a read or an
+    /// inbox, or 0 for the other operations. A send without a size has the length of its text, or
+    /// else `send_bytes`.
     pub(super) fn size(&self, kind: Kind, send_bytes: u32) -> Result<u32, LineError> {
         let max_page = u32::try_from(MAX_LIMIT).expect("a page is small");
         let (what, default, min, max) = match kind {
@@ -134,14 +151,17 @@ impl<'a> RowValues<'a> {
             Kind::Join | Kind::CreateRoom => return Ok(0),
         };
         let place = self.layout.place(Meaning::Size);
-        let Some(at) = place.filter(|at| !self.row.text(*at).trim().is_empty()) else {
+        let Some(column) = place.filter(|column| !self.row.text(*column).trim().is_empty()) else {
             return Ok(default);
         };
-        let wrong = self.layout.error_in(Meaning::Size);
-        let size = self.row.whole(at).map_err(|cause| wrong(cause.into()))?;
+        let size_error = self.layout.error_in(Meaning::Size);
+        let size = self
+            .row
+            .whole(column)
+            .map_err(|cause| size_error(cause.into()))?;
         match u32::try_from(size) {
             Ok(size) if (min..=max).contains(&size) => Ok(size),
-            _ => Err(wrong(FieldError::SizeOutOfRange {
+            _ => Err(size_error(FieldError::SizeOutOfRange {
                 size,
                 what,
                 min,
@@ -151,7 +171,8 @@ impl<'a> RowValues<'a> {
     }
 }
 
-/// Returns the length of a message in UTF-8. It does not depend on how the file ends lines or pads fields.
+/// Returns the length of a message in UTF-8. It does not depend on how the file ends lines or pads
+/// fields.
 fn text_bytes(text: &str) -> u32 {
     let text = text.trim();
     u32::try_from(text.len() - text.matches("\r\n").count()).expect("a record is bounded")

@@ -1,4 +1,4 @@
-//! The user's choice of the columns and the stretch of a file to replay.
+//! The user's choice of the columns and the window of a file to replay.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
@@ -9,14 +9,14 @@ use strum::{Display, EnumCount, EnumString, IntoStaticStr, VariantNames};
 
 use super::DateOrder;
 
-/// The columns and the stretch of a file to replay. The default is the whole file, with the usual
+/// The columns and the window of a file to replay. The default is the whole file, with the usual
 /// column names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Selection {
     /// The columns that do not have their usual names.
     pub columns: Columns,
-    /// Replay only the stretch of this length that has the most operations.
+    /// Replay only the window of this length that has the most operations.
     pub busiest: Option<Duration>,
 }
 
@@ -57,12 +57,14 @@ pub enum Meaning {
     Text,
 }
 
-/// Column names by meaning, parsed from a text like `time=created,room=room_id`. An empty name says that no column has
-/// this meaning. The struct also holds the order of day, month and year, if the user gave one.
+/// Column names by meaning, parsed from a text like `time=created,room=room_id`. An empty name says
+/// that no column has this meaning. The struct also holds the order of day, month and year, if the
+/// user gave one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Columns {
-    // ⚠ A run's `config_hash` covers this serialized form. Without a date order, the form is the map of names alone.
+    // ⚠ A run's `config_hash` covers this serialized form. Without a date order, the form is the
+    // map of names alone.
     #[serde(flatten)]
     #[doc(hidden)]
     pub names: BTreeMap<Meaning, String>,

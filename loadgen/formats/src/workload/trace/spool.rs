@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::workload::{Kind, Step};
 
-/// The size of a step: due time, user, room, size, kind and `latest`.
+/// The size of a step: scheduled time, user, room, size, kind and `latest`.
 const RECORD_BYTES: usize = 8 + 3 * 4 + 2;
 
 /// The steps of one load thread.
@@ -22,8 +22,8 @@ pub(super) struct Spool {
 }
 
 impl Spool {
-    /// Creates the file `<target>.part-<process>-<nth>` and removes its name at once. The system then deletes the file
-    /// when the process ends, even after a crash.
+    /// Creates the file `<target>.part-<process>-<nth>` and removes its name at once. The system
+    /// then deletes the file when the process ends, even after a crash.
     pub(super) fn create(target: &Path, nth: usize) -> io::Result<Spool> {
         let mut path = target.as_os_str().to_owned();
         path.push(format!(".part-{}-{nth}", std::process::id()));

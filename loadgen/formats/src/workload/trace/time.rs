@@ -10,17 +10,20 @@ use super::date_order::{DateOrder, Orders, WrittenDate};
 use super::local_time::{self, LocalTime};
 use crate::csv_reader::shown;
 
-/// The Unix times of chats, in seconds: 1980 to 2099. The range is narrow enough to tell the unit of a
-/// number, and to refuse digits like 202603011200 and the zero that programs write for an unknown time.
+/// The Unix times of chats, in seconds: 1980 to 2099. The range is narrow enough to tell the unit
+/// of a number, and to refuse digits like 202603011200 and the zero that programs write for an
+/// unknown time.
 const UNIX_S: Range<f64> = 315_532_800.0..4_102_444_800.0;
 
 /// The units of Unix times, in parts of a second.
 const UNITS_PER_S: [f64; 4] = [1.0, 1e3, 1e6, 1e9];
 
-/// The years 1980 to 2099 in .NET ticks (100 ns since the year 1). Read as Unix nanoseconds, this is the months around 1990.
+/// The years 1980 to 2099 in .NET ticks (100 ns since the year 1). Read as Unix nanoseconds, this
+/// is the months around 1990.
 pub(super) const TICKS: Range<f64> = 6.245_112_96e17..6.623_804_16e17;
 
-/// The time of offset 0 on [`Clock::Offset`]. It is above 0, because a live stream's chat can have negative offsets.
+/// The time of offset 0 on [`Clock::Offset`]. It is above 0, because a live stream's chat can have
+/// negative offsets.
 pub(super) const OFFSET_ZERO_NS: u64 = MAX_OFFSET_S * 1_000_000_000;
 
 /// The digits that a Unix time needs to be precise to a second.
@@ -45,7 +48,8 @@ pub(super) enum Clock {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Moment {
     pub(super) clock: Clock,
-    /// The time in nanoseconds on `clock`. Until the file's date order is known, it uses the provisional reading of `date`.
+    /// The time in nanoseconds on `clock`. Until the file's date order is known, it uses the
+    /// provisional reading of `date`.
     pub(super) ns: u64,
     /// The date as the file writes it; none if the time is a plain number.
     pub(super) date: Option<WrittenDate>,
@@ -72,7 +76,8 @@ pub(super) enum TimeError {
     Unix(String),
     #[error("{0:?} may be rounded: save the column with all digits")]
     Rounded(String),
-    /// The date order is ambiguous. The fields are the file's first time, and the orders that fit all dates.
+    /// The date order is ambiguous. The fields are the file's first time, and the orders that fit
+    /// all dates.
     #[error(
         "the date of {0:?} is ambiguous, and no other row shows the order: choose {options}",
         options = .1.options()
@@ -99,7 +104,8 @@ pub(super) enum TimeError {
     OtherClock(String, Clock, Clock),
 }
 
-/// Reads a number in the column `offset`: seconds from the start, or a Unix time. A recording allows no negative offset.
+/// Reads a number in the column `offset`: seconds from the start, or a Unix time. A recording
+/// allows no negative offset.
 pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Moment, TimeError> {
     let highest = MAX_OFFSET_S as f64;
     let lowest = if is_recording { 0.0 } else { -highest };
@@ -122,7 +128,8 @@ pub(super) fn offset(number: f64, text: &str, is_recording: bool) -> Result<Mome
     })
 }
 
-/// Reads a Unix time to the microsecond. The number's magnitude tells whether it counts s, ms, µs or ns.
+/// Reads a Unix time to the microsecond. The number's magnitude tells whether it counts s, ms, µs
+/// or ns.
 pub(super) fn unix(number: f64, text: &str) -> Result<Moment, TimeError> {
     let per_s = UNITS_PER_S
         .into_iter()
@@ -160,7 +167,11 @@ pub(super) fn calendar(text: &str) -> Result<Moment, TimeError> {
         .filter(|time| UNIX_S.contains(&(time.as_second() as f64)))
         .and_then(|time| u64::try_from(time.as_nanosecond()).ok());
     Ok(Moment {
-        clock: zone.map_or(Clock::Local, |_| Clock::Utc),
+        clock: if zone.is_some() {
+            Clock::Utc
+        } else {
+            Clock::Local
+        },
         ns: ns.ok_or_else(|| TimeError::Year(shown(text)))?,
         date: Some(date),
     })

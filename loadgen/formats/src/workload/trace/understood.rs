@@ -1,4 +1,5 @@
-//! Tells the user how a file was read: the text for `--explain`, and the warnings before every replay.
+//! Tells the user how a file was read: the text for `--explain`, and the warnings before every
+//! replay.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -34,7 +35,8 @@ pub struct Understood {
     /// Whether the file is a recording whose last line has no line break.
     pub(super) may_be_cut_off: bool,
     clock: Clock,
-    /// The resolution of the times: a minute or a second if all times are whole multiples of it, and otherwise zero.
+    /// The resolution of the times: a minute or a second if all times are whole multiples of it,
+    /// and otherwise zero.
     tick: Duration,
     /// Whether two operations have the same time.
     has_ties: bool,
@@ -63,7 +65,8 @@ impl RowCount {
 
     /// Returns a text like `3 rows without a user, first in line 7`; none without such rows.
     fn without(&self, what: Meaning) -> Option<String> {
-        let (rows, line) = (counted(self.count, "row"), self.first_line);
+        let rows = counted(self.count, "row");
+        let line = self.first_line;
         (self.count > 0).then(|| format!("{rows} without a {what}, first in line {line}"))
     }
 }
@@ -77,7 +80,8 @@ impl Understood {
         }
     }
 
-    /// Records the resolution, span and contents of the whole file. The steps must be sorted, with their times still on `clock`.
+    /// Records the resolution, span and contents of the whole file. The steps must be sorted, with
+    /// their times still on `clock`.
     pub(super) fn note_whole_file(&mut self, trace: &Trace, clock: Clock) {
         self.clock = clock;
         let times = || trace.steps.iter().map(|step| step.due_ns);
@@ -90,7 +94,8 @@ impl Understood {
                 .unwrap_or_default();
         }
         self.has_ties = times().zip(times().skip(1)).any(|(one, next)| one == next);
-        let (first, last) = (trace.steps[0], trace.steps[trace.steps.len() - 1]);
+        let first = trace.steps[0];
+        let last = trace.steps[trace.steps.len() - 1];
         self.span = Duration::from_nanos(last.due_ns - first.due_ns) + self.tick;
         if !self.layout.is_recording {
             self.alike.extend(lookalikes(Meaning::User, &trace.users));
@@ -99,9 +104,9 @@ impl Understood {
         self.note("The recording", trace);
     }
 
-    /// Records the span and the contents of the busiest stretch, to which `trace` has been cut.
+    /// Records the span and the contents of the busiest window, to which `trace` has been cut.
     pub(super) fn note_stretch(&mut self, trace: &Trace, length: Duration) {
-        // With coarse times, a stretch has all operations of each tick that it touches.
+        // With coarse times, a window has all operations of each tick that it touches.
         let ticks = length
             .as_nanos()
             .checked_next_multiple_of(self.tick.as_nanos());
@@ -113,8 +118,8 @@ impl Understood {
         self.note(&subject, trace);
     }
 
-    /// The length of time that the replayed operations cover: the busiest stretch, or the whole file if that is
-    /// shorter. If times are whole minutes, the last one covers its whole minute.
+    /// The length of time that the replayed operations cover: the busiest window, or the whole file
+    /// if that is shorter. If times are whole minutes, the last one covers its whole minute.
     pub fn span(&self) -> Duration {
         self.span
     }
@@ -126,7 +131,8 @@ impl Understood {
         let first = trace.steps[0].due_ns;
         let last = trace.steps[trace.steps.len() - 1].due_ns;
         let span = span_text(Duration::from_nanos(last - first));
-        let (from, to) = (self.time_text(first), self.time_text(last));
+        let from = self.time_text(first);
+        let to = self.time_text(last);
         self.contents.extend([
             format!("{subject} has {operations} of {users} in {rooms}."),
             format!("They span {span}, from {from} to {to}."),
@@ -146,7 +152,8 @@ impl Understood {
         }
     }
 
-    /// Describes the columns, the contents and the skipped rows of the file that `trace` was read from.
+    /// Describes the columns, the contents and the skipped rows of the file that `trace` was read
+    /// from.
     pub fn describe(&self, trace: &Trace) -> String {
         let mut lines = vec![format!("Columns: {}.", self.layout.used())];
         let ignored = self.layout.ignored();
@@ -249,13 +256,19 @@ impl Understood {
 /// Returns a warning about the first two names that differ only in case, accents or punctuation.
 fn lookalikes(what: Meaning, names: &[String]) -> Option<String> {
     let mut seen = HashMap::new();
-    names.iter().find_map(|name| {
-        let plain = Some(slug::slugify(name)).filter(|plain| !plain.is_empty())?;
-        let (one, other) = (shown(seen.insert(plain, name)?), shown(name));
-        Some(format!(
-            "{one:?} and {other:?} look alike, but count as two {what}s"
-        ))
-    })
+    for name in names {
+        let plain = slug::slugify(name);
+        if !plain.is_empty()
+            && let Some(earlier) = seen.insert(plain, name)
+        {
+            let one = shown(earlier);
+            let other = shown(name);
+            return Some(format!(
+                "{one:?} and {other:?} look alike, but count as two {what}s"
+            ));
+        }
+    }
+    None
 }
 
 /// Returns a length of time in a unit that suits it.
