@@ -1,4 +1,5 @@
-//! Simulated network and disk conditions, slower than the machine's own, so that results can stand for other deployments.
+//! Simulated network and disk conditions, slower than the machine's own, so that results can stand
+//! for other deployments.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -18,7 +19,7 @@ use crate::workload::names::UnknownName;
 pub struct Conditions {
     /// The network between the replicas, and their disks.
     pub cluster: ClusterConditions,
-    /// The delay of a request and its answer together, between a client and a replica.
+    /// The added RTT between a client and a replica.
     pub client_rtt: Duration,
 }
 
@@ -71,9 +72,9 @@ pub struct ConditionOverrides {
     pub rtt: Option<Duration>,
     /// The largest random delay of a message between replicas.
     pub jitter: Option<Duration>,
-    /// Bytes a second of each connection between replicas.
+    /// Bytes per second of each connection between replicas.
     pub bandwidth: Option<NonZeroU64>,
-    /// The shortest time of a sync to disk.
+    /// The shortest time of an fsync.
     pub sync_time: Option<Duration>,
     /// The time of a round trip between clients and replicas.
     pub client_rtt: Option<Duration>,
@@ -119,7 +120,8 @@ const NETWORK_EXAMPLE: &str =
 /// The settings in the table `network`.
 const NETWORK: [Setting; 3] = [Setting::Rtt, Setting::Jitter, Setting::Bandwidth];
 
-/// Reads the `network` of a suite or a part, and applies the single values in `singles`. The rest comes from `inherited`.
+/// Reads the `network` of a suite or a part, and applies the single values in `singles`. The rest
+/// comes from `inherited`.
 pub(super) fn read(
     table: &Table<'_>,
     singles: &Overrides,
@@ -135,7 +137,8 @@ fn network(item: &Item<'_>) -> Result<Network, Invalid> {
     if item.as_text().is_some() {
         let names = [Distance::VARIANTS, &[WORLD][..]].concat();
         let distance = item.name_among("distance", &names)?.parse::<Distance>();
-        // `world` has a round trip for each pair of sites, which `sweep.rs` sets. So it adds no common delay here.
+        // `world` has a round trip for each pair of sites, which `sweep.rs` sets. So it adds no
+        // common delay here.
         return Ok(distance.map_or(Network::default(), Distance::network));
     }
     let table = item.table(NETWORK_EXAMPLE)?;

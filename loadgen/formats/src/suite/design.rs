@@ -1,5 +1,5 @@
-//! The configurations of a suite: every system with every replica count, workload and swept value, and
-//! then those of the suite's parts.
+//! The configurations of a suite: every system with every replica count, workload and swept value,
+//! and then those of the suite's parts.
 
 use telegraft_cluster::http::Consistency;
 use telegraft_cluster::log::Durability;
@@ -16,11 +16,12 @@ use crate::workload::{ListenOn, Targets, Tls, Transport, Workload};
 
 /// Further configurations of a suite, with settings of their own: an `[[also]]` table.
 ///
-/// A trial runs the configurations of the suite together with those of each part. Changes on the machine
-/// during the suite therefore affect all of them alike.
+/// A trial runs the configurations of the suite together with those of each part. Changes on the
+/// machine during the suite therefore affect all of them alike.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part {
-    /// The part's name. It ends the names of the part's configurations, as in `telegraft-3-write-heavy-fifo`.
+    /// The part's name. It ends the names of the part's configurations, as in
+    /// `telegraft-3-write-heavy-fifo`.
     pub name: String,
     /// The systems.
     pub systems: Vec<System>,
@@ -31,7 +32,7 @@ pub struct Part {
     pub workloads: Vec<Workload>,
     /// The number of trials.
     pub trials: u32,
-    /// Whether the replicas sync writes to disk.
+    /// Whether the replicas fsync writes.
     pub durability: Durability,
     /// The mailbox of the replicas.
     pub mailbox: Mailbox,
@@ -41,12 +42,14 @@ pub struct Part {
     pub consistency: Option<Consistency>,
     /// The replicas that clients send to. `None` keeps those of each workload.
     pub targets: Option<Targets>,
-    /// Clients of closed loops, and connections of other workloads. `None` keeps those of each workload.
+    /// Clients of closed loops, and connections of other workloads. `None` keeps those of each
+    /// workload.
     pub clients: Option<usize>,
-    /// Arrivals per second: makes every workload an open loop, as [`Overrides::rate`] does. `None` keeps
-    /// the arrival of each workload.
+    /// Arrivals per second: makes every workload an open loop, as [`Overrides::rate`] does. `None`
+    /// keeps the arrival of each workload.
     pub rate: Option<f64>,
-    /// Lists of values that replace the settings above, including the lists that the part inherits from the suite.
+    /// Lists of values that replace the settings above, including the lists that the part inherits
+    /// from the suite.
     pub sweep: Sweep,
 }
 
@@ -54,8 +57,8 @@ impl Part {
     /// Returns its workloads with the part's changes.
     ///
     /// # Errors
-    /// The part has a rate, and one of the workloads cannot have one: it replays a recording, or only
-    /// polls. [`load`](super::load()) refuses such parts.
+    /// The part has a rate, and one of the workloads cannot have one: it replays a recording, or
+    /// only polls. [`load`](super::load()) refuses such parts.
     pub fn workloads_as_run(&self) -> Result<Vec<Workload>, SuiteError> {
         let changes = Overrides {
             consistency: self.consistency,
@@ -101,12 +104,13 @@ impl Suite {
 
 #[doc(hidden)]
 impl Suite {
-    /// Returns the settings of each configuration: first those of the suite, then those of each part.
+    /// Returns the settings of each configuration: first those of the suite, then those of each
+    /// part.
     ///
     /// # Errors
     /// There are too many runs, or some settings do not fit together.
     pub fn resolve(&self) -> Result<Vec<RunSettings>, SuiteError> {
-        let own = Part {
+        let main_part = Part {
             name: String::new(),
             systems: self.systems.clone(),
             replicas: self.replicas.clone(),
@@ -121,21 +125,26 @@ impl Suite {
             rate: None,
             sweep: self.sweep.clone(),
         };
-        let mut all = own.configurations(self, None)?;
+        let mut configurations = main_part.configurations(self, None)?;
         for part in &self.also {
-            all.extend(part.configurations(self, Some(&part.name))?);
+            configurations.extend(part.configurations(self, Some(&part.name))?);
         }
         if let Some(short) = self.short {
-            short.apply(&mut all);
+            short.apply(&mut configurations);
         }
-        self.check_runs(all.iter().map(|each| u64::from(each.trials)).sum())?;
-        Ok(all)
+        self.check_runs(
+            configurations
+                .iter()
+                .map(|configuration| u64::from(configuration.trials))
+                .sum(),
+        )?;
+        Ok(configurations)
     }
 
     /// Turns TLS on wherever the suite does not mention it.
     pub fn use_tls_by_default(&mut self) {
-        let of_parts = self.also.iter_mut().map(|part| &mut part.sweep);
-        for sweep in of_parts
+        let part_sweeps = self.also.iter_mut().map(|part| &mut part.sweep);
+        for sweep in part_sweeps
             .chain([&mut self.sweep])
             .filter(|sweep| sweep.tls().is_none())
         {
@@ -145,9 +154,9 @@ impl Suite {
 
     /// Describes what the suite and its parts sweep: `clients over 1, 8, 64`.
     pub fn sweeps(&self) -> Vec<String> {
-        let of_parts = self.also.iter().flat_map(|part| part.sweep.descriptions());
+        let part_sweeps = self.also.iter().flat_map(|part| part.sweep.descriptions());
         let mut sweeps: Vec<String> = self.sweep.descriptions().collect();
-        for sweep in of_parts {
+        for sweep in part_sweeps {
             if !sweeps.contains(&sweep) {
                 sweeps.push(sweep);
             }
@@ -157,17 +166,19 @@ impl Suite {
 }
 
 impl Part {
-    /// Returns all combinations of its systems, replica counts, workloads and swept values. `name` becomes part of their
-    /// names; the suite's own runs have none.
+    /// Returns all combinations of its systems, replica counts, workloads and swept values. `name`
+    /// becomes part of their names; the suite's own runs have none.
     pub(super) fn configurations(
         &self,
         suite: &Suite,
         name: Option<&str>,
     ) -> Result<Vec<RunSettings>, SuiteError> {
-        let (workloads, mut sweep) = (self.workloads_as_run()?, self.sweep.clone());
+        let workloads = self.workloads_as_run()?;
+        let mut sweep = self.sweep.clone();
         sweep.keep_clients(self.clients);
         if sweep.size() > 1 {
-            // Check the number of runs first, because expanding long lists could exhaust the memory.
+            // Check the number of runs first, because expanding long lists could exhaust the
+            // memory.
             let others = (workloads.len() * self.replicas.len()) as u64;
             suite.check_runs(sweep.size().saturating_mul(others))?;
         }
@@ -190,15 +201,16 @@ impl Part {
                 let combinations = sweep.combinations(system);
                 for &replicas in counts {
                     for combination in &combinations {
-                        let one = self.configuration(
-                            (suite, name),
+                        let configuration = self.configuration(
+                            suite,
+                            name,
                             workload,
                             system,
                             replicas,
                             combination,
                         )?;
-                        places::check_configuration(&one)?;
-                        configurations.push(one);
+                        places::check_configuration(&configuration)?;
+                        configurations.push(configuration);
                     }
                 }
             }
@@ -208,22 +220,23 @@ impl Part {
 
     fn configuration(
         &self,
-        (suite, name): (&Suite, Option<&str>),
+        suite: &Suite,
+        name: Option<&str>,
         workload: &Workload,
         system: System,
         replicas: usize,
         Combination { changes, suffix }: &Combination,
     ) -> Result<RunSettings, SuiteError> {
         let conditions = changes.conditions.applied_to(self.conditions);
-        let can_pretend = system.promises().has(Promise::Conditions);
-        if replicas > 0 && !can_pretend && !conditions.cluster.sync_time.is_zero() {
+        let can_simulate = system.promises().has(Promise::Conditions);
+        if replicas > 0 && !can_simulate && !conditions.cluster.sync_time.is_zero() {
             return Err(SuiteError::Override(format!(
                 "{system} cannot simulate a slow disk: leave out {system} or --sync-time"
             )));
         }
-        if let Some(most) = system.max_replicas().filter(|most| replicas > *most) {
+        if let Some(max) = system.max_replicas().filter(|max| replicas > *max) {
             return Err(SuiteError::Override(format!(
-                "{system} allows {most} replicas at most: leave out {system} or the size of {replicas} replicas"
+                "{system} allows {max} replicas at most: leave out {system} or the size of {replicas} replicas"
             )));
         }
         let added = changes.sweep.added();
@@ -238,7 +251,7 @@ impl Part {
         let durability = changes.durability.unwrap_or(self.durability);
         let mailbox = changes.mailbox.unwrap_or(self.mailbox);
         let file = system.file();
-        if let Some(why) = file.and_then(|it| it.refusal(durability, mailbox, &workload)) {
+        if let Some(why) = file.and_then(|file| file.refusal(durability, mailbox, &workload)) {
             return Err(SuiteError::Override(why));
         }
         if !system.promises().has(Promise::Socket) {
@@ -250,7 +263,7 @@ impl Part {
         if replicas == 1
             && workload
                 .listening
-                .is_some_and(|it| it.on == ListenOn::Followers)
+                .is_some_and(|listening| listening.on == ListenOn::Followers)
         {
             return Err(SuiteError::Override(format!(
                 "the users of workload {} subscribe at followers, but a cluster of 1 replica has none",

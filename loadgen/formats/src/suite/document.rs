@@ -1,9 +1,9 @@
 //! A TOML file as tables and values that know their key and their place in the text.
 //!
-//! `toml` parses the file and supplies the places. The values are read here rather than with `serde`,
-//! so that an error can name the key with its tables, the line, what is allowed and the nearest known
-//! key. `serde` would report an error in `[arrival]` without its line, because `model` decides there
-//! what the other keys mean.
+//! `toml` parses the file and supplies the places. The values are read here rather than with
+//! `serde`, so that an error can name the key with its tables, the line, what is allowed and the
+//! nearest known key. `serde` would report an error in `[arrival]` without its line, because
+//! `model` decides there what the other keys mean.
 
 use std::fmt::Display;
 use std::ops::RangeInclusive;
@@ -76,8 +76,8 @@ impl<'a> Table<'a> {
         let Some((key, offset)) = unknown.min_by_key(|(_, offset)| *offset) else {
             return Ok(());
         };
-        let near = did_you_mean(key, known.iter().copied());
-        let stop = if near.is_empty() { "." } else { "" };
+        let suggestion = did_you_mean(key, known.iter().copied());
+        let full_stop = if suggestion.is_empty() { "." } else { "" };
         let known = known.join(", ");
         let place = if self.path.is_empty() {
             "here".to_owned()
@@ -86,7 +86,7 @@ impl<'a> Table<'a> {
         };
         Err(Invalid {
             offset,
-            message: format!("unknown key {key:?}{near}{stop} Known {place}: {known}"),
+            message: format!("unknown key {key:?}{suggestion}{full_stop} Known {place}: {known}"),
         })
     }
 
@@ -143,10 +143,11 @@ impl<'a> Table<'a> {
 
 /// A value.
 ///
-/// The methods that read it take texts for their error messages: `expected` describes the type with an
-/// example, and `note` follows the bounds.
+/// The methods that read it take texts for their error messages: `expected` describes the type with
+/// an example, and `note` follows the bounds.
 pub(super) struct Item<'a> {
-    /// The item's full key, including those of the enclosing tables. The items of a list have the list's key.
+    /// The item's full key, including those of the enclosing tables. The items of a list have the
+    /// list's key.
     path: String,
     /// The byte offset of its start.
     pub(super) offset: usize,
@@ -362,8 +363,8 @@ impl<'a> Item<'a> {
         self.within(Some(share), &(0.0..=1.0), NOTE)
     }
 
-    /// Checks a number against its bounds. `None` is a number that is too large for its type. NaN is
-    /// within no bounds.
+    /// Checks a number against its bounds. `None` is a number that is too large for its type. NaN
+    /// is within no bounds.
     fn within<T: PartialOrd + Display>(
         &self,
         number: Option<T>,
@@ -373,7 +374,8 @@ impl<'a> Item<'a> {
         number
             .filter(|number| bounds.contains(number))
             .ok_or_else(|| {
-                let (min, max) = (bounds.start(), bounds.end());
+                let min = bounds.start();
+                let max = bounds.end();
                 self.invalid_value(format!("it is out of bounds, {min} to {max}{note}"))
             })
     }
@@ -393,8 +395,8 @@ impl<'a> Item<'a> {
         if bounds.contains(&duration) {
             return Ok(duration);
         }
-        let (min, max) = bounds.into_inner();
-        let (min, max) = (duration_text(min), duration_text(max));
+        let min = duration_text(*bounds.start());
+        let max = duration_text(*bounds.end());
         Err(self.invalid_value(format!("it is out of bounds, {min} to {max}")))
     }
 
@@ -411,10 +413,10 @@ impl<'a> Item<'a> {
         if let Some(name) = known.iter().find(|name| name.eq_ignore_ascii_case(text)) {
             return Ok(name);
         }
-        let near = did_you_mean(text, known.iter().copied());
-        let stop = if near.is_empty() { "." } else { "" };
+        let suggestion = did_you_mean(text, known.iter().copied());
+        let full_stop = if suggestion.is_empty() { "." } else { "" };
         let shown = self.shown();
-        let message = format!("unknown {what} {shown}{near}{stop} There are {joined}");
+        let message = format!("unknown {what} {shown}{suggestion}{full_stop} There are {joined}");
         Err(self.invalid(message))
     }
 }

@@ -7,7 +7,7 @@ use super::Suite;
 use crate::settings::{Setting, Value};
 
 /// The most elections of a run.
-const MOST_ELECTIONS: usize = 5;
+const MAX_ELECTIONS: usize = 5;
 /// The longest stress run.
 const LONGEST_STRESS: Duration = Duration::from_secs(30);
 
@@ -15,27 +15,32 @@ const LONGEST_STRESS: Duration = Duration::from_secs(30);
 impl Suite {
     /// Gives all configurations this number of trials.
     pub fn set_trials(&mut self, trials: u32) {
-        let of_parts = self.also.iter_mut().map(|part| &mut part.trials);
-        let of_short = self.short.iter_mut().map(|short| &mut short.trials);
-        for each in of_parts.chain(of_short).chain([&mut self.trials]) {
-            *each = trials;
+        self.trials = trials;
+        for part in &mut self.also {
+            part.trials = trials;
+        }
+        if let Some(short) = &mut self.short {
+            short.trials = trials;
         }
     }
 
-    /// Takes so many trials, few elections and a short stress run.
+    /// Sets the number of trials, and caps the elections and the length of the stress run.
     pub fn shorten_to_draft(&mut self, trials: u32) {
         // The description may name the time of the whole suite.
         self.description.clear();
         self.set_trials(trials);
-        let of_parts = self.also.iter_mut().map(|part| &mut part.sweep);
-        for sweep in once(&mut self.sweep).chain(of_parts) {
+        let part_sweeps = self.also.iter_mut().map(|part| &mut part.sweep);
+        for sweep in once(&mut self.sweep).chain(part_sweeps) {
             // Several counts are the subject of an experiment, and must stay different.
-            let is_single =
-                (sweep.lists()).any(|(it, list)| it == Setting::Elections && list.len() == 1);
+            let is_single = sweep
+                .lists()
+                .any(|(setting, list)| setting == Setting::Elections && list.len() == 1);
             sweep.retain(|setting, value| {
-                if let (Setting::Elections, Value::Count(count), true) = (setting, value, is_single)
+                if is_single
+                    && setting == Setting::Elections
+                    && let Value::Count(count) = value
                 {
-                    *count = MOST_ELECTIONS.min(*count);
+                    *count = MAX_ELECTIONS.min(*count);
                 }
                 true
             });

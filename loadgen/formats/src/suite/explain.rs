@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use telegraft_cluster::http::Consistency;
 
-use super::forecast::{arrivals, members, shares, spans};
+use super::forecast::{RoomSizes, arrivals, room_sizes, shares, spans};
 use crate::workload::text::with_decimals;
 use crate::workload::units::duration_text;
 use crate::workload::{
@@ -13,8 +13,8 @@ use crate::workload::{
     Slo, Spacing, Think, Transport, Workload, counted, printable,
 };
 
-/// Describes the population, the operations and their rates, the goals and the faults of a workload, for
-/// a run that is measured for `duration` after a warm-up of `warmup`.
+/// Describes the population, the operations and their rates, the SLOs and the faults of a workload,
+/// for a run that is measured for `duration` after a warm-up of `warmup`.
 pub fn explain(workload: &Workload, warmup: Duration, duration: Duration) -> String {
     let mut out = Explanation(String::new());
     out.line(&workload.name);
@@ -63,8 +63,8 @@ impl Explanation {
         writeln!(self.0, "{line}").expect("writing to a string cannot fail");
     }
 
-    fn head(&mut self, head: &str) {
-        self.line(format_args!("\n{head}"));
+    fn heading(&mut self, heading: &str) {
+        self.line(format_args!("\n{heading}"));
     }
 
     /// Writes a table. The first column is aligned to the left, the others to the right.
@@ -85,7 +85,7 @@ impl Explanation {
     }
 
     fn population(&mut self, population: &Population) {
-        self.head("Population");
+        self.heading("Population");
         let Population {
             users,
             rooms,
@@ -99,14 +99,19 @@ impl Explanation {
             counted(rooms, "room"),
             counted(rooms_per_user, "room"),
         ));
-        let (least, median, most, exact) = members(population);
-        let about = if exact { "" } else { "about " };
-        if least == most {
-            let members = counted(least, "member");
+        let RoomSizes {
+            min,
+            median,
+            max,
+            is_exact,
+        } = room_sizes(population);
+        let about = if is_exact { "" } else { "about " };
+        if min == max {
+            let members = counted(min, "member");
             self.line(format_args!("  Every room has {members}."));
         } else {
             self.line(format_args!(
-                "  Rooms have {about}{least} to {most} members (median {median})."
+                "  Rooms have {about}{min} to {max} members (median {median})."
             ));
         }
         if prefill > 0 {
@@ -119,10 +124,10 @@ impl Explanation {
             _ if rooms == 1 => {}
             Popularity::Uniform => self.line("  All rooms are equally busy."),
             Popularity::Zipf(exponent) => {
-                let all: f64 = (1..=rooms).map(|rank| (rank as f64).powf(-exponent)).sum();
+                let total: f64 = (1..=rooms).map(|rank| (rank as f64).powf(-exponent)).sum();
                 self.line(format_args!(
                     "  Some rooms are busier: {} of all operations go to the first (Zipf, exponent {}).",
-                    percent(1.0 / all),
+                    percent(1.0 / total),
                     number(exponent)
                 ));
             }
@@ -144,13 +149,13 @@ impl Explanation {
     }
 
     fn messages(&mut self, sizes: &Sizes) {
-        self.head("Messages");
+        self.heading("Messages");
         if let Sizes::Fixed(bytes) = sizes {
             return self.line(format_args!("  {bytes} bytes each."));
         }
-        let (least, most) = sizes.range();
+        let (min, max) = sizes.range();
         self.line(format_args!(
-            "  {least} to {most} bytes: mean {}, p50 {}, p99 {}.",
+            "  {min} to {max} bytes: mean {}, p50 {}, p99 {}.",
             number(sizes.mean().round()),
             sizes.p50(),
             sizes.p99()
@@ -158,7 +163,7 @@ impl Explanation {
     }
 
     fn arrival(&mut self, workload: &Workload, warmup: Duration, duration: Duration) {
-        self.head("Arrivals");
+        self.heading("Arrivals");
         let measured = duration.as_secs_f64();
         match &workload.arrival {
             Arrival::Closed { clients, think } => {
@@ -190,10 +195,10 @@ impl Explanation {
                 };
                 self.line(format_args!(
                     "  Open loop: {spacing} arrivals; {}.",
-                    open_at_a_time(*connections)
+                    connections_text(*connections)
                 ));
-                let head = ["from", "to", "ops/s", "scheduled"];
-                let mut rows = vec![head.map(str::to_owned).to_vec()];
+                let heading = ["from", "to", "ops/s", "scheduled"];
+                let mut rows = vec![heading.map(str::to_owned).to_vec()];
                 for span in spans(stages, measured) {
                     let rate = if span.first == span.last {
                         number(span.first)
@@ -229,7 +234,7 @@ impl Explanation {
                 } else {
                     format!(", {} times as fast", number(*speed))
                 },
-                open_at_a_time(*connections)
+                connections_text(*connections)
             )),
         }
         if let Some(polling) = &workload.polling {
@@ -274,7 +279,7 @@ impl Explanation {
             Arrival::Open { stages, .. } => Some(stages),
             Arrival::Closed { .. } => None,
         };
-        self.head("Operations");
+        self.heading("Operations");
         if !workload.operations.sequence.is_empty() {
             let names = workload.operations.sequence.iter().map(|kind| kind.name());
             let names = names.collect::<Vec<_>>().join(", ");
@@ -292,14 +297,14 @@ impl Explanation {
         let polls = workload
             .polling
             .map(|polling| polling.rate(&workload.population) * measured);
-        let all = arrivals + polls.unwrap_or(0.0);
-        let head = ["", "share", "ops/s", "expected"];
-        let mut rows = vec![head.map(str::to_owned).to_vec()];
+        let total = arrivals + polls.unwrap_or(0.0);
+        let heading = ["", "share", "ops/s", "expected"];
+        let mut rows = vec![heading.map(str::to_owned).to_vec()];
         let mut row = |name: &str, due: f64| {
             rows.push(vec![
                 name.to_owned(),
-                // In a very short run, nothing may be due at all.
-                percent(if all > 0.0 { due / all } else { 0.0 }),
+                // In a very short run, nothing may be scheduled at all.
+                percent(if total > 0.0 { due / total } else { 0.0 }),
                 number(due / measured),
                 number(due.round()),
             ]);
@@ -310,7 +315,7 @@ impl Explanation {
         if let Some(polls) = polls {
             row("inbox (polls)", polls);
         }
-        row("all", all);
+        row("all", total);
         self.table(&rows);
     }
 
@@ -323,11 +328,11 @@ impl Explanation {
         if pause.is_zero() {
             return self.line("  The rate is not limited.");
         }
-        let most = *clients as f64 / pause.as_secs_f64();
+        let max = *clients as f64 / pause.as_secs_f64();
         self.line(format_args!(
             "  Think time keeps throughput below {} ops/s, or {} operations in total.",
-            number(most),
-            number((most * duration.as_secs_f64()).round())
+            number(max),
+            number((max * duration.as_secs_f64()).round())
         ));
     }
 
@@ -361,7 +366,7 @@ impl Explanation {
     }
 
     fn limits(&mut self, workload: &Workload) {
-        self.head("Thresholds");
+        self.heading("Thresholds");
         match workload.max_errors {
             Some(share) => self.line(format_args!(
                 "  The run is invalid if the error rate exceeds {}.",
@@ -385,20 +390,20 @@ impl Explanation {
         if faults.is_empty() {
             return;
         }
-        self.head("Faults");
+        self.heading("Faults");
         for fault in faults {
-            let whom = match fault.to {
+            let target = match fault.to {
                 _ if fault.action == FaultAction::Add => "a new replica",
                 FaultTarget::Leader => "the leader",
                 FaultTarget::Follower => "a follower",
             };
-            let (what, back) = fault.action.explained();
+            let (what, recovery) = fault.action.explained();
             let then = match fault.lasts {
-                _ if back.is_empty() => String::new(),
+                _ if recovery.is_empty() => String::new(),
                 Some(lasts) if fault.at + lasts < duration => {
-                    format!("; it {back} {} later", duration_text(lasts))
+                    format!("; it {recovery} {} later", duration_text(lasts))
                 }
-                _ => format!("; it {back} after the load ends"),
+                _ => format!("; it {recovery} after the load ends"),
             };
             let never = if fault.at < duration {
                 ""
@@ -406,12 +411,13 @@ impl Explanation {
                 " (after the end of this run)"
             };
             let at = duration_text(fault.at);
-            self.line(format_args!("  After {at}{never} {whom} {what}{then}."));
+            self.line(format_args!("  After {at}{never} {target} {what}{then}."));
         }
     }
 }
 
-/// Describes each goal of an SLO. These words must not change: they name rows of the capacity table.
+/// Describes each limit of an SLO. These words must not change: they name rows of the capacity
+/// table.
 pub fn goals(slo: &Slo) -> Vec<String> {
     let mut goals = Vec::new();
     for (name, limit) in slo.responses() {
@@ -429,9 +435,9 @@ pub fn goals(slo: &Slo) -> Vec<String> {
     goals
 }
 
-fn open_at_a_time(connections: usize) -> String {
+fn connections_text(connections: usize) -> String {
     match connections {
         AS_NEEDED => "connections are opened as needed".to_owned(),
-        most => format!("at most {most} operations in flight"),
+        max => format!("at most {max} operations in flight"),
     }
 }

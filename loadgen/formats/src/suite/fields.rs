@@ -1,5 +1,6 @@
-//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. These public types cannot grow, so
-//! a newer setting is stored in the [`Sweep`](super::Sweep), where a single value is a list of one.
+//! Maps settings to the fields of [`Overrides`] and the variants of [`Assignment`]. These public
+//! types cannot grow, so a newer setting is stored in the [`Sweep`](super::Sweep), where a single
+//! value is a list of one.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -24,7 +25,7 @@ pub enum Assignment {
     MessageBytes(usize),
     /// The added round trip between replicas.
     Rtt(Duration),
-    /// The shortest time of a sync.
+    /// The shortest time of an fsync.
     SyncTime(Duration),
     /// As [`Overrides::consistency`].
     Consistency(Consistency),
@@ -34,7 +35,8 @@ pub enum Assignment {
     Mailbox(Mailbox),
     /// As [`Overrides::transport`].
     Transport(Transport),
-    /// Whether the cluster uses TLS. Only a sweep has this setting, so a single value is a list of one.
+    /// Whether the cluster uses TLS. Only a sweep has this setting, so a single value is a list of
+    /// one.
     Tls(Tls),
 }
 
@@ -107,11 +109,11 @@ impl Overrides {
             Setting::Bandwidth => conditions.bandwidth.map(bytes).map(Value::Bytes),
             Setting::SyncTime => conditions.sync_time.map(Value::Time),
             Setting::ClientRtt => conditions.client_rtt.map(Value::Time),
-            Setting::Consistency => self.consistency.map(|it| word(setting, it)),
-            Setting::Targets => self.targets.map(|it| word(setting, it)),
-            Setting::Durability => self.durability.map(|it| word(setting, it)),
-            Setting::Mailbox => self.mailbox.map(|it| word(setting, it)),
-            Setting::Transport => self.transport.map(|it| word(setting, it)),
+            Setting::Consistency => self.consistency.map(|value| word(setting, value)),
+            Setting::Targets => self.targets.map(|value| word(setting, value)),
+            Setting::Durability => self.durability.map(|value| word(setting, value)),
+            Setting::Mailbox => self.mailbox.map(|value| word(setting, value)),
+            Setting::Transport => self.transport.map(|value| word(setting, value)),
             _ => None,
         }
     }

@@ -1,4 +1,4 @@
-//! What a workload's settings mean for a run: arrivals, shares of operations, members of rooms.
+//! Predicts a workload's arrivals, operation mix and room sizes, for `--explain`.
 
 use crate::workload::{Kind, Operations, Popularity, Population, Stage, weight_of};
 
@@ -21,7 +21,8 @@ impl Span {
     }
 }
 
-/// Returns the spans of an open loop's first `seconds`. The last stage's last rate continues to the end.
+/// Returns the spans of an open loop's first `seconds`. The last stage's last rate continues to the
+/// end.
 pub(super) fn spans(stages: &[Stage], seconds: f64) -> Vec<Span> {
     let mut spans = Vec::new();
     let mut from = 0.0;
@@ -81,9 +82,16 @@ pub(super) fn shares(operations: &Operations) -> Vec<(Kind, f64)> {
         .collect()
 }
 
-/// Returns the smallest, the median and the largest number of members of a room, and whether these are
-/// exact.
-pub(super) fn members(population: &Population) -> (usize, usize, usize, bool) {
+/// The number of members per room.
+pub(super) struct RoomSizes {
+    pub(super) min: usize,
+    pub(super) median: usize,
+    pub(super) max: usize,
+    /// False if the sizes are expected values.
+    pub(super) is_exact: bool,
+}
+
+pub(super) fn room_sizes(population: &Population) -> RoomSizes {
     let Population { users, rooms, .. } = *population;
     let memberships = users * population.rooms_per_user;
     let weight = |rank: usize| match population.room_sizes {
@@ -93,15 +101,25 @@ pub(super) fn members(population: &Population) -> (usize, usize, usize, bool) {
         Popularity::Hot { rooms: hot, share } => (1.0 - share) / (rooms - hot) as f64,
     };
     if population.room_sizes == Popularity::Uniform {
-        let (each, more) = (memberships / rooms, memberships % rooms);
-        let median = if more > rooms / 2 { each + 1 } else { each };
-        return (each, median, each + usize::from(more > 0), true);
+        let min = memberships / rooms;
+        let larger_rooms = memberships % rooms;
+        return RoomSizes {
+            min,
+            median: if larger_rooms > rooms / 2 {
+                min + 1
+            } else {
+                min
+            },
+            max: memberships.div_ceil(rooms),
+            is_exact: true,
+        };
     }
-    // The expected size of a room is its weight times a scale, but at least one member and at most all
-    // users. Bisection finds the scale at which the sizes add up to the memberships.
+    // The expected size of a room is its weight times a scale, but at least one member and at most
+    // all users. Bisection finds the scale at which the sizes add up to the memberships.
     let weights: Vec<f64> = (1..=rooms).map(weight).collect();
     let size = |weight: f64, scale: f64| (weight * scale).clamp(1.0, users as f64);
-    let (mut low, mut high) = (0.0, 1e12);
+    let mut low = 0.0;
+    let mut high = 1e12;
     for _ in 0..100 {
         let scale = (low + high) / 2.0;
         let sum: f64 = weights.iter().map(|weight| size(*weight, scale)).sum();
@@ -113,6 +131,10 @@ pub(super) fn members(population: &Population) -> (usize, usize, usize, bool) {
     }
     let mut sizes: Vec<f64> = weights.iter().map(|weight| size(*weight, high)).collect();
     sizes.sort_by(f64::total_cmp);
-    let [least, median, most] = [0, rooms / 2, rooms - 1].map(|nth| sizes[nth].round() as usize);
-    (least, median, most, false)
+    RoomSizes {
+        min: sizes[0].round() as usize,
+        median: sizes[rooms / 2].round() as usize,
+        max: sizes[rooms - 1].round() as usize,
+        is_exact: false,
+    }
 }

@@ -10,10 +10,10 @@ use crate::systems::template::placeholders;
 
 const KEYS: [&str; 4] = ["data_dir", "base_port", "launcher", "host"];
 const HOST_KEYS: [&str; 4] = ["name", "address", "public_address", "generator"];
-const LAUNCHER: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
-/// The default launcher. It never prompts, has no escape character, and ends when its host stops answering.
-/// It takes no command and no port forwarding from the user's configuration. It may use the user's shared connection, but never
-/// becomes its master, because it is killed in the end.
+const LAUNCHER_EXAMPLE: &str = r#"["kubectl", "exec", "-i", "{host}", "--"]"#;
+/// The default launcher. It never prompts, has no escape character, and ends when its host stops
+/// answering. It takes no command and no port forwarding from the user's configuration. It may use
+/// the user's shared connection, but never becomes its master, because it is killed in the end.
 const SSH: &str = "ssh -T -e none -o BatchMode=yes -o ConnectTimeout=15 -o ServerAliveInterval=5 \
                    -o RemoteCommand=none -o PermitLocalCommand=no -o ClearAllForwardings=yes \
                    -o ControlMaster=no -- {host}";
@@ -25,8 +25,8 @@ const MAX_WORDS: usize = 100;
 /// The longest name, in bytes.
 const MAX_NAME_BYTES: usize = 300;
 
-/// The machines that a job runs on, and how they are reached. ⚠ Only the command line creates a `HostList`, so no suite
-/// and no result directory can start a command.
+/// The machines that a job runs on, and how they are reached. ⚠ Only the command line creates a
+/// `HostList`, so no suite and no result directory can start a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HostList {
@@ -165,7 +165,8 @@ impl HostList {
 
     fn add(&mut self, host: Host) -> Result<(), String> {
         let name = &host.name;
-        // ⚠ Allow only plain names: a launcher must not take one for an option, and ssh passes it to a shell in ProxyCommand.
+        // ⚠ Allow only plain names: a launcher must not take one for an option, and ssh passes it
+        // to a shell in ProxyCommand.
         let is_plain = |part: &str| {
             part.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
                 && part
@@ -207,7 +208,8 @@ fn without_comment(line: &str) -> &str {
     line.split('#').next().unwrap_or_default().trim()
 }
 
-/// Whether a line begins a table or sets a key. `h1 slots=4` and `h[1-3]` do not: they are mistakes in a list of names.
+/// Whether a line begins a table or sets a key. `h1 slots=4` and `h[1-3]` do not: they are mistakes
+/// in a list of names.
 fn is_toml(line: &str) -> bool {
     let line = without_comment(line);
     let key = line.split_once('=').map(|(key, _)| key.trim_end());
@@ -215,7 +217,7 @@ fn is_toml(line: &str) -> bool {
 }
 
 fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
-    let words = item.list(MAX_WORDS, LAUNCHER)?;
+    let words = item.list(MAX_WORDS, LAUNCHER_EXAMPLE)?;
     let words: Vec<&str> = words
         .iter()
         .map(|word| word.text("a string"))
@@ -225,7 +227,7 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
         .any(|word| placeholders(word).any(|name| name == "host"))
     {
         return Err(item.invalid(format!(
-            "no argument of the launcher has {{host}}. Write each argument as a separate string, as in {LAUNCHER}"
+            "no argument of the launcher has {{host}}. Write each argument as a separate string, as in {LAUNCHER_EXAMPLE}"
         )));
     }
     Ok(words.into_iter().map(String::from).collect())
@@ -235,7 +237,7 @@ fn launcher(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
 mod tests {
     use super::*;
 
-    fn of_file(text: &str) -> Result<HostList, String> {
+    fn load_text(text: &str) -> Result<HostList, String> {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("hosts.toml");
         std::fs::write(&path, text).unwrap();
@@ -303,18 +305,16 @@ mod tests {
 
     #[test]
     fn a_comment_does_not_make_a_list_toml() {
-        let list = of_file("# [rack 1]\nh1 # cores=8\nh2#a=b\n").unwrap();
+        let list = load_text("# [rack 1]\nh1 # cores=8\nh2#a=b\n").unwrap();
         assert_eq!(list.hosts, [Host::named("h1"), Host::named("h2")]);
-        let toml = of_file("# Two\nhost=[{name = 'h1'}, {name = 'h2'}] # of three").unwrap();
+        let toml = load_text("# Two\nhost=[{name = 'h1'}, {name = 'h2'}] # of three").unwrap();
         assert_eq!(toml.hosts, list.hosts);
     }
 
     #[test]
     fn mistakes_in_a_file_are_named_with_their_line() {
-        let (one, generator) = (
-            "[[host]]\nname = 'a'\n",
-            "[[host]]\nname = 'g'\ngenerator = true\n",
-        );
+        let one = "[[host]]\nname = 'a'\n";
+        let generator = "[[host]]\nname = 'g'\ngenerator = true\n";
         for (text, error) in [
             (String::new(), "1: --hosts reads the hosts from this file"),
             (
@@ -355,9 +355,9 @@ mod tests {
                 "1: no argument of the launcher has {host}",
             ),
         ] {
-            let found = of_file(&text).unwrap_err();
+            let found = load_text(&text).unwrap_err();
             assert!(found.starts_with(error), "{text}: {found}");
         }
-        assert!(of_file(&format!("{one}{generator}")).unwrap().hosts[1].is_generator);
+        assert!(load_text(&format!("{one}{generator}")).unwrap().hosts[1].is_generator);
     }
 }

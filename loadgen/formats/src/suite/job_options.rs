@@ -8,7 +8,8 @@ use super::document::{Invalid, Item, Table};
 use crate::results::Percentile;
 use crate::workload::bounds::{MAX_DURATION, MIN_DURATION};
 
-/// The options of a whole job. They are not settings of a run, so they never sweep and change no name.
+/// The options of a whole job. They are not settings of a run, so they never sweep and change no
+/// name.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JobOptions {
@@ -16,13 +17,16 @@ pub struct JobOptions {
     pub samples: bool,
     /// The percentiles that the report shows instead of the usual ones.
     pub percentiles: Vec<Percentile>,
-    /// The target for half the width of the intervals, as a fraction. `bench` adds trials until they are this narrow.
+    /// The target half-width of the confidence intervals, as a fraction. `bench` adds trials until
+    /// they are this narrow.
     pub precision: Option<f64>,
     /// Whether reports call the results a draft.
     pub draft: bool,
-    /// How long a cluster of a user's program is loaded before it serves several runs. Without it, each run has its own cluster.
+    /// How long a cluster of a user's program is loaded before it serves several runs. Without it,
+    /// each run has its own cluster.
     pub preheat: Option<Duration>,
-    /// How long a user's program needed to reach its speed in a pilot run, if the user's warm-up is shorter.
+    /// How long a user's program needed to reach its steady state in a pilot run, if the user's
+    /// warm-up is shorter.
     pub needed_warmup: Option<Duration>,
 }
 
@@ -56,17 +60,19 @@ impl JobOptions {
 }
 
 fn percentiles(table: &Table<'_>) -> Result<Vec<Percentile>, Invalid> {
-    let items = table.read("percentiles", |it| it.list(usize::MAX, "[50, 95, 99.9]"))?;
-    let one = |item: &Item<'_>| {
+    let items = table.read("percentiles", |item| {
+        item.list(usize::MAX, "[50, 95, 99.9]")
+    })?;
+    let read_percentile = |item: &Item<'_>| {
         let text = item.number(1.0..=100.0, "")?.to_string();
         text.parse::<Percentile>()
             .map_err(|why| item.invalid_value(why))
     };
-    items.iter().flatten().map(one).collect()
+    items.iter().flatten().map(read_percentile).collect()
 }
 
 /// Returns the percentiles that the `suite.toml` of a result directory asks for.
 pub fn percentiles_of(suite: &str) -> Option<Vec<Percentile>> {
     let found = percentiles(&Table::root(&DeTable::parse(suite).ok()?));
-    found.ok().filter(|it| !it.is_empty())
+    found.ok().filter(|list| !list.is_empty())
 }

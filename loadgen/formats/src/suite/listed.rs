@@ -18,23 +18,24 @@ pub(super) const INLINE: &str = "workload";
 /// An example of a list of workloads, for error messages.
 pub(super) const EXAMPLE: &str = "[\"write-heavy\"]";
 
-/// Reads the `systems` of a suite or a part, unless a user's own program replaces them. A result directory's suite names that
-/// program, and no name parses to one.
+/// Reads the `systems` of a suite or a part, unless a user's own program replaces them. The suite
+/// in a result directory lists that program by name, and such a name cannot be parsed as a system.
 pub(super) fn systems(
     table: &Table<'_>,
     overrides: &Overrides,
 ) -> Result<Option<Vec<System>>, Invalid> {
+    if overrides.has_own_program() {
+        return Ok(None);
+    }
     let system = |item: &Item<'_>| {
         item.name("system").map_err(|mut error| {
             error.message += ". A system of your own starts only with --system-file";
             error
         })
     };
-    let list = table
-        .get("systems")
-        .filter(|_| !overrides.has_own_program());
-    list.map(|it| distinct(&it, "[\"telegraft\", \"null\"]", system))
-        .transpose()
+    table.read("systems", |list| {
+        distinct(list, "[\"telegraft\", \"null\"]", system)
+    })
 }
 
 pub(super) fn replicas(item: &Item<'_>) -> Result<Vec<usize>, Invalid> {

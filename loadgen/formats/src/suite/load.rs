@@ -42,7 +42,7 @@ const KEYS: [&str; 17] = [
 /// The tables of a suite's file.
 const TABLES: [&str; 4] = [INLINE, parts::KEY, short::KEY, stress::KEY];
 /// The settings whose single values are fields of a [`Suite`].
-const OWN: [Setting; 4] = [
+const FIELD_SETTINGS: [Setting; 4] = [
     Setting::Durability,
     Setting::Mailbox,
     Setting::SyncTime,
@@ -53,8 +53,10 @@ const OWN: [Setting; 4] = [
 const WARMUP: Duration = Duration::from_secs(1);
 /// The default measured time of each run.
 const DURATION: Duration = Duration::from_secs(10);
-/// The default number of replicas: the fewest that keep working without one of them.
-const THREE: usize = 3;
+/// The fewest replicas that keep working without one of them.
+const DEFAULT_REPLICAS: usize = 3;
+/// A cluster needs this many replicas to keep a majority while a fault stops one.
+const MIN_WITH_FAULTS: usize = 3;
 
 /// A suite with the overrides applied, and what else its file says.
 #[doc(hidden)]
@@ -66,13 +68,15 @@ pub struct OpenedSuite {
     pub options: JobOptions,
     /// Which parts of the file the overrides change or leave out.
     pub notes: Vec<String>,
-    /// Whether the user has given the warm-up, in an option or a file. A built-in suite only suggests one.
+    /// Whether the user has given the warm-up, in an option or a file. A built-in suite only
+    /// suggests one.
     pub has_warmup: bool,
     /// The same for the duration.
     pub has_duration: bool,
 }
 
-/// Reads a suite with its workloads, and applies the overrides. `name` is a file or a built-in name, also that of a workload.
+/// Reads a suite with its workloads, and applies the overrides. `name` is a file or a built-in
+/// name, also that of a workload.
 ///
 /// # Errors
 /// The error with its file and line.
@@ -92,38 +96,63 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
     } else {
         suite(&source, &table, overrides)?
     };
-    // Drop a built-in suite's `cpus` parts: an open loop has no throughput to compare, and a baseline uses the whole machine.
-    let is_given = |it| overrides.sweep.has(it);
-    let has_no_use =
+    let is_built_in = source.directory.is_none();
+    let mut notes: Vec<String> = Vec::new();
+    // Drop a built-in suite's `cpus` parts: an open loop has no throughput to compare, and a
+    // baseline binary uses the whole machine.
+    let is_given = |setting| overrides.sweep.has(setting);
+    let conflicts_with_cpus =
         overrides.rate.is_some() || is_given(Setting::Cpus) || is_given(Setting::Build);
-    let why = "their CPU limits conflict with --rate, --cpus or --baseline-bin";
-    let without_shares = (has_no_use && source.directory.is_none())
-        .then(|| suite.leave_out_parts(|it| it == Setting::Cpus, why));
+    if is_built_in && conflicts_with_cpus {
+        let why = "their CPU limits conflict with --rate, --cpus or --baseline-bin";
+        notes.extend(suite.leave_out_parts(|setting| setting == Setting::Cpus, why));
+    }
     // A workload that the user has named keeps its load, and so does a suite in a file.
-    let may_adapt = overrides.has_own_program() && source.directory.is_none();
-    let may_ease = may_adapt && is_suite(&table) && overrides.workloads.is_none();
-    let eased = may_ease.then(|| own_program::ease(&mut suite));
+    let may_adapt = overrides.has_own_program() && is_built_in;
+    if may_adapt && is_suite(&table) && overrides.workloads.is_none() {
+        notes.extend(own_program::scale_down(&mut suite));
+    }
     overrides::apply(&mut suite, overrides)?;
     if is_given(Setting::Reads) && is_workload(&table) {
         // The description is that of the old mix.
         suite.description.clear();
     }
-    let without_inboxes = may_adapt.then(|| own_program::replace_inboxes(&mut suite));
-    let is_in_file = |key| source.directory.is_some() && table.get(key).is_some();
+    if may_adapt {
+        notes.extend(own_program::replace_inboxes(&mut suite));
+    }
+    let is_in_file = |key| !is_built_in && table.get(key).is_some();
     let has_duration = overrides.duration.is_some() || is_in_file("duration");
     if !has_duration {
         stages::lengthen(&mut suite)?;
     }
-    // A count takes the place of short trials.
-    suite
-        .short
-        .take_if(|_| suite.sweep.has(Setting::Operations));
+    if suite.sweep.has(Setting::Operations) {
+        // A fixed number of operations replaces short trials.
+        suite.short = None;
+    }
     check_faults(&source, &suite, &offsets, overrides)?;
     let options = overrides.product_options().join(", ");
-    let has_lost_stress = suite.stress.take_if(|_| !options.is_empty()).is_some();
+    let has_lost_stress = !options.is_empty() && suite.stress.is_some();
+    if has_lost_stress {
+        suite.stress = None;
+    }
+    if let Some(note) = left_out_note(&options, parts_left_out, has_lost_stress) {
+        notes.insert(0, note);
+    }
+    notes.extend(leave_out_unfit_parts(&mut suite, overrides));
+    Ok(OpenedSuite {
+        notes,
+        suite,
+        options: job_options,
+        has_warmup: overrides.warmup.is_some() || is_in_file("warmup") || is_in_file(short::KEY),
+        has_duration,
+    })
+}
+
+/// Says what the command line's `options` have removed from the suite, if anything.
+fn left_out_note(options: &str, parts_left_out: usize, has_lost_stress: bool) -> Option<String> {
     let parts = counted(parts_left_out, "part");
     let tables = format!("the [[also]] tables of the suite ({parts})");
-    let note = match (parts_left_out, has_lost_stress) {
+    match (parts_left_out, has_lost_stress) {
         (0, false) => None,
         (0, true) => Some(format!(
             "because of {options}, the stress run of the suite is left out"
@@ -132,39 +161,30 @@ pub fn open(name: &str, overrides: &Overrides) -> Result<OpenedSuite, SuiteError
         (_, true) => Some(format!(
             "because of {options}, {tables} and its stress run are left out"
         )),
-    };
-    let notes = note
-        .into_iter()
-        .chain(
-            [without_shares, eased, without_inboxes]
-                .into_iter()
-                .flatten()
-                .flatten(),
-        )
-        .chain(leave_out_unfit_parts(&mut suite, overrides));
-    Ok(OpenedSuite {
-        notes: notes.collect(),
-        suite,
-        options: job_options,
-        has_warmup: overrides.warmup.is_some() || is_in_file("warmup") || is_in_file(short::KEY),
-        has_duration,
-    })
+    }
 }
 
-/// Removes the parts that cannot run with these overrides, and returns notes. So options keep working if a suite gains a part.
+/// Removes the parts that cannot run with these overrides, and returns notes. So options keep
+/// working if a suite gains a part.
 fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String> {
     let mut notes = Vec::new();
     if overrides.has_own_program() {
         notes = own_program::leave_out_parts(suite);
     }
-    if overrides.sweep.lists().any(|(it, _)| it == Setting::Build) {
-        let is_new = |it: Setting| matches!(it.definition().topic, Topic::Places | Topic::Tuning);
+    if overrides
+        .sweep
+        .lists()
+        .any(|(setting, _)| setting == Setting::Build)
+    {
+        let is_new =
+            |setting: Setting| matches!(setting.definition().topic, Topic::Places | Topic::Tuning);
         notes.extend(suite.leave_out_parts(is_new, "the baseline may lack their options"));
     }
     if overrides.conditions.rtt.is_some() {
-        let has_own = |it: Setting| it.is_place() || it == Setting::ElectionTimeout;
+        let may_conflict =
+            |setting: Setting| setting.is_place() || setting == Setting::ElectionTimeout;
         notes.extend(suite.leave_out_parts(
-            has_own,
+            may_conflict,
             "--rtt may conflict with their placements or timeouts",
         ));
     }
@@ -172,18 +192,19 @@ fn leave_out_unfit_parts(suite: &mut Suite, overrides: &Overrides) -> Vec<String
 }
 
 impl Suite {
-    /// Removes the parts with a setting that `is_such` accepts, unless the suite has one too. Returns a note with their names.
+    /// Removes the parts with a setting that `is_unwanted` accepts, unless the suite has one too.
+    /// Returns a note with their names.
     #[doc(hidden)]
     pub fn leave_out_parts(
         &mut self,
-        is_such: impl Fn(Setting) -> bool,
+        is_unwanted: impl Fn(Setting) -> bool,
         why: &str,
     ) -> Option<String> {
-        let has_such = |sweep: &Sweep| sweep.lists().any(|(setting, _)| is_such(setting));
-        if has_such(&self.sweep) {
+        let has_unwanted = |sweep: &Sweep| sweep.lists().any(|(setting, _)| is_unwanted(setting));
+        if has_unwanted(&self.sweep) {
             return None;
         }
-        let parts = self.also.extract_if(.., |part| has_such(&part.sweep));
+        let parts = self.also.extract_if(.., |part| has_unwanted(&part.sweep));
         let names: Vec<String> = parts.map(|part| part.name).collect();
         (!names.is_empty()).then(|| parts::left_out(&names, why))
     }
@@ -191,8 +212,8 @@ impl Suite {
 
 /// Loads a single workload and applies the overrides that concern workloads.
 ///
-/// `name` is a workload, or a suite of one workload: a file or a built-in name. It is ignored when the
-/// overrides name a recording, which is a workload by itself.
+/// `name` is a workload, or a suite of one workload: a file or a built-in name. It is ignored when
+/// the overrides name a recording, which is a workload by itself.
 ///
 /// The caller must check that the faults happen during the run, and that the cluster has enough
 /// replicas for them.
@@ -236,7 +257,8 @@ pub fn load_alone(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError
     Ok(suite)
 }
 
-/// Reads only the workloads that a suite's file defines. Unlike [`open`], this needs no system file.
+/// Reads only the workloads that a suite's file defines. Unlike [`open`], this needs no system
+/// file.
 #[doc(hidden)]
 pub fn inline_workloads(path: &str) -> Result<Vec<Workload>, SuiteError> {
     let source = Source::find("suite", path, None, &[])?;
@@ -253,7 +275,10 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     }
     let mut suite = suite(&source, &table, &Overrides::default())?.suite;
     if suite.workloads.len() > 1 {
-        let names = suite.workloads.iter().map(|each| each.name.as_str());
+        let names = suite
+            .workloads
+            .iter()
+            .map(|workload| workload.name.as_str());
         let offset = table.get("workloads").map_or(0, |item| item.offset);
         let message = format!(
             "this is a suite of {} workloads, but only one can be used here: {}",
@@ -265,30 +290,34 @@ fn only_workload(name: &str) -> Result<Workload, SuiteError> {
     Ok(suite.workloads.remove(0))
 }
 
-/// Counts the top-level keys that only a suite can have, and those that only a workload can have.
-fn distinctive_keys(table: &Table<'_>) -> (usize, usize) {
-    let of_suite = |key: &str| {
-        let is_own = KEYS.contains(&key) || OWN.map(Setting::key).contains(&key);
-        TABLES.contains(&key) || is_own && !read::KEYS.contains(&key)
+/// Counts the top-level keys that only a suite can have.
+fn count_suite_keys(table: &Table<'_>) -> usize {
+    let is_suite_only = |key: &str| {
+        let is_suite_key = KEYS.contains(&key) || FIELD_SETTINGS.map(Setting::key).contains(&key);
+        TABLES.contains(&key) || (is_suite_key && !read::KEYS.contains(&key))
     };
-    let is_swept = |key: &str| {
-        table.get("workloads").is_some() && sweep::with_keys(&OWN).any(|it| it.key() == key)
+    table.keys().filter(|(key, _)| is_suite_only(key)).count()
+}
+
+/// Counts the top-level keys that only a workload can have.
+fn count_workload_keys(table: &Table<'_>) -> usize {
+    let is_workload_only = |key: &str| {
+        let is_swept = table.get("workloads").is_some()
+            && sweep::with_keys(&FIELD_SETTINGS).any(|setting| setting.key() == key);
+        !is_swept && (key == "clients" || (read::KEYS.contains(&key) && !KEYS.contains(&key)))
     };
-    let of_workload = |key: &str| {
-        !is_swept(key) && (key == "clients" || read::KEYS.contains(&key) && !KEYS.contains(&key))
-    };
-    let count = |has: &dyn Fn(&str) -> bool| table.keys().filter(|(key, _)| has(key)).count();
-    (count(&of_suite), count(&of_workload))
+    table
+        .keys()
+        .filter(|(key, _)| is_workload_only(key))
+        .count()
 }
 
 fn is_workload(table: &Table<'_>) -> bool {
-    let (of_suite, of_workload) = distinctive_keys(table);
-    of_workload > of_suite
+    count_workload_keys(table) > count_suite_keys(table)
 }
 
 pub(super) fn is_suite(table: &Table<'_>) -> bool {
-    let (of_suite, of_workload) = distinctive_keys(table);
-    of_suite > of_workload
+    count_suite_keys(table) > count_workload_keys(table)
 }
 
 /// Reads the file of a workload.
@@ -307,8 +336,8 @@ struct SuiteFile {
     parts_left_out: usize,
 }
 
-/// The byte offsets at which a suite's file names its workloads. They are empty for workloads that the
-/// overrides name.
+/// The byte offsets at which a suite's file names its workloads. They are empty for workloads that
+/// the overrides name.
 #[derive(Default)]
 struct Offsets {
     workloads: Vec<usize>,
@@ -347,7 +376,7 @@ fn suite_of(workload: Workload) -> Suite {
         name: workload.name.clone(),
         description: workload.description.clone(),
         systems: vec![System::default()],
-        replicas: vec![THREE],
+        replicas: vec![DEFAULT_REPLICAS],
         workloads: vec![workload],
         warmup: WARMUP,
         duration: DURATION,
@@ -398,8 +427,8 @@ fn suite(
 
 /// Reads all of a suite's file except its workloads and parts.
 fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result<Suite, Invalid> {
-    let of_settings = sweep::with_keys(&OWN).map(Setting::key);
-    let known: Vec<&str> = KEYS.into_iter().chain(of_settings).chain(TABLES).collect();
+    let setting_keys = sweep::with_keys(&FIELD_SETTINGS).map(Setting::key);
+    let known: Vec<&str> = KEYS.into_iter().chain(setting_keys).chain(TABLES).collect();
     table.allow_only(&known)?;
     let name = match table.get("name") {
         Some(item) => {
@@ -428,12 +457,14 @@ fn settings(source: &Source, table: &Table<'_>, overrides: &Overrides) -> Result
         item.duration(MIN_DURATION..=MAX_DURATION)
     })?;
     let seed = table.read("seed", |item| item.count(0..=MAX_SEED, ""))?;
-    let (sweep, singles) = Sweep::read(table, &Sweep::default(), &OWN)?;
+    let (sweep, singles) = Sweep::read(table, &Sweep::default(), &FIELD_SETTINGS)?;
     Ok(Suite {
         name: name.to_owned(),
         description: description.unwrap_or_default().to_owned(),
         systems: systems(table, overrides)?.unwrap_or(vec![System::default()]),
-        replicas: table.read("replicas", replicas)?.unwrap_or(vec![THREE]),
+        replicas: table
+            .read("replicas", replicas)?
+            .unwrap_or(vec![DEFAULT_REPLICAS]),
         workloads: Vec::new(),
         warmup: warmup.unwrap_or(WARMUP),
         duration: duration.unwrap_or(DURATION),
@@ -460,13 +491,13 @@ fn check_faults(
     let overridden = overrides.duration.is_some() || !overrides.product_options().is_empty();
     let check = |workload, systems: &[System], replicas: &[usize], offset: Option<&usize>| {
         let checked = check_workload_faults(workload, systems, replicas, suite.duration);
-        checked.map_err(|error| match offset.filter(|_| !overridden) {
-            Some(offset) => source.error_at(*offset, error.to_string()),
-            None => error,
+        checked.map_err(|error| match offset {
+            Some(offset) if !overridden => source.error_at(*offset, error.to_string()),
+            _ => error,
         })
     };
-    for (nth, workload) in suite.workloads.iter().enumerate() {
-        let offset = offsets.workloads.get(nth);
+    for (index, workload) in suite.workloads.iter().enumerate() {
+        let offset = offsets.workloads.get(index);
         check(workload, &suite.systems, &suite.replicas, offset)?;
     }
     for (part, offsets) in suite.also.iter().zip(&offsets.parts) {
@@ -495,9 +526,9 @@ fn check_workload_faults(
     let has_cluster = systems
         .iter()
         .any(|system| system.promises().missing_for(workload).is_none());
-    if has_cluster && replicas.iter().any(|replicas| *replicas < THREE) {
+    if has_cluster && replicas.iter().any(|replicas| *replicas < MIN_WITH_FAULTS) {
         return Err(SuiteError::Override(format!(
-            "workload {name} stops a replica: a cluster needs at least {THREE} replicas to keep a majority"
+            "workload {name} stops a replica: a cluster needs at least {MIN_WITH_FAULTS} replicas to keep a majority"
         )));
     }
     Ok(())

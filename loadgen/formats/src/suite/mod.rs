@@ -1,10 +1,11 @@
 //! Suites and workloads: TOML files that say what to run.
 //!
-//! A workload describes what clients do. A suite lists the systems that run workloads, and how often
-//! and how long. `workloads/README.md` documents both formats.
+//! A workload describes what clients do. A suite lists the systems that run workloads, and how
+//! often and how long. `workloads/README.md` documents both formats.
 //!
 //! [`load`] reads a suite with its workloads and applies the [`Overrides`] of the command line.
-//! [`Suite::configurations`] lists what the suite runs. The product itself uses `open` and `Suite::resolve`, whose types can grow.
+//! [`Suite::configurations`] lists what the suite runs. The product itself uses `open` and
+//! `Suite::resolve`, whose types can grow.
 
 mod added;
 mod built_in;
@@ -86,18 +87,18 @@ pub struct Overrides {
     pub warmup: Option<Duration>,
     /// Clients of every closed loop, and connections of every other workload.
     pub clients: Option<usize>,
-    /// Arrivals per second. Makes every workload an open loop with this rate. One that is open already
-    /// keeps its spacing and connections. A closed loop gets as many connections as it had clients,
-    /// or as many as it needs if it had the usual 64 and `clients` is not given.
+    /// Arrivals per second. Makes every workload an open loop with this rate. One that is open
+    /// already keeps its spacing and connections. A closed loop gets as many connections as it had
+    /// clients, or as many as it needs if it had the usual 64 and `clients` is not given.
     pub rate: Option<f64>,
     /// The size of every message, in bytes.
     pub message_bytes: Option<usize>,
-    /// A recording to replay as the only workload, which gets its file's name. The path is relative to
-    /// the working directory.
+    /// A recording to replay as the only workload, which gets its file's name. The path is relative
+    /// to the working directory.
     pub trace: Option<PathBuf>,
     /// The names of the columns in every replayed file, and the order of its dates.
     pub columns: Option<Columns>,
-    /// Every replay has only the busiest stretch of this length.
+    /// Every replay has only the busiest window of this length.
     pub busiest: Option<Duration>,
     /// The speed of every replay, relative to its recording.
     pub speed: Option<f64>,
@@ -107,7 +108,7 @@ pub struct Overrides {
     pub seed: Option<u64>,
     /// The consistency that the reads of every workload ask for.
     pub consistency: Option<Consistency>,
-    /// Whether the replicas sync writes to disk.
+    /// Whether the replicas fsync writes.
     pub durability: Option<Durability>,
     /// The mailbox of the replicas.
     pub mailbox: Option<Mailbox>,
@@ -129,13 +130,18 @@ impl Overrides {
         self.sweep.faults = faults;
     }
 
-    /// Whether a user's own program is among the systems. These then replace the systems of the suite's parts too.
+    /// Whether a user's own program is among the systems. These then replace the systems of the
+    /// suite's parts too.
     fn has_own_program(&self) -> bool {
-        self.systems.iter().flatten().any(|it| it.file().is_some())
+        self.systems
+            .iter()
+            .flatten()
+            .any(|system| system.file().is_some())
     }
 
-    /// Returns the command line options that replace the suite's own combinations of systems, replica
-    /// counts, workloads and swept settings. With one of them, the suite's [`Part`]s are left out.
+    /// Returns the command line options that replace the suite's own combinations of systems,
+    /// replica counts, workloads and swept settings. With one of them, the suite's [`Part`]s are
+    /// left out.
     fn product_options(&self) -> Vec<String> {
         let has_systems = self.systems.is_some() && !self.has_own_program();
         let options = [
@@ -161,10 +167,11 @@ impl Overrides {
 
 /// A suite with its workloads and with the overrides applied.
 ///
-/// It runs every workload on every system with every replica count and swept value, and also each [`Part`].
+/// It runs every workload on every system with every replica count and swept value, and also each
+/// [`Part`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Suite {
-    /// Its name: by default that of its file without the ending.
+    /// Its name: by default that of its file without the extension.
     pub name: String,
     /// A description of the suite, in one sentence.
     pub description: String,
@@ -182,7 +189,7 @@ pub struct Suite {
     pub trials: u32,
     /// The seed of the first trial. Each later trial adds 1.
     pub seed: u64,
-    /// Whether the replicas sync writes to disk.
+    /// Whether the replicas fsync writes.
     pub durability: Durability,
     /// The mailbox of the replicas.
     pub mailbox: Mailbox,

@@ -8,7 +8,8 @@ use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::rounded_duration_text;
 use crate::workload::{counted, printable};
 
-/// Lists the configurations of a suite with their trials, the round trips that they use, and the total time under load.
+/// Lists the configurations of a suite with their trials, the round trips that they use, and the
+/// total time under load.
 ///
 /// # Errors
 /// As for [`Suite::configurations`].
@@ -23,7 +24,10 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         text += &format!("  It sweeps {sweep}.\n");
     }
     let places = configurations.iter().filter_map(RunSettings::places);
-    let pairs: BTreeSet<_> = places.flat_map(|it| Vec::from_iter(it.pairs())).collect();
+    let mut pairs = BTreeSet::new();
+    for placement in places {
+        pairs.extend(placement.pairs());
+    }
     if !pairs.is_empty() {
         text += "\nRTTs between sites\n";
     }
@@ -31,26 +35,32 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         text += &format!("  {one} – {other}: {} ms\n", time.as_nanos() as f64 / 1e6);
     }
     text += "\nConfigurations (trials are interleaved)\n";
-    let widths = configurations.iter().map(|each| each.name.len());
+    let widths = configurations
+        .iter()
+        .map(|configuration| configuration.name.len());
     let width = widths.max().unwrap_or(0);
     // The number of runs with each warm-up, duration and count of operations.
     let mut runs: BTreeMap<(Duration, Duration, Option<u64>), u32> = BTreeMap::new();
-    for each in &configurations {
-        let trials = counted(each.trials as usize, "trial");
-        text += &format!("  {:<width$}  {trials}\n", each.name);
-        let count = each.added.operations();
-        *runs.entry((each.warmup, each.duration, count)).or_default() += each.trials;
+    for configuration in &configurations {
+        let trials = counted(configuration.trials as usize, "trial");
+        text += &format!("  {:<width$}  {trials}\n", configuration.name);
+        let count = configuration.added.operations();
+        *runs
+            .entry((configuration.warmup, configuration.duration, count))
+            .or_default() += configuration.trials;
     }
-    // The time of a run with a count is not known beforehand.
+    // The time of a run with a fixed number of operations is not known beforehand.
     let mut load = Some(Duration::ZERO);
     let mut kinds = Vec::new();
     for ((warmup, duration, count), runs) in runs {
-        load = (load.filter(|_| count.is_none())).map(|it| it + (warmup + duration) * runs);
-        let (runs, time) = (
-            counted(runs as usize, "run"),
-            rounded_duration_text(duration),
-        );
-        let measured = match count.map(|it| counted(it as usize, "operation")) {
+        if count.is_some() {
+            load = None;
+        } else if let Some(total) = &mut load {
+            *total += (warmup + duration) * runs;
+        }
+        let runs = counted(runs as usize, "run");
+        let time = rounded_duration_text(duration);
+        let measured = match count.map(|count| counted(count as usize, "operation")) {
             None => time,
             Some(count) if duration == MAX_DURATION => count,
             Some(count) => format!("{count} (at most {time})"),
@@ -65,9 +75,11 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
         _ => format!(": {} of load", rounded_duration_text(load)),
     });
     text += &format!("\n{}{load}.\n", kinds.join(" and "));
-    let elections = configurations.iter();
-    let elections = elections.map(|each| each.added.elections() * each.trials as usize);
-    if let elections @ 1.. = elections.sum() {
+    let elections: usize = configurations
+        .iter()
+        .map(|configuration| configuration.added.elections() * configuration.trials as usize)
+        .sum();
+    if elections > 0 {
         let elections = counted(elections, "election");
         text += &format!(
             "The runs also time {elections}, each taking about one election timeout plus a restart.\n"
@@ -79,7 +91,7 @@ pub fn outline(suite: &Suite) -> Result<String, SuiteError> {
             rounded_duration_text(stress.duration),
             counted(stress.replicas, "replica")
         );
-        if suite.systems.iter().any(|it| it.file().is_some()) {
+        if suite.systems.iter().any(|system| system.file().is_some()) {
             text += "Each of your programs gets that run, and then the situations (scripted fault scenarios).\n";
         }
     }

@@ -35,9 +35,10 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     for (setting, list) in overrides.sweep.lists() {
         distinct(&format!("values of --{}", setting.name()), Some(list))?;
     }
-    let singles = Setting::further().filter_map(|it| Some((it, overrides.field(it)?)));
+    let singles =
+        Setting::further().filter_map(|setting| Some((setting, overrides.field(setting)?)));
     let lists = overrides.sweep.lists();
-    let swept = lists.flat_map(|(it, list)| list.iter().map(move |value| (it, *value)));
+    let swept = lists.flat_map(|(setting, list)| list.iter().map(move |value| (setting, *value)));
     for (setting, value) in singles.chain(swept) {
         let checked = setting.definition().kind.check(value);
         checked.map_err(|why| SuiteError::Override(format!("--{}: {why}", setting.name())))?;
@@ -51,7 +52,8 @@ pub(super) fn check(overrides: &Overrides) -> Result<(), SuiteError> {
     )?;
     check_together(faults).map_err(|why| SuiteError::Override(format!("--fault: {why}")))?;
     let systems = overrides.systems.as_ref();
-    let names: Option<Vec<&str>> = systems.map(|all| all.iter().map(|it| it.name()).collect());
+    let names: Option<Vec<&str>> =
+        systems.map(|systems| systems.iter().map(|system| system.name()).collect());
     distinct("systems", names.as_deref())?;
     distinct("replicas", overrides.replicas.as_deref())?;
     distinct("workloads", overrides.workloads.as_deref())?;
@@ -99,7 +101,7 @@ fn within<T: PartialOrd>(
 }
 
 fn has_duplicates<T: PartialEq>(values: &[T]) -> bool {
-    (1..values.len()).any(|at| values[..at].contains(&values[at]))
+    (1..values.len()).any(|index| values[..index].contains(&values[index]))
 }
 
 /// Applies the overrides to a suite. [`check`] must have accepted them.
@@ -133,8 +135,8 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         // The description may name the faults that are replaced.
         suite.description.clear();
     }
-    let everywhere = suite.also.iter().flat_map(|part| &part.workloads);
-    check_replay_options(suite.workloads.iter().chain(everywhere), overrides)?;
+    let part_workloads = suite.also.iter().flat_map(|part| &part.workloads);
+    check_replay_options(suite.workloads.iter().chain(part_workloads), overrides)?;
     override_workloads(&mut suite.workloads, overrides)?;
     for part in &mut suite.also {
         override_workloads(&mut part.workloads, overrides)?;
@@ -144,15 +146,22 @@ pub(super) fn apply(suite: &mut Suite, overrides: &Overrides) -> Result<(), Suit
         set(&mut part.mailbox, &overrides.mailbox);
         part.conditions = overrides.conditions.applied_to(part.conditions);
         part.sweep.apply(overrides);
-        // The part's workloads have these overrides now. Its own settings must not replace them again.
-        part.consistency
-            .take_if(|_| overrides.consistency.is_some());
-        part.targets.take_if(|_| overrides.targets.is_some());
-        part.rate.take_if(|_| overrides.rate.is_some());
+        // The part's workloads have these overrides now. Its own settings must not replace them
+        // again.
+        if overrides.consistency.is_some() {
+            part.consistency = None;
+        }
+        if overrides.targets.is_some() {
+            part.targets = None;
+        }
+        if overrides.rate.is_some() {
+            part.rate = None;
+        }
         if overrides.clients.is_some() {
-            // A rate could replace a closed loop's number of clients, so a part with a rate keeps the user's number.
+            // A rate could replace a closed loop's number of clients, so a part with a rate keeps
+            // the user's number.
             let has_rate = part.rate.is_some() || part.sweep.has(Setting::Rate);
-            part.clients = overrides.clients.filter(|_| has_rate);
+            part.clients = if has_rate { overrides.clients } else { None };
         }
     }
     Ok(())
@@ -249,7 +258,8 @@ fn replace_faults(workload: &mut Workload, faults: &[Fault]) {
 fn open_loop(workload: &mut Workload, rate: f64) -> Result<(), SuiteError> {
     let name = &workload.name;
     let (connections, spacing) = match workload.arrival {
-        // The default number of clients was not chosen by the user, so it does not limit the connections.
+        // The default number of clients was not chosen by the user, so it does not limit the
+        // connections.
         Arrival::Closed { clients, .. }
             if Setting::Clients.definition().usual == Some(Value::Count(clients)) =>
         {

@@ -26,7 +26,7 @@ const KEYS: [&str; 6] = [
 ];
 
 /// The settings whose single values are fields of a [`Part`].
-const OWN: [Setting; 8] = [
+const FIELD_SETTINGS: [Setting; 8] = [
     Setting::Durability,
     Setting::Mailbox,
     Setting::SyncTime,
@@ -55,8 +55,8 @@ pub(super) fn left_out(names: &[String], why: &str) -> String {
 
 /// Reads the parts of `suite`, whose other settings have been read already.
 ///
-/// With each part it returns a byte offset for each of its workloads: that of the workload's name in
-/// the part, or that of the part if it takes the suite's workloads.
+/// With each part it returns a byte offset for each of its workloads: that of the workload's name
+/// in the part, or that of the part if it takes the suite's workloads.
 pub(super) fn parts(
     source: &Source,
     table: &Table<'_>,
@@ -74,7 +74,9 @@ pub(super) fn parts(
         inline,
         overrides,
         workloads: suite.workloads.clone(),
-        configurations: configurations.map(|each| each.name).collect(),
+        configurations: configurations
+            .map(|configuration| configuration.name)
+            .collect(),
         parts: Vec::new(),
     };
     for item in source.located(item.list(MAX_LISTED, EXAMPLE))? {
@@ -143,8 +145,8 @@ impl PartReader<'_> {
 
     /// Reads all of a part except its `workloads`, which are the suite's at first.
     fn settings(&self, table: &Table<'_>) -> Result<Part, Invalid> {
-        let of_settings = sweep::with_keys(&OWN).map(Setting::key);
-        table.allow_only(&KEYS.into_iter().chain(of_settings).collect::<Vec<_>>())?;
+        let setting_keys = sweep::with_keys(&FIELD_SETTINGS).map(Setting::key);
+        table.allow_only(&KEYS.into_iter().chain(setting_keys).collect::<Vec<_>>())?;
         let item = table.required("name", "name = \"fifo\"")?;
         let name = item.text("a string, such as \"fifo\"")?;
         check_plain("part", name).map_err(|error| item.invalid(error.to_string()))?;
@@ -154,7 +156,7 @@ impl PartReader<'_> {
         let suite = self.suite;
         let systems = systems(table, self.overrides)?;
         let replicas = table.read("replicas", replicas)?;
-        let (sweep, singles) = Sweep::read(table, &suite.sweep, &OWN)?;
+        let (sweep, singles) = Sweep::read(table, &suite.sweep, &FIELD_SETTINGS)?;
         Ok(Part {
             name: name.to_owned(),
             systems: systems.unwrap_or_else(|| suite.systems.clone()),

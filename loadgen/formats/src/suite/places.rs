@@ -1,4 +1,4 @@
-//! Reads the places of a suite, and checks that they fit together.
+//! Reads a suite's sites and placement, and checks that they fit together.
 
 use telegraft_cluster::log::Durability;
 
@@ -20,16 +20,21 @@ pub(super) fn read(form: Form, item: &Item<'_>) -> Result<&'static str, Invalid>
     parsed.map_err(|why| item.invalid(why.to_string()))
 }
 
-/// Checks that the places of a suite or a part fit together. An error points at the setting, if the table has it.
+/// Checks that the places of a suite or a part fit together. An error points at the setting, if the
+/// table has it.
 pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Result<(), Invalid> {
     let sweep = sweep.about(Topic::Places);
     if sweep.size() > MAX_RUNS {
-        // Skip the check: a suite with this many combinations is refused later, when its runs are counted.
+        // Skip the check: a suite with this many combinations is refused later, when its runs are
+        // counted.
         return Ok(());
     }
     for combination in sweep.combinations(System::Telegraft) {
         let added = combination.changes.sweep.added();
-        if let Some(error) = replicas.iter().find_map(|it| Places::of(&added, *it).err()) {
+        if let Some(error) = replicas
+            .iter()
+            .find_map(|count| Places::of(&added, *count).err())
+        {
             let item = table.get(error.setting().key());
             return Err(Invalid {
                 offset: item.map_or(table.offset, |item| item.offset),
@@ -40,24 +45,25 @@ pub(super) fn check(table: &Table<'_>, sweep: &Sweep, replicas: &[usize]) -> Res
     Ok(())
 }
 
-/// Returns why the slow replica would be no slower than the others. A report would then claim that a slow disk costs nothing.
-fn why_not_slower(one: &RunSettings) -> Option<&'static str> {
-    let added = &one.added;
+/// Returns why the slow replica would be no slower than the others. A report would then claim that
+/// a slow disk costs nothing.
+fn why_not_slower(configuration: &RunSettings) -> Option<&'static str> {
+    let added = &configuration.added;
     match added.value(Setting::SlowSyncTime) {
         Some(Value::Time(slow)) if !slow.is_zero() => {
-            if one.durability == Durability::None {
+            if configuration.durability == Durability::None {
                 return Some(
                     "slow_sync_time has no effect with durability none: leave one of them out",
                 );
             }
-            (slow < one.conditions.cluster.sync_time)
+            (slow < configuration.conditions.cluster.sync_time)
                 .then_some("slow_sync_time must not be below sync_time")
         }
         _ => {
-            let is_named = |setting| added.text(setting).is_some();
+            let has_slow_time = added.text(Setting::SlowSyncTime).is_some();
             let is_chosen =
                 added.value(Setting::SlowReplica) != Setting::SlowReplica.definition().usual;
-            (is_chosen && !is_named(Setting::SlowSyncTime)).then_some(
+            (is_chosen && !has_slow_time).then_some(
                 "slow_replica only chooses the replica: say how slow it is with slow_sync_time",
             )
         }
@@ -65,27 +71,32 @@ fn why_not_slower(one: &RunSettings) -> Option<&'static str> {
 }
 
 /// Checks that a configuration's system, workload and timeouts allow its sites and its slow disk.
-pub(super) fn check_configuration(one: &RunSettings) -> Result<(), SuiteError> {
-    let added = &one.added;
+pub(super) fn check_configuration(configuration: &RunSettings) -> Result<(), SuiteError> {
+    let added = &configuration.added;
     let Some(key) = Places::first_setting(added).map(|setting| setting.key()) else {
         return Ok(());
     };
-    let (system, workload) = (one.system, &one.workload.name);
+    let system = configuration.system;
+    let workload = &configuration.workload.name;
     let why = if !system.promises().has(Promise::Conditions) {
         format!(
             "{system} cannot have {key}, because only Telegraft's replicas delay single links and disks: leave {system} out"
         )
-    } else if !one.workload.faults.is_empty() {
+    } else if !configuration.workload.faults.is_empty() {
         format!(
             "workload {workload} has faults, and with {key} the leader is pinned: leave one of them out"
         )
-    } else if let Some(why) = why_not_slower(one) {
+    } else if let Some(why) = why_not_slower(configuration) {
         why.to_owned()
     } else {
-        let rtt = one.conditions.cluster.network.round_trip;
+        let rtt = configuration.conditions.cluster.network.round_trip;
         let timeout = added.election_timeout().unwrap_or_default();
-        let places = Places::of(added, one.replicas);
-        match places.and_then(|it| it.map_or(Ok(()), |it| it.check_with(rtt, timeout))) {
+        let checked = match Places::of(added, configuration.replicas) {
+            Ok(Some(places)) => places.check_with(rtt, timeout),
+            Ok(None) => Ok(()),
+            Err(error) => Err(error),
+        };
+        match checked {
             Ok(()) => return Ok(()),
             Err(error) => error.to_string(),
         }

@@ -1,6 +1,7 @@
 //! The key `precision` of a suite.
 
-/// The most rounds of trials for `--precision`, unless the suite plans more. A very busy machine needed 170 for ±5 %.
+/// The most rounds of trials for `--precision`, unless the suite plans more. A very busy machine
+/// needed 170 for ±5 %.
 pub const MOST_ROUNDS: u32 = 200;
 
 /// Returns the precision that the `suite.toml` of a result directory asks for.

@@ -10,7 +10,8 @@ use crate::workload::units::{ValueError, duration_text, parse_duration};
 
 const EXAMPLE: &str = "RTTs to other sites, such as { office = \"10ms\", cloud = \"80ms\" }";
 
-/// The longest round trip that may be written as a number, in ms. A run checks its own limits only for the pairs it uses.
+/// The longest round trip that may be written as a number, in ms. A run checks its own limits only
+/// for the pairs it uses.
 const MAX_MS: f64 = 3_600_000.0;
 
 /// A round trip, with the names of its sites as the file has them.
@@ -21,7 +22,8 @@ struct Cell<'a> {
     time: Duration,
 }
 
-/// Reads `round_trips` and returns it as the setting's text, `a-b-10ms-a-c-80ms`, with the pairs in the file's order.
+/// Reads `round_trips` and returns it as the setting's text, `a-b-10ms-a-c-80ms`, with the pairs in
+/// the file's order.
 pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
     let cells = match item.as_text() {
         Some(text) if text.contains('\n') => matrix(item, text)?,
@@ -31,7 +33,8 @@ pub(super) fn read(item: &Item<'_>) -> Result<String, Invalid> {
     if cells.is_empty() {
         return Err(item.invalid("round_trips has no pair of sites"));
     }
-    let (mut pairs, mut spellings) = (Vec::new(), BTreeMap::new());
+    let mut pairs = Vec::new();
+    let mut spellings = BTreeMap::new();
     for cell in cells {
         let offset = cell.offset;
         let invalid = |message| Invalid { offset, message };

@@ -1,4 +1,4 @@
-//! The one description of a run, and the order in which the runs of a suite take turns.
+//! The resolved settings of a run, and the order in which a suite's runs are interleaved.
 
 use std::time::Duration;
 
@@ -12,10 +12,12 @@ use crate::settings::Added;
 use crate::systems::System;
 use crate::workload::{Tls, Workload};
 
-/// All settings of a run, after the suite, the options and the sweeps are resolved. The trials of a configuration share them.
+/// All settings of a run, after the suite, the options and the sweeps are resolved. The trials of a
+/// configuration share them.
 ///
-/// An option comes here through `Overrides::set` (`fields.rs`), [`open`](super::open) (`load.rs`) and [`Suite::resolve`] (`design.rs`).
-/// If `Overrides` has no field for it, it travels in the [`Sweep`](super::Sweep), as a list of one value or more.
+/// An option comes here through `Overrides::set` (`fields.rs`), [`open`](super::open) (`load.rs`)
+/// and [`Suite::resolve`] (`design.rs`). If `Overrides` has no field for it, it travels in the
+/// [`Sweep`](super::Sweep), as a list of one value or more.
 ///
 /// Only this crate can build the type, so it can grow. Later steps hold or borrow it.
 #[doc(hidden)]
@@ -25,7 +27,8 @@ pub struct RunSettings {
     /// The name of the configuration, which is unique in the suite: `telegraft-3-write-heavy`, or
     /// `telegraft-3-write-heavy-fifo` in the part `fifo`. Swept values end it: `-clients-8`.
     pub name: String,
-    /// The system. It is not serialized, because only a host's agent can tell a user's program from its name.
+    /// The system. It is not serialized, because only a host's agent can tell a user's program from
+    /// its name.
     #[serde(skip)]
     pub system: System,
     /// The number of replicas. 0 for a system without replicas.
@@ -38,7 +41,7 @@ pub struct RunSettings {
     pub warmup: Duration,
     /// The measured time of each run.
     pub duration: Duration,
-    /// Whether the replicas sync writes to disk.
+    /// Whether the replicas fsync writes.
     pub durability: Durability,
     /// The mailbox of the replicas.
     pub mailbox: Mailbox,
@@ -81,40 +84,51 @@ impl RunSettings {
     }
 }
 
-/// Returns the order of the runs, each as its trial's number and its configuration: first all runs of trial 1, then
-/// those of trial 2, and so on.
+/// Returns the order of the runs, each as its trial's number and its configuration: first all runs
+/// of trial 1, then those of trial 2, and so on.
 ///
-/// The configurations of one workload are compared, so they run next to each other. Every second trial runs them
-/// backwards, which cancels a steady change of the machine's speed. Each pair of trials starts one configuration later,
-/// so that no configuration always runs right after another workload.
+/// The configurations of one workload are compared, so they run next to each other. Every second
+/// trial runs them backwards, which cancels a steady change of the machine's speed. Each pair of
+/// trials starts one configuration later, so that no configuration always runs right after another
+/// workload.
 #[doc(hidden)]
 pub fn take_turns<T>(
     configurations: &[T],
     workload_and_trials: fn(&T) -> (&Workload, u32),
 ) -> Vec<(u32, &T)> {
-    let name = |each| &workload_and_trials(each).0.name;
-    let trials = |each| workload_and_trials(each).1;
+    let name = |configuration| {
+        let (workload, _) = workload_and_trials(configuration);
+        &workload.name
+    };
+    let trials = |configuration| {
+        let (_, trials) = workload_and_trials(configuration);
+        trials
+    };
     let mut workloads: Vec<Vec<&T>> = Vec::new();
-    for each in configurations {
+    for configuration in configurations {
         match workloads
             .iter_mut()
-            .find(|group| name(group[0]) == name(each))
+            .find(|group| name(group[0]) == name(configuration))
         {
-            Some(group) => group.push(each),
-            None => workloads.push(vec![each]),
+            Some(group) => group.push(configuration),
+            None => workloads.push(vec![configuration]),
         }
     }
     let mut runs = Vec::new();
     for trial in 1..=configurations.iter().map(trials).max().unwrap_or(0) {
         for group in &workloads {
             let mut order = group.clone();
-            order.retain(|each| trial <= trials(*each));
+            order.retain(|configuration| trial <= trials(*configuration));
             let first = (trial as usize - 1) / 2 % order.len().max(1);
             order.rotate_left(first);
             if trial.is_multiple_of(2) {
                 order.reverse();
             }
-            runs.extend(order.into_iter().map(|each| (trial, each)));
+            runs.extend(
+                order
+                    .into_iter()
+                    .map(|configuration| (trial, configuration)),
+            );
         }
     }
     runs

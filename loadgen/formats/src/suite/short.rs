@@ -1,7 +1,8 @@
 //! Short trials: `[short]`.
 //!
-//! The speed of a shared machine changes within seconds. Many short trials side by side therefore give a surer ratio
-//! than a few long ones in the same time. But only some workloads are in their steady state that soon.
+//! The speed of a shared machine changes within seconds. Many short, interleaved trials therefore
+//! give a more precise ratio than a few long ones in the same time. But only some workloads are in
+//! their steady state that soon.
 
 use std::time::Duration;
 
@@ -15,10 +16,11 @@ use crate::workload::{Arrival, Think};
 /// The key of the table in a suite's file.
 pub(super) const KEY: &str = "short";
 
-/// A short trial lasts at least this many times the added delays. Clients that wait for a delay finish their operations
-/// in waves, and one wave more or less must not matter.
+/// A short trial lasts at least this many times the added delays. Clients that wait for a delay
+/// finish their operations in waves, and one wave more or less must not matter.
 const MIN_WAVES: u32 = 40;
-/// The most clients of a trial shorter than a second. With more, the warm-up ends before all have connected.
+/// The most clients of a trial shorter than a second. With more, the warm-up ends before all have
+/// connected.
 const MAX_CLIENTS: usize = 256;
 /// The most clients of a short trial that lasts a second or longer.
 const MAX_CLIENTS_IN_A_SECOND: usize = 1024;
@@ -50,45 +52,51 @@ impl Short {
         })
     }
 
-    /// Gives short trials to a workload only if all its configurations suit them. A workload's configurations are
-    /// compared, so their runs must have the same length.
+    /// Gives short trials to a workload only if all its configurations suit them. A workload's
+    /// configurations are compared, so their runs must have the same length.
     pub(super) fn apply(self, configurations: &mut [RunSettings]) {
-        let has_places = |each: &RunSettings| Places::first_setting(&each.added).is_some();
+        let has_places =
+            |configuration: &RunSettings| Places::first_setting(&configuration.added).is_some();
         let unsuited = configurations
             .iter()
-            .filter(|each| has_places(each) || !self.suits(each));
-        let mut long: Vec<String> = unsuited.map(|each| each.workload.name.clone()).collect();
-        long.dedup();
-        for each in configurations {
-            if !long.contains(&each.workload.name) {
-                (each.trials, each.warmup) = (self.trials, self.warmup);
-                each.duration = self.duration;
+            .filter(|configuration| has_places(configuration) || !self.suits(configuration));
+        let mut long_workloads: Vec<String> = unsuited
+            .map(|configuration| configuration.workload.name.clone())
+            .collect();
+        long_workloads.dedup();
+        for configuration in configurations {
+            if !long_workloads.contains(&configuration.workload.name) {
+                configuration.trials = self.trials;
+                configuration.warmup = self.warmup;
+                configuration.duration = self.duration;
             }
         }
     }
 
     fn suits(self, configuration: &RunSettings) -> bool {
-        let (workload, conditions) = (&configuration.workload, configuration.conditions);
-        let most = match self.duration.as_secs() {
+        let workload = &configuration.workload;
+        let conditions = configuration.conditions;
+        let max_clients = match self.duration.as_secs() {
             0 => MAX_CLIENTS,
             _ => MAX_CLIENTS_IN_A_SECOND,
         };
         let never_pauses = matches!(
             workload.arrival,
-            Arrival::Closed { clients, think: Think::None } if clients <= most
+            Arrival::Closed { clients, think: Think::None } if clients <= max_clients
         );
         let network = conditions.cluster.network;
         let delays = network.round_trip
             + network.jitter
             + conditions.cluster.sync_time
             + conditions.client_rtt;
-        let people = &workload.population;
-        let set_up = people.users * people.rooms_per_user + people.rooms * people.prefill;
+        let population = &workload.population;
+        let set_up_writes =
+            population.users * population.rooms_per_user + population.rooms * population.prefill;
         never_pauses
             && workload.faults.is_empty()
             // A lost message can stall all clients until the next heartbeat.
             && configuration.added.loss().is_none()
             && delays * MIN_WAVES <= self.duration
-            && set_up <= MAX_SET_UP_WRITES
+            && set_up_writes <= MAX_SET_UP_WRITES
     }
 }

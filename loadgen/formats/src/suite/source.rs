@@ -28,14 +28,15 @@ pub(super) const WORKLOADS: [(&str, &str); 8] = embedded!(
     "write-heavy" "read-heavy" "send-only" "read-only" "chat" "community" "hot-room" "burst"
 );
 
-/// The size of the largest file that is read. The longest files that people write have about ten KiB.
+/// The size of the largest file that is read. The longest files that people write have about ten
+/// KiB.
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
 /// The text of a suite or a workload, with its origin for error messages.
 pub(super) struct Source {
     /// The path, or `built-in workloads/default.toml`.
     pub(super) origin: String,
-    /// The name of the suite or workload: the file's name without the ending.
+    /// The name of the suite or workload: the file's name without the extension.
     pub(super) name: String,
     /// The directory that relative paths in the text start from. A built-in text has none.
     pub(super) directory: Option<PathBuf>,
@@ -71,7 +72,7 @@ impl Source {
                 text: (*text).to_owned(),
             });
         }
-        // Some editors add another ending, as in `mine.toml.txt`.
+        // Some editors add another extension, as in `mine.toml.txt`.
         if in_directory(name).is_file() {
             return Source::read(&in_directory(name));
         }

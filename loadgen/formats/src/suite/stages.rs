@@ -8,8 +8,8 @@ use crate::workload::bounds::MAX_DURATION;
 use crate::workload::units::duration_text;
 use crate::workload::{Arrival, Workload};
 
-/// Returns the duration needed to run all stages; none if `duration` is enough. A last stage without a length gets the
-/// length of the stage before it.
+/// Returns the duration needed to run all stages; none if `duration` is enough. A last stage
+/// without a length gets the length of the stage before it.
 pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Duration> {
     let Arrival::Open { stages, .. } = &workload.arrival else {
         return None;
@@ -23,22 +23,23 @@ pub fn needed_for_stages(workload: &Workload, duration: Duration) -> Option<Dura
     }
 }
 
-/// Lengthens the runs of a suite until they have all stages of every workload, or time for any number of operations.
+/// Lengthens a suite's runs to cover all stages of every workload. With `--operations`, the
+/// duration is only a limit, so it becomes the maximum.
 pub(super) fn lengthen(suite: &mut Suite) -> Result<(), SuiteError> {
     if suite.sweep.has(Setting::Operations) {
         suite.duration = MAX_DURATION;
         return Ok(());
     }
     // Ignore an error here: the caller gets the same error when it asks for the configurations.
-    for each in suite.resolve().unwrap_or_default() {
-        let Some(needed) = needed_for_stages(&each.workload, suite.duration) else {
+    for configuration in suite.resolve().unwrap_or_default() {
+        let Some(needed) = needed_for_stages(&configuration.workload, suite.duration) else {
             continue;
         };
         if needed > MAX_DURATION {
             return Err(SuiteError::Override(format!(
                 "the stages of workload {} take {}, and a run may last {} at most: shorten them, or \
                  run their start with --duration",
-                each.workload.name,
+                configuration.workload.name,
                 duration_text(needed),
                 duration_text(MAX_DURATION)
             )));

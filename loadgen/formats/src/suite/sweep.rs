@@ -13,12 +13,13 @@ use crate::systems::System;
 use crate::workload::bounds::{BANDWIDTH, MAX_RATE, MIN_RATE};
 use crate::workload::{Fault, Tls};
 
-/// A list of values for each swept setting. A suite runs every combination of these values, which replace what the
-/// suite or its workloads set.
+/// A list of values for each swept setting. A suite runs every combination of these values, which
+/// replace what the suite or its workloads set.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Sweep {
     lists: BTreeMap<Setting, Vec<Value>>,
-    /// Only for `released.rs`, whose `load` has no other place for what its `resolved_text` must write again.
+    /// Carries the job's options from `load` to `resolved_text` in `released.rs`, because `Suite`
+    /// cannot gain a field.
     pub(crate) carried: JobOptions,
     /// The faults of [`Overrides::set_faults`], because that type cannot gain a field.
     pub(super) faults: Vec<Fault>,
@@ -28,7 +29,8 @@ pub struct Sweep {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Combination {
     pub(super) changes: Overrides,
-    /// The end of the configuration's name, as `-clients-8-rtt-1ms`. Lists of one value add nothing to it.
+    /// The end of the configuration's name, as `-clients-8-rtt-1ms`. Lists of one value add nothing
+    /// to it.
     pub(super) suffix: String,
 }
 
@@ -83,18 +85,19 @@ impl Sweep {
             if !(setting.definition().reaches)(system) {
                 continue;
             }
-            let with = |mut combination: Combination, value: &Value| {
-                combination.changes.set(setting, &[*value]);
-                if list.len() > 1 {
-                    let value = setting.definition().kind.short(*value);
-                    combination.suffix += &format!("-{}-{value}", setting.name());
+            let mut extended = Vec::new();
+            for partial in &combinations {
+                for &value in list {
+                    let mut combination = partial.clone();
+                    combination.changes.set(setting, &[value]);
+                    if list.len() > 1 {
+                        let value = setting.definition().kind.short(value);
+                        combination.suffix += &format!("-{}-{value}", setting.name());
+                    }
+                    extended.push(combination);
                 }
-                combination
-            };
-            let longer = combinations
-                .iter()
-                .flat_map(|so_far| list.iter().map(|value| with(so_far.clone(), value)));
-            combinations = longer.collect();
+            }
+            combinations = extended;
         }
         combinations
     }
@@ -110,7 +113,8 @@ impl Sweep {
         })
     }
 
-    /// If the rate is swept and the clients are not, fixes the number of connections to `clients` at every rate.
+    /// If the rate is swept and the clients are not, fixes the number of connections to `clients`
+    /// at every rate.
     pub(super) fn keep_clients(&mut self, clients: Option<usize>) {
         if self.has(Setting::Rate) && !self.has(Setting::Clients) {
             self.add(clients.map(Assignment::Clients));
@@ -120,22 +124,25 @@ impl Sweep {
     /// Replaces the lists of the settings that the overrides name.
     pub(super) fn apply(&mut self, overrides: &Overrides) {
         let has_network = overrides.conditions.network.is_some();
-        let is_named = |it| overrides.field(it).is_some() || it == Setting::Rtt && has_network;
+        let is_named = |setting| {
+            overrides.field(setting).is_some() || (setting == Setting::Rtt && has_network)
+        };
         self.lists.retain(|setting, _| !is_named(*setting));
         self.lists.extend(overrides.sweep.lists.clone());
     }
 
-    /// Reads the settings of a suite or a part. It keeps the lists of `inherited` whose settings the table does not
-    /// mention.
+    /// Reads the settings of a suite or a part. It keeps the lists of `inherited` whose settings
+    /// the table does not mention.
     ///
-    /// The caller has fields for the settings in `own`, and gets their single values in the overrides. Any other single
-    /// value is a list of one.
+    /// The caller has fields for the settings in `own`, and gets their single values in the
+    /// overrides. Any other single value is a list of one.
     pub(super) fn read(
         table: &Table<'_>,
         inherited: &Sweep,
         own: &[Setting],
     ) -> Result<(Sweep, Overrides), Invalid> {
-        let (mut sweep, mut singles) = (inherited.clone(), Overrides::default());
+        let mut sweep = inherited.clone();
+        let mut singles = Overrides::default();
         if let Some(network) = table.get("network") {
             sweep.lists.remove(&Setting::Rtt);
             if network.as_text() == Some(WORLD) {
@@ -188,7 +195,8 @@ impl Sweep {
         added
     }
 
-    /// Returns the replicas' tuning options for the suite's stress run: only those with a single value.
+    /// Returns the replicas' tuning options for the suite's stress run: only those with a single
+    /// value.
     pub fn for_stress(&self) -> Added {
         let mut single = self.about(Topic::Tuning);
         single.lists.retain(|_, list| list.len() == 1);
@@ -204,7 +212,8 @@ impl Sweep {
     }
 }
 
-/// Returns the settings that can be keys of a suite or a part: those that can be swept, and those in `own`.
+/// Returns the settings that can be keys of a suite or a part: those that can be swept, and those
+/// in `own`.
 pub(super) fn with_keys(own: &[Setting]) -> impl Iterator<Item = Setting> {
     Setting::further().filter(|setting| setting.definition().sweeps || own.contains(setting))
 }

@@ -1,4 +1,5 @@
-//! Reads a system file, which says how to start a user's own program. `docs/your-system.md` describes it.
+//! Reads a system file, which says how to start a user's own program. `docs/your-system.md`
+//! describes it.
 
 use std::path::{self, Component, Path};
 
@@ -12,8 +13,8 @@ use crate::systems::{OPTIONAL_PARTS, Promise, System, SystemFile, in_path};
 use crate::workload::names::{check_plain, did_you_mean};
 
 const KEYS: [&str; 5] = ["name", "command", "peer", "has", "files"];
-const COMMAND: &str = r#"["python3", "node.py", "{listen}", "{data_dir}"]"#;
-const PEER: &str = "{id}={address}";
+const COMMAND_EXAMPLE: &str = r#"["python3", "node.py", "{listen}", "{data_dir}"]"#;
+const DEFAULT_PEER: &str = "{id}={address}";
 /// The most words of a command.
 const MAX_WORDS: usize = 1000;
 
@@ -36,10 +37,12 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
         Ok(SystemFile {
             name: name(&table.required("name", "name = \"my-raft\"")?)?,
             command: command(
-                &table.required("command", &format!("command = {COMMAND}"))?,
+                &table.required("command", &format!("command = {COMMAND_EXAMPLE}"))?,
                 directory,
             )?,
-            peer: table.read("peer", peer)?.unwrap_or_else(|| PEER.to_owned()),
+            peer: table
+                .read("peer", peer)?
+                .unwrap_or_else(|| DEFAULT_PEER.to_owned()),
             has: table.read("has", has)?.unwrap_or_default(),
             path: path.to_owned(),
             directory: directory.to_owned(),
@@ -51,7 +54,8 @@ pub fn load_system(path: &Path) -> Result<System, SuiteError> {
 }
 
 impl SystemFile {
-    /// Returns the paths that `files` lists. They come from the text, because this struct cannot gain a field.
+    /// Returns the paths that `files` lists. They come from the text, because this struct cannot
+    /// gain a field.
     #[doc(hidden)]
     pub fn listed_files(&self) -> Vec<String> {
         let Ok(document) = DeTable::parse(&self.text) else {
@@ -69,7 +73,7 @@ fn files(item: &Item<'_>) -> Result<Vec<String>, Invalid> {
     let path = |item: &Item<'_>| {
         let text = item.text("a path in quotes")?;
         let mut parts = Path::new(text).components();
-        let is_inside = parts.all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
+        let is_inside = parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
         if text.is_empty() || !is_inside {
             return Err(item.invalid(format!(
                 "{text:?} is not below this file's directory: write a relative path without \"..\""
@@ -97,7 +101,7 @@ fn name(item: &Item<'_>) -> Result<String, Invalid> {
 }
 
 fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
-    let words = item.list(MAX_WORDS, COMMAND)?;
+    let words = item.list(MAX_WORDS, COMMAND_EXAMPLE)?;
     let known = [&SystemFile::IN_COMMAND[..], &SystemFile::ADDRESS_PARTS].concat();
     let word = |word: &Item<'_>| template(word, &known);
     let words: Vec<String> = words.iter().map(word).collect::<Result<_, _>>()?;
@@ -110,7 +114,7 @@ fn command(item: &Item<'_>, directory: &Path) -> Result<Vec<String>, Invalid> {
     }
     if program.contains(' ') && !directory.join(program).is_file() {
         return Err(item.invalid(format!(
-            "there is no program {program:?}. No shell splits the command, so write each argument as a separate string, as in {COMMAND}"
+            "there is no program {program:?}. No shell splits the command, so write each argument as a separate string, as in {COMMAND_EXAMPLE}"
         )));
     }
     let listens = |word: &String| placeholders(word).any(|name| name == "listen");
@@ -134,10 +138,10 @@ fn template(item: &Item<'_>, known: &[&str]) -> Result<String, Invalid> {
     let Some(name) = placeholders(text).find(|name| !known.contains(name)) else {
         return Ok(text.to_owned());
     };
-    let near = did_you_mean(name, known.iter().copied());
-    let stop = if near.is_empty() { "." } else { "" };
+    let suggestion = did_you_mean(name, known.iter().copied());
+    let full_stop = if suggestion.is_empty() { "." } else { "" };
     Err(item.invalid(format!(
-        "unknown placeholder {{{name}}}{near}{stop} Known here: {{{}}}",
+        "unknown placeholder {{{name}}}{suggestion}{full_stop} Known here: {{{}}}",
         known.join("}, {")
     )))
 }

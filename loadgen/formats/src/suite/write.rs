@@ -14,12 +14,15 @@ use crate::workload::{
     Population, Sizes, Slo, Think, Transport, Workload,
 };
 
-/// Returns the text of `suite.toml`, with everything needed to run the suite again. The job's `nonce` is included only
-/// for the record.
+/// Returns the text of `suite.toml`, with everything needed to run the suite again. The job's
+/// `nonce` is included only for the record.
 #[doc(hidden)]
 pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
     let mut out = TomlText(String::new());
-    out.optional("precision", options.precision.map(|it| format!("{it:?}")));
+    out.optional(
+        "precision",
+        options.precision.map(|precision| format!("{precision:?}")),
+    );
     out.key("name", quoted(&suite.name));
     if !suite.description.is_empty() {
         out.key("description", quoted(&suite.description));
@@ -43,11 +46,11 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         Ok(seed) => out.key("seed", seed),
         Err(_) => out.key("seed", quoted(suite.seed)),
     }
-    let usual = [
+    let singles = [
         Assignment::Durability(suite.durability),
         Assignment::Mailbox(suite.mailbox),
     ];
-    out.settings(&suite.sweep, usual);
+    out.settings(&suite.sweep, singles);
     out.conditions(
         suite.conditions,
         &suite.sweep,
@@ -72,8 +75,8 @@ pub fn stored_text(suite: &Suite, options: &JobOptions, nonce: &str) -> String {
         out.part(part, suite);
     }
     let mut written: Vec<&Workload> = Vec::new();
-    let of_parts = suite.also.iter().flat_map(|part| &part.workloads);
-    for workload in suite.workloads.iter().chain(of_parts) {
+    let part_workloads = suite.also.iter().flat_map(|part| &part.workloads);
+    for workload in suite.workloads.iter().chain(part_workloads) {
         // Workloads with the same name are equal.
         if !written.iter().any(|other| other.name == workload.name) {
             out.workload(workload);
@@ -154,7 +157,8 @@ impl TomlText {
         }
     }
 
-    /// Writes the conditions that differ from the inherited ones, or that replace an inherited list.
+    /// Writes the conditions that differ from the inherited ones, or that replace an inherited
+    /// list.
     fn conditions(
         &mut self,
         conditions: Conditions,
@@ -175,7 +179,7 @@ impl TomlText {
             self.key("network", format_args!("{{ {} }}", parts.join(", ")));
         }
         let differs = conditions.cluster.sync_time != inherited.cluster.sync_time;
-        if differs && !sweep.has(Setting::SyncTime) || replaces_list(Setting::SyncTime) {
+        if (differs && !sweep.has(Setting::SyncTime)) || replaces_list(Setting::SyncTime) {
             self.key("sync_time", time(conditions.cluster.sync_time));
         }
         if conditions.client_rtt != inherited.client_rtt {
@@ -330,11 +334,10 @@ impl TomlText {
             (Kind::CreateRoom, operations.create_room),
         ];
         for (kind, weight) in simple {
-            let Some(weight) = weight.filter(|_| weighted) else {
-                continue;
-            };
-            self.table(format_args!("{path}.operations.{kind}"));
-            self.key("weight", weight.weight);
+            if weighted && let Some(weight) = weight {
+                self.table(format_args!("{path}.operations.{kind}"));
+                self.key("weight", weight.weight);
+            }
         }
         if let Some(read) = operations.read {
             self.table(format_args!("{path}.operations.read"));

@@ -1,4 +1,4 @@
-//! `[arrival]`: when operations are due.
+//! `[arrival]`: when operations are scheduled.
 
 use std::collections::BTreeMap;
 use std::path::{self, Path};
@@ -160,7 +160,8 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
     const EXAMPLE: &str = "[[arrival.stages]] with rate = 500 and for = \"5s\"";
     let items = item.list(MAX_STAGES, EXAMPLE)?;
     let last = items.len() - 1;
-    let stage = |(nth, item): (usize, &Item<'_>)| {
+    let mut stages = Vec::new();
+    for (index, item) in items.iter().enumerate() {
         let table = item.table(&format!("tables, such as {EXAMPLE}"))?;
         table.allow_only(&["rate", "to", "for"])?;
         let stage = Stage {
@@ -168,24 +169,20 @@ fn stages(item: &Item<'_>) -> Result<Vec<Stage>, Invalid> {
             to: table.read("to", rate)?,
             length: table.read("for", |item| item.duration(MIN_DURATION..=MAX_DURATION))?,
         };
-        if stage.length.is_some() {
-            return Ok(stage);
-        }
-        if nth != last {
+        if stage.length.is_none() && index != last {
             return Err(table.invalid(
                 "missing `for` in [[arrival.stages]], such as for = \"5s\": only the last stage may \
                  have no end",
             ));
         }
-        match table.get("to") {
-            Some(to) => Err(to.invalid(
-                "a stage with `to` needs a length, such as \
-                 for = \"5s\"",
-            )),
-            None => Ok(stage),
+        if stage.length.is_none()
+            && let Some(to) = table.get("to")
+        {
+            return Err(to.invalid("a stage with `to` needs a length, such as for = \"5s\""));
         }
-    };
-    items.iter().enumerate().map(stage).collect()
+        stages.push(stage);
+    }
+    Ok(stages)
 }
 
 fn trace(table: &Table<'_>, directory: &Path) -> Result<Arrival, Invalid> {

@@ -22,8 +22,11 @@ pub(super) fn faults(item: &Item<'_>) -> Result<Vec<Fault>, Invalid> {
 
 /// Checks that one run can have all these faults.
 pub(in crate::suite) fn check_together(faults: &[Fault]) -> Result<(), &'static str> {
-    let has = |is_such: fn(FaultAction) -> bool| faults.iter().any(|fault| is_such(fault.action));
-    if has(FaultAction::changes_members) && has(|action| action == FaultAction::Partition) {
+    let changes_members = faults.iter().any(|fault| fault.action.changes_members());
+    let has_partition = faults
+        .iter()
+        .any(|fault| fault.action == FaultAction::Partition);
+    if changes_members && has_partition {
         return Err(
             "a partition needs proxies between the replicas, and a new replica gets none: use two workloads",
         );

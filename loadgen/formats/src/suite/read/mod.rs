@@ -35,7 +35,8 @@ pub(super) const KEYS: [&str; 14] = [
 /// The default of `max_errors` for a workload without faults.
 pub(super) const MAX_ERRORS: f64 = 0.01;
 
-/// The default of `message_bytes` for a trace: the size of messages that the recording has no size for.
+/// The default of `message_bytes` for a trace: the size of messages that the recording has no size
+/// for.
 pub(super) const RECORDED_BYTES: usize = DEFAULT_SEND_BYTES as usize;
 
 /// Reads a workload. Relative paths in it start from `directory`.
@@ -149,11 +150,11 @@ fn population_and_operations(
     Ok((population, operations))
 }
 
-const SIZES: &str = "a size, such as 128 or \"1KiB\", { uniform = [32, 512] }, \
+const SIZE_FORMS: &str = "a size, such as 128 or \"1KiB\", { uniform = [32, 512] }, \
                      { log-normal = { median = 90, sigma = 0.9, max = \"4KiB\" } } or \
                      { table = [[64, 60], [512, 40]] }";
 /// The reason for [`MESSAGE_BYTES`], for error messages.
-const WHY: &str = " bytes: a message must hold its id, and fit the server's limit";
+const SIZE_NOTE: &str = " bytes: a message must hold its id, and fit the server's limit";
 
 fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid> {
     match table.get("message_bytes") {
@@ -165,17 +166,17 @@ fn message_bytes(table: &Table<'_>, arrival: &Arrival) -> Result<Sizes, Invalid>
 
 fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
     if item.is_number_or_text() {
-        return Ok(Sizes::Fixed(item.bytes(MESSAGE_BYTES, WHY)?));
+        return Ok(Sizes::Fixed(item.bytes(MESSAGE_BYTES, SIZE_NOTE)?));
     }
     if !item.is_table() {
-        return Err(item.wrong_type(SIZES));
+        return Err(item.wrong_type(SIZE_FORMS));
     }
-    let (form, item) = item.choice(&["uniform", "log-normal", "table"], SIZES)?;
+    let (form, item) = item.choice(&["uniform", "log-normal", "table"], SIZE_FORMS)?;
     match form {
         "uniform" => {
             let [min, max] = item.pair("two sizes, such as [32, 512]")?;
-            let from = min.bytes(MESSAGE_BYTES, WHY)?;
-            let to = max.bytes(MESSAGE_BYTES, WHY)?;
+            let from = min.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
+            let to = max.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
             if from > to {
                 return Err(max.invalid(format!(
                     "sizes from {from} to {to}: the smaller one comes first, such as [32, 512]"
@@ -187,10 +188,10 @@ fn message_sizes(item: &Item<'_>) -> Result<Sizes, Invalid> {
             let table = item.table("{ median = 90, sigma = 0.9, max = \"4KiB\" }")?;
             table.allow_only(&["median", "sigma", "max"])?;
             let median = table.required("median", "median = 90")?;
-            let median = median.bytes(MESSAGE_BYTES, WHY)?;
+            let median = median.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
             let sigma = table.required("sigma", "sigma = 0.9")?.number(SIGMA, "")?;
             let longest = table.required("max", "max = \"4KiB\"")?;
-            let max = longest.bytes(MESSAGE_BYTES, WHY)?;
+            let max = longest.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
             if max < median {
                 return Err(longest.invalid(format!("max cannot be below the median of {median}")));
             }
@@ -206,7 +207,7 @@ fn sizes_table(item: &Item<'_>) -> Result<Sizes, Invalid> {
     let mut sizes: Vec<(usize, f64)> = Vec::new();
     for row in item.list(MAX_SIZES, "[[64, 60], [512, 40]]")? {
         let [size, weight] = row.pair(ROW)?;
-        let bytes = size.bytes(MESSAGE_BYTES, WHY)?;
+        let bytes = size.bytes(MESSAGE_BYTES, SIZE_NOTE)?;
         if sizes.iter().any(|(other, _)| *other == bytes) {
             let message = format!("the size {bytes} is listed twice: add up its weights");
             return Err(size.invalid(message));

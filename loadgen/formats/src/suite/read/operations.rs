@@ -10,7 +10,7 @@ use crate::workload::{
     Arrival, Inbox, Kind, Listening, Operations, Polling, Population, Read, ReadPage, Weight,
 };
 
-/// The default number of messages in an answer.
+/// The default number of messages in a response.
 const DEFAULT_LIMIT: usize = 50;
 
 pub(super) fn operations(item: &Item<'_>) -> Result<Operations, Invalid> {

@@ -5,7 +5,7 @@ use crate::workload::bounds::{EXPONENT, MAX_MEMBERSHIPS, POPULATION, PREFILL};
 use crate::workload::{Popularity, Population};
 
 /// The exponent of `"latest"`.
-const LATEST: f64 = 1.0;
+const LATEST_EXPONENT: f64 = 1.0;
 
 /// The population of a trace until its recording is read.
 pub(in crate::suite) const PLACEHOLDER: Population = Population {
@@ -33,21 +33,21 @@ pub(super) fn population(item: &Item<'_>) -> Result<Population, Invalid> {
     let rooms = table
         .required("rooms", "rooms = 20")?
         .count(POPULATION, "")?;
-    let each = table.required("rooms_per_user", "rooms_per_user = 3")?;
-    let rooms_per_user = each.count(POPULATION, "")?;
+    let per_user_item = table.required("rooms_per_user", "rooms_per_user = 3")?;
+    let rooms_per_user = per_user_item.count(POPULATION, "")?;
     if rooms_per_user > rooms {
-        return Err(each.invalid(format!(
+        return Err(per_user_item.invalid(format!(
             "a user cannot be a member of {rooms_per_user} rooms when there are {rooms}"
         )));
     }
     let memberships = users.saturating_mul(rooms_per_user);
     if memberships < rooms {
-        return Err(each.invalid(format!(
+        return Err(per_user_item.invalid(format!(
             "{users} users in {rooms_per_user} rooms each leave some of {rooms} rooms empty"
         )));
     }
     if memberships > MAX_MEMBERSHIPS {
-        return Err(each.invalid(format!(
+        return Err(per_user_item.invalid(format!(
             "{users} users in {rooms_per_user} rooms each are {memberships} memberships: at most \
              {MAX_MEMBERSHIPS}, because each takes a write before the load begins"
         )));
@@ -89,8 +89,9 @@ fn popularity(item: &Item<'_>, rooms: usize) -> Result<Popularity, Invalid> {
     ];
     match item.as_text().map(str::to_ascii_lowercase).as_deref() {
         Some("uniform") => return Ok(Popularity::Uniform),
-        Some("latest") => return Ok(Popularity::Latest(LATEST)),
-        // `zipf` and `hot` are valid names, but need a table with a number. Other texts get a suggestion.
+        Some("latest") => return Ok(Popularity::Latest(LATEST_EXPONENT)),
+        // `zipf` and `hot` are valid names, but need a table with a number. Other texts get a
+        // suggestion.
         Some("zipf" | "hot") | None => {}
         Some(_) => {
             item.name_among("popularity", &NAMES)?;

@@ -1,4 +1,4 @@
-//! `[slo.…]`: the goals of a run.
+//! `[slo.…]`: the SLOs of a run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,30 +19,32 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
     let mut known = vec![ALL];
     known.extend(Kind::ALL.map(Kind::name));
     table.allow_only(&[known.as_slice(), &[SEEN]].concat())?;
-    let mut done: Vec<&str> = match workload.arrival {
+    let mut operations: Vec<&str> = match workload.arrival {
         // The recording is read later, so any operation may be in it.
         Arrival::Trace { .. } => known,
         _ => workload.kinds().into_iter().map(Kind::name).collect(),
     };
-    done.extend(workload.measures_seen().then_some(SEEN));
+    if workload.measures_seen() {
+        operations.push(SEEN);
+    }
     let mut slos = BTreeMap::new();
     for (name, item) in table.items() {
         if name == SEEN && !workload.measures_seen() {
             return Err(item.invalid("[slo.seen] needs [listening], or seen = true in [polling]"));
         }
-        if name != ALL && !done.contains(&name) {
+        if name != ALL && !operations.contains(&name) {
             return Err(item.invalid(format!(
                 "[slo.{name}] names an operation that this workload lacks: it has {}",
-                done.join(", ")
+                operations.join(", ")
             )));
         }
-        let goals = goals(&item)?;
-        if name == SEEN && goals.ok_per_s.is_some() {
+        let slo = read_limits(&item)?;
+        if name == SEEN && slo.ok_per_s.is_some() {
             let why =
                 "[slo.seen] has no ok_per_s, because deliveries follow the sends: use `failed`";
             return Err(item.invalid(why));
         }
-        slos.insert(name.to_owned(), goals);
+        slos.insert(name.to_owned(), slo);
     }
     if slos.is_empty() {
         return Err(item.invalid(format!("[slo] is empty: it takes {FORM}")));
@@ -50,8 +52,8 @@ pub(super) fn slo(item: &Item<'_>, workload: &Workload) -> Result<BTreeMap<Strin
     Ok(slos)
 }
 
-/// Reads the goals of one operation.
-fn goals(item: &Item<'_>) -> Result<Slo, Invalid> {
+/// Reads the SLOs of one operation.
+fn read_limits(item: &Item<'_>) -> Result<Slo, Invalid> {
     let table = item.table("a table, such as [slo.send] with response_p99 = \"20ms\"")?;
     let mut known: Vec<&str> = Slo::default().responses().map(|(name, _)| name).into();
     known.extend(["failed", "ok_per_s"]);
