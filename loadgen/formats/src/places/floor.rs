@@ -1,4 +1,4 @@
-//! The time that network and disks alone take for an operation.
+//! Lower bounds on latency: the time that the network and the disks alone take for an operation.
 
 use std::time::Duration;
 
@@ -20,49 +20,58 @@ pub struct Even {
 }
 
 impl Places {
-    fn to_leader(&self, id: NodeId, even: Even) -> Duration {
+    fn to_leader(&self, id: NodeId, delays: Even) -> Duration {
         if id == self.leader {
             return Duration::ZERO;
         }
-        even.rtt + self.between(self.site(self.leader), id)
+        delays.rtt + self.between(self.site(self.leader), id)
     }
 
     /// Returns the time until the leader knows that a replica has stored an entry.
-    fn stored(&self, id: NodeId, even: Even) -> Duration {
+    fn time_to_store(&self, id: NodeId, delays: Even) -> Duration {
         let slow = self.slow_disk.filter(|(slow, _)| *slow == id);
-        self.to_leader(id, even) + slow.map_or(even.sync, |(_, time)| time.max(even.sync))
+        self.to_leader(id, delays) + slow.map_or(delays.sync, |(_, time)| time.max(delays.sync))
     }
 
-    /// Returns the time by which the fastest majority is done, given each replica's `time`. The leader is included.
-    fn majority(&self, time: impl Fn(NodeId) -> Duration) -> Duration {
+    /// Returns the time by which the fastest majority is done, given each replica's `time`. The
+    /// leader is included.
+    fn majority_time(&self, time: impl Fn(NodeId) -> Duration) -> Duration {
         let mut times: Vec<Duration> = self.ids().map(time).collect();
         times.sort_unstable();
         times[times.len() / 2]
     }
 
     /// Returns the time until the last replica has stored an entry, which no send waits for.
-    pub fn slowest(&self, even: Even) -> Duration {
-        let times = self.ids().map(|id| self.stored(id, even));
+    pub fn slowest(&self, delays: Even) -> Duration {
+        let times = self.ids().map(|id| self.time_to_store(id, delays));
         times.max().unwrap_or_default()
     }
 
-    /// Returns the least possible latency of a send: to the client's replica, on to the leader, and to the disks of a
-    /// majority. None if the clients spread over the replicas.
-    pub fn send_floor(&self, targets: Targets, even: Even) -> Option<Duration> {
-        let (entry, way) = self.entry(targets)?;
-        let commit = self.majority(|id| self.stored(id, even));
-        Some(even.client_rtt + way + self.to_leader(entry, even) + commit)
+    /// Returns the least possible latency of a send: to the client's replica, on to the leader, and
+    /// to the disks of a majority. None if the clients spread over the replicas.
+    pub fn send_floor(&self, targets: Targets, delays: Even) -> Option<Duration> {
+        let (entry, client_to_entry) = self.entry(targets)?;
+        let commit = self.majority_time(|id| self.time_to_store(id, delays));
+        Some(delays.client_rtt + client_to_entry + self.to_leader(entry, delays) + commit)
     }
 
-    /// Returns the least possible latency of a read. A follower asks the leader for a read index, which the leader
-    /// confirms with a majority. Only the leader's own clients gain from its lease.
-    pub fn read_floor(&self, level: Consistency, targets: Targets, even: Even) -> Option<Duration> {
-        let (entry, way) = self.entry(targets)?;
-        let asking = match level {
+    /// Returns the least possible latency of a read. A follower asks the leader for a read index,
+    /// which the leader confirms with a majority. Only the leader's own clients gain from its
+    /// lease.
+    pub fn read_floor(
+        &self,
+        level: Consistency,
+        targets: Targets,
+        delays: Even,
+    ) -> Option<Duration> {
+        let (entry, client_to_entry) = self.entry(targets)?;
+        let confirmation = match level {
             Consistency::Local => Duration::ZERO,
             Consistency::Lease if entry == self.leader => Duration::ZERO,
-            _ => self.to_leader(entry, even) + self.majority(|id| self.to_leader(id, even)),
+            _ => {
+                self.to_leader(entry, delays) + self.majority_time(|id| self.to_leader(id, delays))
+            }
         };
-        Some(even.client_rtt + way + asking)
+        Some(delays.client_rtt + client_to_entry + confirmation)
     }
 }

@@ -6,100 +6,127 @@ use super::matrix::{Cells, MatrixError, SEPARATORS, cells, is_word};
 use super::unit::{self, BareUnit};
 use crate::csv_reader::shown;
 
-/// Possible headings of a list's second column. If sites are named by numbers, only this heading tells a list from a matrix.
+/// Possible headings of a list's second column. If sites are named by numbers, only this heading
+/// tells a list from a matrix.
 const DESTINATIONS: [&str; 5] = ["to", "dst", "dest", "destination", "target"];
 
 /// The words, besides a unit, of a heading that names the usual round trip.
-const ROUND_TRIP: &str = "rtt round trip latency ping delay avg average mean median p50";
+const RTT_WORDS: &str = "rtt round trip latency ping delay avg average mean median p50";
 
 /// Returns the cells of a table in list form; none if the lines have another form.
 pub(super) fn read<'a>(lines: &[&'a str]) -> Option<Result<Cells<'a>, MatrixError>> {
     let is_comment = |line: &&str| line.trim_start().starts_with('#');
     let (mut labels, lines): (Vec<&str>, Vec<&str>) = lines.iter().copied().partition(is_comment);
-    let splits = |it: &char| {
-        lines
-            .iter()
-            .rev()
-            .take(2)
-            .any(|line| cells(line, *it).len() > 2)
-    };
-    let separator = SEPARATORS.into_iter().chain([' ']).find(splits)?;
+    let separator = find_separator(&lines)?;
     let rows: Vec<_> = lines.iter().map(|line| cells(line, separator)).collect();
     let is_number = |cell: &&str| cell.starts_with(char::is_numeric);
     let pairs = || rows.iter().filter(|row| row.iter().skip(2).any(is_number));
-    let is_to = |cell: &&str| DESTINATIONS.contains(&&*cell.to_lowercase());
     // In a list the second cell is a site's name, while in a matrix it is a round trip.
     let has_names = pairs().filter(|row| is_word(row[1])).count() * 2 > pairs().count();
-    let comment = labels.last().map(|it| cells(it, separator));
-    if !has_names
-        && !rows
-            .iter()
-            .chain(&comment)
-            .filter_map(|row| row.get(1))
-            .any(is_to)
-    {
+    let comment = labels.last().map(|line| cells(line, separator));
+    let has_list_header = rows.iter().chain(&comment).any(|row| is_list_header(row));
+    if !has_names && !has_list_header {
         return None;
     }
-    // A line that names a site is a pair even if its round trip is damaged, so that it causes an error.
+    // A line that names a site is a pair even if its round trip is damaged, so that it causes an
+    // error.
     let sites: HashSet<&str> = pairs().flat_map(|row| [row[0], row[1]]).collect();
     let names_site = |row: &Vec<&str>| row.iter().take(2).any(|cell| sites.contains(cell));
-    let top = rows.iter().position(names_site)?;
+    let first_pair = rows.iter().position(names_site)?;
     // The header is the last line above the pairs, and may be a comment.
-    labels.extend(&lines[..top]);
+    labels.extend(&lines[..first_pair]);
     let headings = labels
         .last()
-        .map(|it| cells(it.trim_start_matches('#'), separator));
+        .map(|line| cells(line.trim_start_matches('#'), separator));
     let headings = headings.unwrap_or_default();
-    let is_wide =
-        headings.len() == rows[top].len() && headings.iter().skip(3).any(|it| !it.is_empty());
-    let column = round_trip_column(&headings).filter(|_| is_wide);
+    let is_wide = headings.len() == rows[first_pair].len()
+        && headings.iter().skip(3).any(|heading| !heading.is_empty());
+    let column = if is_wide {
+        round_trip_column(&headings)
+    } else {
+        None
+    };
     match column {
         // The units of other columns do not apply.
-        Some(at) => *labels.last_mut()? = headings[at],
+        Some(index) => *labels.last_mut()? = headings[index],
         None if separator == ' ' && headings.len() > 3 => {}
         None => labels.extend(&headings),
     }
-    let pair = |(row, line): (&Vec<&'a str>, &&str)| {
-        let at = column.unwrap_or(2);
+    let rtt_column = column.unwrap_or(2);
+    let mut values = Vec::new();
+    for (row, line) in rows.iter().zip(&lines).skip(first_pair) {
         // Without a heading, a further number may be the fraction after a decimal comma.
         let fits = match column {
             Some(_) => row.len() == headings.len(),
             None => row.len() > 2 && !row[3..].iter().any(is_number),
         };
-        if fits
+        let is_pair = fits
             && !row[..2].contains(&"")
-            && (2..row.len()).all(|it| it == at || is_neutral(row[it]))
-        {
-            Ok(([row[0], row[1]], row[at]))
-        } else {
-            Err(MatrixError::NoPair(shown(line.trim())))
+            && (2..row.len()).all(|index| index == rtt_column || is_neutral(row[index]));
+        if !is_pair {
+            return Some(Err(MatrixError::NoPair(shown(line.trim()))));
         }
-    };
-    let values: Result<_, _> = rows.iter().zip(&lines).skip(top).map(pair).collect();
-    Some(values.map(|values| (separator, labels, values)))
+        values.push(([row[0], row[1]], row[rtt_column]));
+    }
+    Some(Ok(Cells {
+        separator,
+        labels,
+        values,
+    }))
 }
 
-/// Returns the column of the round trips, if exactly one heading names them and leaves no doubt about their unit.
+/// Returns the first separator that splits one of the last two lines into three cells or more.
+fn find_separator(lines: &[&str]) -> Option<char> {
+    let last_lines = &lines[lines.len().saturating_sub(2)..];
+    let mut candidates = SEPARATORS.into_iter().chain([' ']);
+    candidates.find(|&separator| {
+        last_lines
+            .iter()
+            .any(|line| cells(line, separator).len() > 2)
+    })
+}
+
+fn is_list_header(row: &[&str]) -> bool {
+    row.get(1)
+        .is_some_and(|cell| DESTINATIONS.contains(&cell.to_lowercase().as_str()))
+}
+
+/// Returns the column of the round trips, if exactly one heading names them and leaves no doubt
+/// about their unit.
 fn round_trip_column(headings: &[&str]) -> Option<usize> {
-    let words = |at: usize| {
-        headings[at]
-            .split(|c: char| !c.is_alphanumeric())
-            .filter(|it| !it.is_empty())
+    let candidates: Vec<usize> = (2..headings.len())
+        .filter(|index| is_rtt_heading(headings[*index]))
+        .collect();
+    let [column] = candidates[..] else {
+        return None;
     };
-    let is_unit = |word: &str| word == "us" || unit::symbol(word).is_some();
-    let is_known = |word| {
-        is_unit(word)
-            || ROUND_TRIP
-                .split(' ')
-                .any(|it| it.eq_ignore_ascii_case(word))
-    };
-    let mut found =
-        (2..headings.len()).filter(|at| words(*at).count() > 0 && words(*at).all(is_known));
-    let only = found.next().filter(|_| found.next().is_none())?;
-    (words(only).any(is_unit) || headings.iter().all(|it| is_neutral(it))).then_some(only)
+    let is_unit_clear =
+        words(headings[column]).any(is_unit) || headings.iter().all(|heading| is_neutral(heading));
+    is_unit_clear.then_some(column)
 }
 
-/// Whether a further cell can be ignored: it names neither a one-way delay nor another unit than milliseconds.
+fn is_rtt_heading(heading: &str) -> bool {
+    words(heading).count() > 0 && words(heading).all(|word| is_unit(word) || is_rtt_word(word))
+}
+
+fn words(heading: &str) -> impl Iterator<Item = &str> {
+    heading
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|word| !word.is_empty())
+}
+
+fn is_unit(word: &str) -> bool {
+    word == "us" || unit::symbol(word).is_some()
+}
+
+fn is_rtt_word(word: &str) -> bool {
+    RTT_WORDS
+        .split(' ')
+        .any(|known| known.eq_ignore_ascii_case(word))
+}
+
+/// Whether a further cell can be ignored: it names neither a one-way delay nor another unit than
+/// milliseconds.
 fn is_neutral(cell: &str) -> bool {
     matches!(unit::named_in([cell].into_iter()), BareUnit::Known("ms")) && !unit::is_one_way(cell)
 }

@@ -1,5 +1,6 @@
-//! Reads a table of round trips as pages, spreadsheets and programs write it: perhaps a caption, then a line of sites, and
-//! then a line for each site with its name and its round trips. `list.rs` splits tables with one pair on each line.
+//! Reads a table of round trips as pages, spreadsheets and programs write it: perhaps a caption,
+//! then a line of sites, and then a line for each site with its name and its round trips. `list.rs`
+//! splits tables with one pair on each line.
 //!
 //! A list may also have spaces between its cells, and notes after `#`. Further columns of numbers
 //! need a header with one round trip, such as `rtt_ms` or `avg`. Numbers may have an exponent or a
@@ -16,7 +17,8 @@ use crate::csv_reader::number::{self, DecimalMark};
 use crate::csv_reader::{Cause, shown};
 use crate::workload::units::parse_duration;
 
-/// The possible cell separators, by priority. The first one that occurs in the header line applies to the table.
+/// The possible cell separators, by priority. The first one that occurs in the header line applies
+/// to the table.
 pub(super) const SEPARATORS: [char; 4] = ['|', '\t', ';', ','];
 
 /// The texts that tables use for a missing round trip.
@@ -39,7 +41,8 @@ pub enum MatrixError {
     /// A later line names sites too.
     #[error("a second table begins with the line {0:?}: keep one table, or join them into one")]
     SecondTable(String),
-    /// A row has the wrong width. The fields are its name, its number of cells, and the header's number of cells.
+    /// A row has the wrong width. The fields are its name, its number of cells, and the header's
+    /// number of cells.
     #[error(
         "the row {0:?} has {1} cells, and the first line has {2}: give each row a cell for each site, and put notes above the table"
     )]
@@ -54,7 +57,8 @@ pub enum MatrixError {
         "{0:?} indicates one-way delays, but the table needs RTTs: double the values, and write \"Round trips (ms)\" there instead"
     )]
     OneWay(String),
-    /// The unit is unclear. The fields are the units that the labels may mean, and a number without a unit.
+    /// The unit is unclear. The fields are the units that the labels may mean, and a number without
+    /// a unit.
     #[error(
         "the unit of {1} is unclear, because the first cell or the caption may mean {0}: write (ms), (µs) or (seconds) there instead"
     )]
@@ -62,14 +66,16 @@ pub enum MatrixError {
     /// A cell is not a round trip. The fields are the cell's two sites and its text.
     #[error("from {0:?} to {1:?}: {2:?} is not an RTT: write it as 85.3 or 85.3ms")]
     NoTime(String, String, String),
-    /// A cell's point or comma may be a decimal mark or a thousands separator. The fields are its two sites and its text.
+    /// A cell's point or comma may be a decimal mark or a thousands separator. The fields are its
+    /// two sites and its text.
     #[error(
         "from {0:?} to {1:?}: {2} is ambiguous (decimal mark or thousands separator): write it as 1.2340 or 1234"
     )]
     Ambiguous(String, String, String),
 }
 
-/// Returns the round trips of a table in its order, with the names of their sites as they are written.
+/// Returns the round trips of a table in its order, with the names of their sites as they are
+/// written.
 ///
 /// # Errors
 /// The text is no such table, or can be read in two ways.
@@ -77,62 +83,88 @@ pub fn read_matrix(text: &str) -> Result<Vec<([&str; 2], Duration)>, MatrixError
     // Skip lines without letters or digits, such as Markdown's `|---|` below the header.
     let has_content = |line: &&str| line.contains(char::is_alphanumeric);
     let lines: Vec<&str> = text.lines().filter(has_content).collect();
-    let (separator, labels, mut values) = list::read(&lines).unwrap_or_else(|| grid(&lines))?;
+    let Cells {
+        separator,
+        labels,
+        mut values,
+    } = list::read(&lines).unwrap_or_else(|| grid(&lines))?;
     values.retain(|(_, text)| !is_gap(text));
-    if let Some(label) = labels.iter().find(|it| unit::is_one_way(it)) {
+    if let Some(label) = labels.iter().find(|label| unit::is_one_way(label)) {
         return Err(MatrixError::OneWay(shown(label.trim())));
     }
     let unit = unit::named_in(labels.into_iter());
     let shown_mark = decimal_mark(values.iter().map(|(_, text)| *text));
-    // A point is the decimal mark, unless other numbers use a decimal comma. But in a table with semicolons whose unit
-    // is µs or ns, a spreadsheet may have written points as thousands separators.
+    // A point is the decimal mark, unless other numbers use a decimal comma. But in a table with
+    // semicolons whose unit is µs or ns, a spreadsheet may have written points as thousands
+    // separators.
     let is_grouped = separator == ';' && matches!(unit, BareUnit::Known("us" | "ns"));
-    let mark = |text: &str| shown_mark.or((!is_grouped && !text.contains(',')).then_some('.'));
-    let read = |(sites, text)| Ok((sites, time(sites, text, &unit, mark(text))?));
-    values.into_iter().map(read).collect()
+    let mut round_trips = Vec::new();
+    for (sites, text) in values {
+        let default_mark = (!is_grouped && !text.contains(',')).then_some('.');
+        let rtt = time(sites, text, &unit, shown_mark.or(default_mark))?;
+        round_trips.push((sites, rtt));
+    }
+    Ok(round_trips)
 }
 
-/// A parsed matrix or list: its separator, the labels that may name the unit, and each cell with its two sites.
-pub(super) type Cells<'a> = (char, Vec<&'a str>, Vec<([&'a str; 2], &'a str)>);
+/// A matrix or list, split into cells.
+pub(super) struct Cells<'a> {
+    pub(super) separator: char,
+    /// The captions and headings, which may name the unit.
+    pub(super) labels: Vec<&'a str>,
+    /// The text of each round trip, after its two sites.
+    pub(super) values: Vec<([&'a str; 2], &'a str)>,
+}
 
 /// Returns the cells of a table with a row and a column for each site.
 fn grid<'a>(lines: &[&'a str]) -> Result<Cells<'a>, MatrixError> {
-    // The header is a line that names sites while the next line does not, because a caption may name sites too.
-    let is_top = |at: &usize| {
-        let matrix = lines.get(*at..).and_then(Matrix::split);
-        matrix.is_some_and(|it| it.names_sites(&it.head) && !it.names_sites(&it.rows[0]))
+    // The header is a line that names sites while the next line does not, because a caption may
+    // name sites too.
+    let is_header = |index: &usize| {
+        let matrix = lines.get(*index..).and_then(Matrix::split);
+        matrix.is_some_and(|matrix| {
+            matrix.names_sites(&matrix.header) && !matrix.names_sites(&matrix.rows[0])
+        })
     };
-    let (caption, lines) = lines.split_at((0..=MAX_CAPTION_LINES).find(is_top).unwrap_or(0));
+    let header_line = (0..=MAX_CAPTION_LINES).find(is_header).unwrap_or(0);
+    let (caption, lines) = lines.split_at(header_line);
     let matrix = Matrix::split(lines).ok_or(MatrixError::NoSites)?;
-    if let Some(at) = matrix.rows.iter().position(|row| matrix.names_sites(row)) {
-        return Err(MatrixError::SecondTable(shown(lines[at + 1].trim())));
+    if let Some(index) = matrix.rows.iter().position(|row| matrix.names_sites(row)) {
+        return Err(MatrixError::SecondTable(shown(lines[index + 1].trim())));
     }
     matrix.check_rows()?;
     let labels = caption.iter().copied().chain(matrix.labels()).collect();
-    Ok((matrix.separator, labels, matrix.values().collect()))
+    Ok(Cells {
+        separator: matrix.separator,
+        labels,
+        values: matrix.values().collect(),
+    })
 }
 
 /// The rows and columns of a table.
 struct Matrix<'a> {
     separator: char,
     /// The cell above the rows' names, and then the sites.
-    head: Vec<&'a str>,
+    header: Vec<&'a str>,
     rows: Vec<Vec<&'a str>>,
     /// The rows' names, except those that look like a number or a missing value.
     names: HashSet<&'a str>,
 }
 
 impl<'a> Matrix<'a> {
-    /// Splits all lines at the separator found in the first line; none if that line has no separator.
+    /// Splits all lines at the separator found in the first line; none if that line has no
+    /// separator.
     fn split(lines: &[&'a str]) -> Option<Matrix<'a>> {
-        let (head, rows) = lines.split_first()?;
-        let separator = SEPARATORS.into_iter().find(|it| head.contains(*it))?;
+        let (header, rows) = lines.split_first()?;
+        let separator = SEPARATORS
+            .into_iter()
+            .find(|separator| header.contains(*separator))?;
         let rows: Vec<_> = rows.iter().map(|row| cells(row, separator)).collect();
-        let names = rows.iter().map(|row| row[0]).filter(|it| is_word(it));
+        let names = rows.iter().map(|row| row[0]).filter(|cell| is_word(cell));
         let names = names.collect();
         Some(Matrix {
             separator,
-            head: cells(head, separator),
+            header: cells(header, separator),
             names,
             rows,
         })
@@ -143,7 +175,8 @@ impl<'a> Matrix<'a> {
         cells[1..].iter().any(|cell| self.names.contains(cell)) && !cells.iter().any(is_number)
     }
 
-    /// Returns the cells that may name the unit: the first one, sites such as `north (µs)`, and notes in a row of their own.
+    /// Returns the cells that may name the unit: the first one, sites such as `north (µs)`, and
+    /// notes in a row of their own.
     fn labels(&self) -> impl Iterator<Item = &'a str> {
         let has_unit = |site: &&str| {
             site.split(['(', ')'])
@@ -152,40 +185,51 @@ impl<'a> Matrix<'a> {
                 .is_some()
         };
         let is_note =
-            |row: &&Vec<&str>| row[0].contains(' ') && row[1..].iter().all(|it| it.is_empty());
+            |row: &&Vec<&str>| row[0].contains(' ') && row[1..].iter().all(|cell| cell.is_empty());
         let notes = self.rows.iter().filter(is_note).map(|row| row[0]);
-        let sites = self.head[1..].iter().copied().filter(has_unit);
-        sites.chain(notes).chain([self.head[0]])
+        let sites = self.header[1..].iter().copied().filter(has_unit);
+        sites.chain(notes).chain([self.header[0]])
     }
 
-    /// Checks that each cell is in its site's column. A row may be short only if the table is a triangle or has trimmed
-    /// tabs, because a cell that is lost in the middle would shift the later ones.
+    /// Checks that each cell is in its site's column. A row may be short only if the table is a
+    /// triangle or has trimmed tabs, because a cell that is lost in the middle would shift the
+    /// later ones.
     fn check_rows(&self) -> Result<(), MatrixError> {
-        let columns: HashMap<&str, usize> = self.head.iter().copied().zip(0..).skip(1).collect();
-        let diagonal = |row: &Vec<&str>| columns.get(row[0]).copied();
-        let diagonals = || (self.rows.iter()).filter_map(|row| Some((row, diagonal(row)?)));
+        let columns: HashMap<&str, usize> = self.header.iter().copied().zip(0..).skip(1).collect();
+        // Each row with the index of its cell on the diagonal.
+        let diagonals: Vec<(&Vec<&str>, usize)> = self
+            .rows
+            .iter()
+            .filter_map(|row| Some((row, *columns.get(row[0])?)))
+            .collect();
         // All rows of a lower triangle end before the diagonal, or all end on it.
-        let all_end = |more| diagonals().all(|(row, at)| row.len() == at + more);
-        // Rule out a missing corner cell or a split decimal comma, which would shift round trips onto the diagonal.
-        let has_first_row = self.head[0].is_empty() && diagonals().any(|(_, at)| at == 1);
-        let is_zero = |cell: &str| is_gap(cell) || cell.trim_matches(['0', '.', ',']).is_empty();
-        let is_triangle = all_end(0)
-            || (all_end(1) && (has_first_row || diagonals().all(|(row, at)| is_zero(row[at]))));
-        // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still in their places.
+        let end_before_diagonal = diagonals.iter().all(|&(row, index)| row.len() == index);
+        let end_on_diagonal = diagonals.iter().all(|&(row, index)| row.len() == index + 1);
+        // Rule out a missing corner cell or a split decimal comma, which would shift round trips
+        // onto the diagonal.
+        let has_first_row =
+            self.header[0].is_empty() && diagonals.iter().any(|&(_, index)| index == 1);
+        let is_triangle = end_before_diagonal
+            || (end_on_diagonal
+                && (has_first_row || diagonals.iter().all(|&(row, index)| is_zero(row[index]))));
+        // Editors trim tabs at the end of a line. The empty diagonal shows that the cells are still
+        // in their columns.
         let may_be_trimmed = self.separator == '\t'
-            && diagonals().all(|(row, at)| row.get(at).is_none_or(|cell| cell.is_empty()));
+            && diagonals
+                .iter()
+                .all(|&(row, index)| row.get(index).is_none_or(|cell| cell.is_empty()));
         for row in &self.rows {
-            if row[0] == self.head[0] && !row[0].is_empty() {
+            if row[0] == self.header[0] && !row[0].is_empty() {
                 return Err(MatrixError::NoCorner(shown(row[0])));
             }
-            let fewest = match diagonal(row) {
+            let min_cells = match columns.get(row[0]).copied() {
                 Some(_) if may_be_trimmed && row.len() == 1 => 1,
-                Some(at) if is_triangle || may_be_trimmed => at,
-                _ => self.head.len(),
+                Some(index) if is_triangle || may_be_trimmed => index,
+                _ => self.header.len(),
             };
-            if !(fewest..=self.head.len()).contains(&row.len()) {
+            if !(min_cells..=self.header.len()).contains(&row.len()) {
                 let name = shown(row[0]);
-                return Err(MatrixError::Width(name, row.len(), self.head.len()));
+                return Err(MatrixError::Width(name, row.len(), self.header.len()));
             }
         }
         Ok(())
@@ -194,7 +238,7 @@ impl<'a> Matrix<'a> {
     /// Returns the cells below the sites, each with its two sites.
     fn values(&self) -> impl Iterator<Item = ([&'a str; 2], &'a str)> {
         self.rows.iter().flat_map(|row| {
-            let cells = self.head.iter().zip(row).skip(1);
+            let cells = self.header.iter().zip(row).skip(1);
             cells.map(|(to, text)| ([row[0], *to], *text))
         })
     }
@@ -207,19 +251,22 @@ fn decimal_mark<'a>(cells: impl Iterator<Item = &'a str>) -> DecimalMark {
     marks.all(|mark| mark == first).then_some(first)
 }
 
-/// Splits a line, except within quotation marks. The cells lose their padding and Markdown's emphasis.
+/// Splits a line, except within quotation marks. The cells lose their padding and Markdown's
+/// emphasis.
 pub(super) fn cells(line: &str, separator: char) -> Vec<&str> {
     let inner = line.trim().strip_prefix('|');
-    let line = inner.and_then(|it| it.strip_suffix('|')).unwrap_or(line);
+    let line = inner
+        .and_then(|rest| rest.strip_suffix('|'))
+        .unwrap_or(line);
     let mut is_quoted = false;
     let cells = line.split(|c| {
         is_quoted ^= c == '"';
         c == separator && !is_quoted
     });
     let is_padding = |c: char| c.is_whitespace() || "*\"`".contains(c);
-    let cells = cells.map(|it| it.trim_matches(is_padding));
+    let cells = cells.map(|cell| cell.trim_matches(is_padding));
     cells
-        .filter(|it| separator != ' ' || !it.is_empty())
+        .filter(|cell| separator != ' ' || !cell.is_empty())
         .collect()
 }
 
@@ -229,6 +276,10 @@ pub(super) fn is_word(cell: &str) -> bool {
 
 fn is_gap(cell: &str) -> bool {
     GAPS.iter().any(|gap| gap.eq_ignore_ascii_case(cell))
+}
+
+fn is_zero(cell: &str) -> bool {
+    is_gap(cell) || cell.trim_matches(['0', '.', ',']).is_empty()
 }
 
 fn without_unit(cell: &str) -> &str {

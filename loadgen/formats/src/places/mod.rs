@@ -1,7 +1,7 @@
 //! The simulated sites of a run's replicas, leader and clients, and which replica has a slow disk.
 //!
-//! The settings of [`Topic::Places`] choose them. `floor.rs` computes the least latency that results. `matrix.rs`,
-//! `list.rs` and `unit.rs` read pasted tables of round trips.
+//! The settings of [`Topic::Places`] choose them. `floor.rs` computes the resulting lower bounds on
+//! latency. `matrix.rs`, `list.rs` and `unit.rs` read pasted tables of round trips.
 
 mod floor;
 mod list;
@@ -23,26 +23,38 @@ use crate::workload::Targets;
 use crate::workload::names::did_you_mean;
 use crate::workload::units::duration_text;
 
-/// Two round trips differ much if the longer one takes more than this many times as long, and [`NOTABLE_GAP`] more.
+/// Two round trips differ much if the longer one takes more than this many times as long, and
+/// [`NOTABLE_GAP`] more.
 const NOTABLE_RATIO: f64 = 1.2;
-/// The difference that two round trips must exceed to differ much. Published tables are rounded to milliseconds.
+/// The difference that two round trips must exceed to differ much. Published tables are rounded to
+/// milliseconds.
 const NOTABLE_GAP: Duration = Duration::from_millis(2);
 
 pub(crate) fn differ_much(longer: Duration, shorter: Duration) -> bool {
     longer > shorter.mul_f64(NOTABLE_RATIO) && longer > shorter + NOTABLE_GAP
 }
 
-/// The simulated sites of a cluster's replicas and clients, the round trips between them, and any slow disk.
+/// The simulated sites of a cluster's replicas and clients, the round trips between them, and any
+/// slow disk.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Places {
     /// The round trips, reduced to the pairs of sites that the run uses.
     round_trips: RoundTrips<'static>,
-    /// The site of each replica, from id 1 on. If the run has no round trips, all replicas share one site.
+    /// The site of each replica, from id 1 on. If the run has no round trips, all replicas share
+    /// one site.
     sites: Vec<&'static str>,
     leader: NodeId,
     /// The clients' site. With `None`, each client is at the site of the replica that it talks to.
     clients: Option<&'static str>,
     slow_disk: Option<(NodeId, Duration)>,
+}
+
+/// A replica without its id, for comparing placements.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PlacedReplica {
+    site: &'static str,
+    is_leader: bool,
+    slow_sync_time: Option<Duration>,
 }
 
 /// Why the settings for sites or for a slow disk are invalid.
@@ -109,6 +121,33 @@ impl PlaceError {
     }
 }
 
+/// Returns the text of a setting about sites; `None` if it is switched off.
+fn setting_text(added: &Added, setting: Setting) -> Option<&'static str> {
+    match added.value(setting) {
+        Some(Value::Word(word)) if word != NO_CONDITION => Some(word),
+        _ => None,
+    }
+}
+
+/// Returns `site`, which `setting` names, if it is one of the `known` sites.
+fn known_site(
+    setting: Setting,
+    site: &'static str,
+    known: &[&'static str],
+) -> Result<&'static str, PlaceError> {
+    if known.is_empty() {
+        return Err(PlaceError::NoSites(setting));
+    }
+    if !known.contains(&site) {
+        return Err(PlaceError::UnknownSite {
+            setting,
+            site,
+            known: known.to_vec(),
+        });
+    }
+    Ok(site)
+}
+
 impl Places {
     /// Returns the first setting of [`Topic::Places`] whose value differs from its default.
     pub fn first_setting(added: &Added) -> Option<Setting> {
@@ -118,31 +157,26 @@ impl Places {
         })
     }
 
-    /// Returns the places for a cluster of `replicas`; none without replicas, or if all settings of places are defaults.
+    /// Returns the places for a cluster of `replicas`; none without replicas, or if all settings of
+    /// places are defaults.
     pub fn of(added: &Added, replicas: usize) -> Result<Option<Places>, PlaceError> {
         if replicas == 0 || Places::first_setting(added).is_none() {
             return Ok(None);
         }
-        let word = |setting| match added.value(setting) {
-            Some(Value::Word(word)) if word != NO_CONDITION => Some(word),
-            _ => None,
-        };
-        let round_trips = RoundTrips::parse(word(Setting::RoundTrips).unwrap_or(NO_CONDITION));
+        let round_trips =
+            RoundTrips::parse(setting_text(added, Setting::RoundTrips).unwrap_or(NO_CONDITION));
         let mut round_trips = round_trips.expect("the value was parsed");
         let known = &round_trips.sites;
-        let site = |setting, site: &'static str| match known[..] {
-            [] => Err(PlaceError::NoSites(setting)),
-            _ if known.contains(&site) => Ok(site),
-            _ => Err(PlaceError::UnknownSite {
-                setting,
-                site,
-                known: known.clone(),
-            }),
+        let site_in = |setting| {
+            setting_text(added, setting)
+                .map(|name| known_site(setting, name, known))
+                .transpose()
         };
-        let site_in = |setting| word(setting).map(|name| site(setting, name)).transpose();
-        let sites: Vec<&str> = match word(Setting::Placement) {
+        let sites: Vec<&str> = match setting_text(added, Setting::Placement) {
             Some(names) => {
-                let sites = names.split('-').map(|name| site(Setting::Placement, name));
+                let sites = names
+                    .split('-')
+                    .map(|name| known_site(Setting::Placement, name, known));
                 sites.collect::<Result<_, _>>()?
             }
             None if known.is_empty() => vec![NO_CONDITION; replicas],
@@ -152,10 +186,11 @@ impl Places {
             return Err(PlaceError::Count(sites.join("-"), replicas));
         }
         let leader_site = site_in(Setting::LeaderSite)?.unwrap_or(sites[0]);
-        let Some((leader, _)) = (1..).zip(&sites).find(|(_, it)| **it == leader_site) else {
+        let Some((leader, _)) = (1..).zip(&sites).find(|(_, site)| **site == leader_site) else {
             return Err(PlaceError::LeaderAlone(leader_site, sites.join("-")));
         };
-        let slow = [Setting::SlowReplica, Setting::SlowSyncTime].map(|it| added.value(it));
+        let slow =
+            [Setting::SlowReplica, Setting::SlowSyncTime].map(|setting| added.value(setting));
         let slow_disk = match slow {
             [Some(Value::Count(id)), Some(Value::Time(time))] if !time.is_zero() => {
                 if id > replicas {
@@ -166,9 +201,13 @@ impl Places {
             _ => None,
         };
         let clients = site_in(Setting::ClientSite)?;
-        let ends: Vec<&str> = sites.iter().copied().chain(clients).collect();
-        let links = (0..ends.len()).flat_map(|a| (0..a).map(move |b| (a, b)));
-        let links: BTreeSet<_> = links.map(|(a, b)| [ends[b], ends[a]]).collect();
+        let endpoints: Vec<&str> = sites.iter().copied().chain(clients).collect();
+        let mut links = BTreeSet::new();
+        for (index, &later) in endpoints.iter().enumerate() {
+            for &earlier in &endpoints[..index] {
+                links.insert([earlier, later]);
+            }
+        }
         let is_used = |[a, b]: [_; 2]| links.contains(&[a, b]) || links.contains(&[b, a]);
         round_trips.pairs.retain(|(pair, _)| is_used(*pair));
         for &[one, other] in &links {
@@ -187,20 +226,25 @@ impl Places {
         }))
     }
 
-    /// Returns the text of the setting `round_trips`, reduced to the sites that the replicas and their clients use.
+    /// Returns the text of the setting `round_trips`, reduced to the sites that the replicas and
+    /// their clients use.
     pub(crate) fn round_trips_in_use(added: &Added, replicas: usize) -> Option<String> {
         let table = added.text(Setting::RoundTrips)?;
         let places = Places::of(added, replicas).ok()??;
         let used: BTreeSet<&str> = places.sites.into_iter().chain(places.clients).collect();
-        // Without a placement, the table's order assigns the sites, so keep it. A lone site also needs a pair that names it.
+        // Without a placement, the table's order assigns the sites, so keep it. A lone site also
+        // needs a pair that names it.
         let is_placed = added.value(Setting::Placement) != Setting::Placement.definition().usual;
         Some(sites::excerpt(table, &used, !is_placed || used.len() == 1))
     }
 
-    /// Checks that the replicas can elect a leader within `timeout` when `rtt` is added to every link.
+    /// Checks that the replicas can elect a leader within `timeout` when `rtt` is added to every
+    /// link.
     pub fn check_with(&self, rtt: Duration, timeout: ElectionTimeout) -> Result<(), PlaceError> {
         if let Some(((a, b), time)) = self.links().max_by_key(|(_, time)| *time) {
-            let (one, other, time) = (self.site(b), self.site(a), time + rtt);
+            let one = self.site(b);
+            let other = self.site(a);
+            let time = time + rtt;
             if time > MAX_DELAY {
                 return Err(PlaceError::TooFar(one, other, time));
             }
@@ -218,14 +262,15 @@ impl Places {
         self.links().map(|(_, time)| time).max().unwrap_or_default()
     }
 
-    /// Returns a warning for each pair of sites in use whose round trip differs much between the two directions.
+    /// Returns a warning for each pair of sites in use whose round trip differs much between the
+    /// two directions.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
         let pairs = self.round_trips.pairs.iter();
         pairs.filter_map(|&([from, to], there)| {
             let back = self.round_trips.directed(to, from)?;
             let differs = differ_much(there, back);
             let mean = self.round_trips.between(from, to)?;
-            let [there, back, mean] = [there, back, mean].map(|it| it.as_micros() as f64 / 1e3);
+            let [there, back, mean] = [there, back, mean].map(|time| time.as_micros() as f64 / 1e3);
             differs.then(|| {
                 format!(
                     "the RTT is {there} ms from {from} to {to}, and {back} ms from {to} to {from}: both get the mean, {mean} ms"
@@ -234,20 +279,34 @@ impl Places {
         })
     }
 
-    /// Whether `self` and `other` have the same sites and delays. The order of replicas and unused round trips are ignored.
+    /// Whether `self` and `other` have the same sites and delays. The order of replicas and unused
+    /// round trips are ignored.
     pub fn is_like(&self, other: &Places) -> bool {
-        let essence = |places: &Places| {
-            let sync_time = |id| places.slow_disk.filter(|it| it.0 == id).map(|it| it.1);
-            let replica = |id| (places.site(id), id == places.leader, sync_time(id));
-            let mut replicas: Vec<_> = places.ids().map(replica).collect();
-            replicas.sort_unstable();
-            let pairs = places.pairs().filter(|(_, time)| !time.is_zero());
-            let pairs: BTreeSet<_> = pairs
-                .map(|([a, b], time)| (a.min(b), a.max(b), time))
-                .collect();
-            (replicas, places.clients, pairs)
-        };
-        essence(self) == essence(other)
+        self.sorted_replicas() == other.sorted_replicas()
+            && self.clients == other.clients
+            && self.delayed_pairs() == other.delayed_pairs()
+    }
+
+    fn sorted_replicas(&self) -> Vec<PlacedReplica> {
+        let mut replicas = Vec::new();
+        for id in self.ids() {
+            let slow_disk = self.slow_disk.filter(|(slow_id, _)| *slow_id == id);
+            replicas.push(PlacedReplica {
+                site: self.site(id),
+                is_leader: id == self.leader,
+                slow_sync_time: slow_disk.map(|(_, time)| time),
+            });
+        }
+        replicas.sort_unstable();
+        replicas
+    }
+
+    /// Returns the pairs with an RTT above zero, each with its sites in sorted order.
+    fn delayed_pairs(&self) -> BTreeSet<([&'static str; 2], Duration)> {
+        self.pairs()
+            .filter(|(_, time)| !time.is_zero())
+            .map(|([a, b], time)| ([a.min(b), a.max(b)], time))
+            .collect()
     }
 
     /// Returns each connection from one replica to another, with its round trip.
@@ -290,8 +349,8 @@ impl Places {
     pub fn pairs(&self) -> impl Iterator<Item = ([&'static str; 2], Duration)> {
         let mut seen = BTreeSet::new();
         let pairs = self.round_trips.pairs.iter().map(|(sites, _)| *sites);
-        let once = pairs.filter(move |&[a, b]| seen.insert([a.min(b), a.max(b)]));
-        once.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
+        let distinct = pairs.filter(move |&[a, b]| seen.insert([a.min(b), a.max(b)]));
+        distinct.filter_map(|[a, b]| Some(([a, b], self.round_trips.between(a, b)?)))
     }
 
     fn between(&self, site: &str, id: NodeId) -> Duration {
@@ -299,19 +358,21 @@ impl Places {
         time.expect("each pair in use has a round trip")
     }
 
-    /// Returns the replica that all clients talk to, and their round trip to it. Clients at a site take the leader or else the
-    /// nearest replica. None if the clients spread over the replicas.
+    /// Returns the replica that all clients talk to, and their round trip to it. Clients at a site
+    /// take the leader or else the nearest replica. None if the clients spread over the replicas.
     pub fn entry(&self, targets: Targets) -> Option<(NodeId, Duration)> {
-        let way = |id| {
+        let client_rtt = |id| {
             self.clients
-                .map_or(Duration::ZERO, |it| self.between(it, id))
+                .map_or(Duration::ZERO, |site| self.between(site, id))
         };
         let id = match (targets, self.clients) {
             (Targets::Leader, _) => self.leader,
-            (_, Some(_)) => self.ids().min_by_key(|id| (way(*id), *id != self.leader))?,
+            (_, Some(_)) => self
+                .ids()
+                .min_by_key(|id| (client_rtt(*id), *id != self.leader))?,
             (_, None) => return None,
         };
-        Some((id, way(id)))
+        Some((id, client_rtt(id)))
     }
 
     /// Returns the delays of single links and the slow disk that the replicas must simulate.

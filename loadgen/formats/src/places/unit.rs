@@ -1,4 +1,5 @@
-//! Finds the unit of a table of round trips, and whether it lists one-way delays, from its caption and its first cell.
+//! Finds the unit of a table of round trips, and whether it lists one-way delays, from its caption
+//! and its first cell.
 
 use std::collections::BTreeSet;
 
@@ -12,11 +13,13 @@ const ONE_WAY_WORDS: &str = "oneway 1way onedirection unidirection halfrtt halfr
 pub(super) enum BareUnit {
     /// The unit's symbol.
     Known(&'static str),
-    /// The unit is uncertain. The text lists the candidates for an error message, such as `s or us`.
+    /// The unit is uncertain. The text lists the candidates for an error message, such as
+    /// `s or us`.
     Doubtful(String),
 }
 
-/// Returns the symbol of the unit that a word names without doubt. Several languages share the stems of the long names.
+/// Returns the symbol of the unit that a word names without doubt. Several languages share the
+/// stems of the long names.
 pub(crate) fn symbol(word: &str) -> Option<&'static str> {
     let word = word.to_lowercase().replace(['µ', 'μ'], "micro");
     match word.replace('k', "c").as_str() {
@@ -34,14 +37,18 @@ pub(crate) fn symbol(word: &str) -> Option<&'static str> {
 /// Whether a text speaks of one-way delays.
 pub(super) fn is_one_way(text: &str) -> bool {
     let text = text.to_lowercase();
-    let words = Vec::from_iter(text.split(|c: char| !c.is_alphanumeric() && c != '/'));
+    let words: Vec<&str> = text
+        .split(|c: char| !c.is_alphanumeric() && c != '/')
+        .collect();
     let joined = words.concat();
-    words.contains(&"owd") || ONE_WAY_WORDS.split(' ').any(|it| joined.contains(it))
+    words.contains(&"owd") || ONE_WAY_WORDS.split(' ').any(|term| joined.contains(term))
 }
 
-/// Returns the unit that these texts name. Without one, numbers count milliseconds, as in nearly all published tables.
+/// Returns the unit that these texts name. Without one, numbers count milliseconds, as in nearly
+/// all published tables.
 pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
-    let (mut certain, mut possible) = (BTreeSet::new(), BTreeSet::new());
+    let mut certain = BTreeSet::new();
+    let mut possible = BTreeSet::new();
     for text in texts {
         let lower = text.to_lowercase();
         let is_about_time = TIME_WORDS.iter().any(|word| lower.contains(word));
@@ -55,17 +62,19 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
         }
         let words = text.split(|c: char| !c.is_alphanumeric() && !"'’".contains(c));
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
-        for (at, word) in words.iter().enumerate() {
-            let before = if at == 0 { "" } else { words[at - 1] };
-            let is_last = at + 1 == words.len();
+        for (index, word) in words.iter().enumerate() {
+            let before = if index == 0 { "" } else { words[index - 1] };
+            let is_last = index + 1 == words.len();
             // `With microsecond precision` and `Mean of 60 seconds` say nothing about the cells.
             let is_label = before.eq_ignore_ascii_case("in")
                 || ['(', '[']
                     .iter()
-                    .any(|it| text.contains(&format!("{it}{word}")))
-                || (is_last && at < 3 && !before.ends_with(char::is_numeric));
+                    .any(|bracket| text.contains(&format!("{bracket}{word}")))
+                || (is_last && index < 3 && !before.ends_with(char::is_numeric));
             // A unit's symbol before a number is part of a name, as in `in ns-3` and `in Sec. 5`.
-            let is_name = words.get(at + 1).is_some_and(|it| it.parse::<u8>().is_ok())
+            let is_name = words
+                .get(index + 1)
+                .is_some_and(|next| next.parse::<u8>().is_ok())
                 && !text.contains(&format!("{word})"));
             let unit = match symbol(word) {
                 Some("s") => symbol(&format!("{before}{word}")).or(Some("s")),
@@ -78,17 +87,26 @@ pub(super) fn named_in<'a>(texts: impl Iterator<Item = &'a str>) -> BareUnit {
                 _ => false,
             };
             match unit {
-                Some(unit) if is_label && !is_name => certain.insert(unit),
-                Some(unit) => unit != "ms" && possible.insert(unit),
-                None if may_be_us => possible.insert("us"),
-                None => word.eq_ignore_ascii_case("s") && possible.insert("s"),
-            };
+                Some(unit) if is_label && !is_name => {
+                    certain.insert(unit);
+                }
+                Some(unit) if unit != "ms" => {
+                    possible.insert(unit);
+                }
+                None if may_be_us => {
+                    possible.insert("us");
+                }
+                None if word.eq_ignore_ascii_case("s") => {
+                    possible.insert("s");
+                }
+                _ => {}
+            }
         }
     }
-    let all = Vec::from_iter(certain.union(&possible).copied());
+    let candidates: Vec<&str> = certain.union(&possible).copied().collect();
     match certain.first() {
         Some(unit) if certain.len() == 1 => BareUnit::Known(unit),
-        _ if all.is_empty() => BareUnit::Known("ms"),
-        _ => BareUnit::Doubtful(all.join(" or ")),
+        _ if candidates.is_empty() => BareUnit::Known("ms"),
+        _ => BareUnit::Doubtful(candidates.join(" or ")),
     }
 }

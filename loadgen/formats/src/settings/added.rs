@@ -7,10 +7,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Setting, Value};
 
-/// A run's values for the settings that were added after the public structs were released, such as `--cpus`. Missing ones have
-/// defaults.
+/// A run's values for the settings that were added after the public structs were released, such as
+/// `--cpus`. Missing ones have defaults.
 ///
-/// Each value is parsed once. Its text stays for files, because a later version may write one that this version does not know.
+/// Each value is parsed once. Its text stays for files, because a later version may write one that
+/// this version does not know.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Added(BTreeMap<Setting, (Option<Value>, String)>);
 
@@ -23,14 +24,15 @@ impl Added {
         Setting::further().filter(|setting| setting.is_added())
     }
 
-    /// Sets the value of a setting. Panics if the setting has a field of its own in a public struct.
+    /// Sets the value of a setting. Panics if the setting has a field of its own in a public
+    /// struct.
     pub fn set(&mut self, setting: Setting, text: String) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
         let value = setting.definition().kind.parse(&text).ok();
         self.0.insert(setting, (value, text));
     }
 
-    /// Does the same for a value that is parsed and checked already.
+    /// Like [`set`](Self::set), for a value that is parsed and checked already.
     #[doc(hidden)]
     pub fn assign(&mut self, setting: Setting, value: Value) {
         assert!(setting.is_added(), "{setting:?} has a field of its own");
@@ -42,7 +44,8 @@ impl Added {
         self.0.get(&setting).map(|(_, text)| text.as_str())
     }
 
-    /// Returns the value of a setting, or its default. None if this version does not know the value.
+    /// Returns the value of a setting, or its default. None if this version does not know the
+    /// value.
     pub fn value(&self, setting: Setting) -> Option<Value> {
         match self.0.get(&setting) {
             Some((value, _)) => *value,
@@ -50,7 +53,7 @@ impl Added {
         }
     }
 
-    /// Returns the number of processors that `--cpus` gives each replica; none without a limit.
+    /// Returns the CPU limit per replica from `--cpus`; none without a limit.
     pub fn cpus(&self) -> Option<f64> {
         match self.value(Setting::Cpus)? {
             Value::Cpus(cpus) => Some(cpus),
@@ -96,7 +99,8 @@ impl Added {
         self.value(Setting::HttpClient) == Some(Value::Word("reqwest"))
     }
 
-    /// Returns the arguments of `telegraft node`. A default adds none, because an older program may lack the option.
+    /// Returns the arguments of `telegraft node`. A default adds none, because an older program may
+    /// lack the option.
     pub fn node_arguments(&self) -> Vec<String> {
         let unusual = self.unusual().unwrap_or_default().0.into_iter();
         unusual
@@ -115,7 +119,11 @@ impl Added {
 
 impl Serialize for Added {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0.iter().map(|(setting, it)| (setting.key(), &it.1)))
+        serializer.collect_map(
+            self.0
+                .iter()
+                .map(|(setting, (_, text))| (setting.key(), text)),
+        )
     }
 }
 

@@ -15,8 +15,9 @@ const DEFAULT_TIMING: EtcdTiming = EtcdTiming {
 /// The longest election timeout that etcd accepts.
 const MAX_ELECTION_TIMEOUT: Duration = Duration::from_secs(50);
 /// etcd requires an election timeout of at least this many heartbeats.
-const FEWEST_HEARTBEATS: u32 = 5;
-/// etcd rounds its election timeout down to whole heartbeats. The rounding may shorten the timeout by at most 1/50.
+const MIN_HEARTBEATS: u32 = 5;
+/// etcd rounds its election timeout down to whole heartbeats. The rounding may shorten the timeout
+/// by at most 1/50.
 const ROUNDING_PARTS: u32 = 50;
 
 /// Why etcd cannot have an election timeout or a heartbeat.
@@ -29,7 +30,7 @@ enum UnfitTiming {
     #[error("etcd takes only whole milliseconds above 0, so it cannot have {0:?}")]
     Fraction(Duration),
     #[error(
-        "etcd requires {FEWEST_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
+        "etcd requires {MIN_HEARTBEATS} heartbeats in its election timeout of {0:?}, so it cannot have a heartbeat of {1:?}"
     )]
     SlowHeartbeat(Duration, Duration),
     #[error(
@@ -54,7 +55,8 @@ impl EtcdTiming {
         ))
     }
 
-    /// Returns the range of a replica's random timeout. etcd draws whole heartbeats, from the timeout to just below twice that.
+    /// Returns the range of a replica's random timeout. etcd draws whole heartbeats, from the
+    /// timeout to just below twice that.
     fn real_range(self) -> RangeInclusive<Duration> {
         self.real_timeout()..=self.real_timeout() * 2 - self.heartbeat
     }
@@ -92,9 +94,11 @@ pub(super) fn refusal(added: &Added) -> Option<String> {
     Some(format!("{why}: choose other values, or leave etcd out"))
 }
 
-/// Converts the run's election timeout and heartbeat to values for etcd; none if the run sets neither.
+/// Converts the run's election timeout and heartbeat to values for etcd; none if the run sets
+/// neither.
 fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
-    let whole = |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
+    let whole_millis =
+        |time: Duration| Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000);
     let (timeout, heartbeat) = match (added.election_timeout(), added.heartbeat()) {
         (None, None) => return Ok(None),
         (None, Some(heartbeat)) => (DEFAULT_TIMING.timeout, heartbeat),
@@ -103,25 +107,26 @@ fn timing(added: &Added) -> Result<Option<EtcdTiming>, UnfitTiming> {
         }
         (Some(range), Some(heartbeat)) => (range.shortest(), heartbeat),
         (Some(range), None) => {
-            let of_telegraft = added
+            let derived_heartbeat = added
                 .timing()
                 .expect("a derived heartbeat fits")
                 .heartbeat();
-            (range.shortest(), whole(of_telegraft))
+            (range.shortest(), whole_millis(derived_heartbeat))
         }
     };
-    let is_fraction = |time: &Duration| time.is_zero() || whole(*time) != *time;
+    let is_fraction = |time: &Duration| time.is_zero() || whole_millis(*time) != *time;
     if let Some(time) = [timeout, heartbeat].into_iter().find(is_fraction) {
         return Err(UnfitTiming::Fraction(time));
     }
     if timeout > MAX_ELECTION_TIMEOUT {
         return Err(UnfitTiming::TooLong(timeout));
     }
-    if heartbeat > timeout / FEWEST_HEARTBEATS {
+    if heartbeat > timeout / MIN_HEARTBEATS {
         return Err(UnfitTiming::SlowHeartbeat(timeout, heartbeat));
     }
     let mut timing = EtcdTiming { timeout, heartbeat };
-    // Shorten the heartbeat unless the user has chosen it. The loop ends, because 1 ms divides every timeout.
+    // Shorten the heartbeat unless the user has chosen it. The loop ends, because 1 ms divides
+    // every timeout.
     while !timing.is_close() {
         if added.heartbeat().is_some() {
             return Err(UnfitTiming::Rounded(timing));
@@ -142,14 +147,17 @@ mod tests {
             let mut added = Added::default();
             added.set(Setting::ElectionTimeout, timeout.to_owned());
             added.set(Setting::Heartbeat, heartbeat.to_owned());
-            let text = |it: EtcdTiming| {
+            let text = |timing: EtcdTiming| {
                 format!(
                     "{} {:?}",
-                    it.flags().join(" "),
+                    timing.flags().join(" "),
                     real_election_timeout(&added)
                 )
             };
-            timing(&added).map_or_else(|why| why.to_string(), |it| it.map(text).unwrap_or_default())
+            timing(&added).map_or_else(
+                |why| why.to_string(),
+                |timing| timing.map(text).unwrap_or_default(),
+            )
         };
         assert_eq!(flags("default", "default"), "");
         for (timeout, heartbeat, expected) in [

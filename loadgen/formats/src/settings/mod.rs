@@ -7,9 +7,10 @@
 //! | the column in `runs.csv` | `results/rows/line.rs` |
 //! | the words of reports and comparisons | `results/wording.rs` |
 //!
-//! The settings up to [`Setting::Tls`] have fields in public structs, which cannot grow. A later one needs only its row in
-//! `table.rs`, and the code that acts on it. That code finds the value in the run's [`Added`]. If the row says that
-//! `telegraft node` has an option of the same name, the replicas get the value without further code.
+//! The settings up to [`Setting::Tls`] have fields in public structs, which cannot grow. A later
+//! one needs only its row in `table.rs`, and the code that acts on it. That code finds the value in
+//! the run's [`Added`]. If the row says that `telegraft node` has an option of the same name, the
+//! replicas get the value without further code.
 
 mod added;
 mod etcd_timing;
@@ -47,10 +48,11 @@ pub struct Definition {
     pub usual: Option<Value>,
     /// Whether suites and `bench` take a list of values. Every added setting does.
     pub sweeps: bool,
-    /// Whether the setting affects a system. If not, the system runs once instead of once for each value of a list.
+    /// Whether the setting affects a system. If not, the system runs once instead of once for each
+    /// value of a list.
     pub reaches: fn(System) -> bool,
-    /// Whether a value other than the default is passed to `telegraft node`, as the option of the same name. A system
-    /// with replicas for which `reaches` is false refuses such a value.
+    /// Whether a value other than the default is passed to `telegraft node`, as the option of the
+    /// same name. A system with replicas for which `reaches` is false refuses such a value.
     pub(crate) is_node_option: bool,
     /// The name of the option's value in the help, such as `TIME`.
     pub value_name: &'static str,
@@ -71,7 +73,7 @@ pub enum Topic {
     Subject,
     /// How much a workload sends at once.
     Volume,
-    /// How often operations are due, and how many.
+    /// How often operations are scheduled, and how many.
     Arrival,
     /// How requests are made.
     Requests,
@@ -120,7 +122,8 @@ impl Setting {
     pub const ALL: [Setting; Setting::VARIANTS.len() - 1] =
         *Setting::VARIANTS.last_chunk().expect("one is left out");
 
-    /// Returns all settings but the system and its replicas, which every row and sentence names anyway.
+    /// Returns all settings but the system and its replicas, which every row and sentence names
+    /// anyway.
     pub fn further() -> impl Iterator<Item = Setting> {
         Setting::ALL.into_iter().skip(2)
     }
@@ -135,14 +138,16 @@ impl Setting {
         self.definition().names
     }
 
-    /// Whether the setting's value is stored in [`Added`], because no public struct has a field for it.
+    /// Whether the setting's value is stored in [`Added`], because no public struct has a field for
+    /// it.
     pub fn is_added(self) -> bool {
         self > Setting::Tls
     }
 
     /// Says why the system's replicas cannot have this value, if they cannot.
     pub fn refusal(self, value: Value, system: System) -> Option<String> {
-        let (row, name) = (self.definition(), self.name());
+        let row = self.definition();
+        let name = self.name();
         let is_refused = row.is_node_option
             && row.usual != Some(value)
             && system.promises().has(Promise::Stores)
@@ -152,7 +157,8 @@ impl Setting {
         })
     }
 
-    /// Whether the setting describes the load. Each workload has its own value, so readers cannot assume a default.
+    /// Whether the setting describes the load. Each workload has its own value, so readers cannot
+    /// assume a default.
     pub fn is_load(self) -> bool {
         matches!(self.definition().topic, Topic::Volume | Topic::Arrival)
     }

@@ -1,8 +1,8 @@
 //! Sites and the round trips between them, and how the values of settings spell both.
 //!
-//! Options take a site's name as published or with `_`, but a placement of one site needs the
-//! latter. A name of over 32 letters, such as `Asia Pacific (Tokyo) ap-northeast-1`, becomes its
-//! code. A client's round trip may take 1 s.
+//! Options take a site's name as published (`us-east-1`) or with underscores (`us_east_1`). A
+//! placement of a single site needs underscores. A name of over 32 letters, such as
+//! `Asia Pacific (Tokyo) ap-northeast-1`, becomes its region code. A client's RTT can be up to 1 s.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::{Mutex, PoisonError};
@@ -20,18 +20,19 @@ pub const WORLD: &str = "world";
 pub const WORLD_SOURCE: &str = "mean pings between regions of AWS on 2020-06-05, from latency_aws/ in \
                                 github.com/vitorenesduarte/fantoch";
 
-/// The regions us-east-1, eu-central-1, ap-northeast-1, us-east-2 and us-west-2, rounded to milliseconds. The first three
-/// are on three continents.
+/// The regions us-east-1, eu-central-1, ap-northeast-1, us-east-2 and us-west-2, rounded to
+/// milliseconds. The first three are on three continents.
 const WORLD_PAIRS: &str = "virginia-frankfurt-86ms-virginia-tokyo-152ms-virginia-ohio-11ms-virginia-oregon-73ms-\
                            frankfurt-tokyo-244ms-frankfurt-ohio-96ms-frankfurt-oregon-158ms-\
                            tokyo-ohio-155ms-tokyo-oregon-101ms-ohio-oregon-49ms";
 
-/// The longest name of a site, because file names contain all of a cluster's. Google's `northamerica-northeast1` has 23.
+/// The longest name of a site, because file names contain all of a cluster's. Google's
+/// `northamerica-northeast1` has 23.
 const MAX_LETTERS: usize = 32;
 /// The most sites in a table of round trips. Azure publishes a table of 50 regions.
 const MAX_SITES: usize = 64;
 /// The prefix of the name of a user's table of round trips. The table's hash follows it.
-const OWN: &str = "own-";
+const USER_TABLE_PREFIX: &str = "own-";
 
 /// The form of a setting's text: one site, a site for each replica, or a table of round trips.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,8 +41,9 @@ pub enum Form {
     Site,
     /// A site for each replica: `virginia-ohio-tokyo`, or `us-east-1+eu-west-1+sa-east-1`.
     Placement,
-    /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`. A pair may have both directions.
-    /// An excerpt of a table begins with the name of the whole: `own-0c4f1e-a-b-10ms`.
+    /// [`WORLD`], or pairs of sites with their round trips: `a-b-10ms-a-c-80ms-b-c-75ms`. A pair
+    /// may have both directions. An excerpt of a table begins with the name of the whole:
+    /// `own-0c4f1e-a-b-10ms`.
     RoundTrips,
 }
 
@@ -68,13 +70,15 @@ pub enum BadText {
 }
 
 impl Form {
-    /// Checks and normalizes a text, and interns it, because the values of settings need a `&'static str`.
+    /// Checks and normalizes a text, and interns it, because the values of settings need a
+    /// `&'static str`.
     pub fn parse(self, text: &str) -> Result<&'static str, BadText> {
-        static KEPT: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
-        let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
-        let kept = &mut kept[self as usize];
-        // Look in the cache first, because a report reads the setting very often, and a table may be long.
-        if let Some(known) = kept.get(text) {
+        static INTERNED: Mutex<[BTreeSet<&str>; 3]> = Mutex::new([const { BTreeSet::new() }; 3]);
+        let mut interned = INTERNED.lock().unwrap_or_else(PoisonError::into_inner);
+        let interned = &mut interned[self as usize];
+        // Look in the cache first, because a report reads the setting very often, and a table may
+        // be long.
+        if let Some(known) = interned.get(text) {
             return Ok(known);
         }
         let text = match self {
@@ -86,33 +90,36 @@ impl Form {
             }
             Form::RoundTrips => RoundTrips::parse(text).map(|_| text.to_owned())?,
         };
-        let known = kept.get(text.as_str()).copied();
+        let known = interned.get(text.as_str()).copied();
         let text = known.unwrap_or_else(|| &*text.leak());
-        kept.insert(text);
+        interned.insert(text);
         Ok(text)
     }
 
-    /// Returns the short form of a text for run names and labels. A table of round trips becomes `own-` and its hash.
+    /// Returns the short form of a text for run names and labels. A table of round trips becomes
+    /// `own-` and its hash.
     pub(crate) fn short(self, text: &str) -> String {
         match self {
             Form::RoundTrips if text.contains('-') => match split_excerpt(text) {
-                Some((hash, _)) => format!("{OWN}{hash}"),
-                None => format!("{OWN}{:06x}", xxh3_64(text.as_bytes()) >> 40),
+                Some((hash, _)) => format!("{USER_TABLE_PREFIX}{hash}"),
+                None => format!("{USER_TABLE_PREFIX}{:06x}", xxh3_64(text.as_bytes()) >> 40),
             },
             _ => text.to_owned(),
         }
     }
 }
 
-/// Returns the table's name, followed by its pairs between `used` sites. The name is that of the whole table, whichever
-/// sites a run uses. With `keeps_order`, the first pair that names each used site is kept too.
+/// Returns the table's name, followed by its pairs between `used` sites. The name is that of the
+/// whole table, whichever sites a run uses. With `keeps_order`, the first pair that names each used
+/// site is kept too.
 pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> String {
     // A text that a later version wrote stays as it is.
     let all = RoundTrips::parse(table).unwrap_or_default();
     if table == WORLD || all.sites.iter().all(|site| used.contains(site)) {
         return table.to_owned();
     }
-    let (mut text, mut unnamed) = (Form::RoundTrips.short(table), used.clone());
+    let mut text = Form::RoundTrips.short(table);
+    let mut unnamed = used.clone();
     for ([one, other], time) in all.pairs {
         let is_first = unnamed.remove(one) | unnamed.remove(other);
         if (is_first && keeps_order) || (used.contains(one) && used.contains(other)) {
@@ -122,14 +129,15 @@ pub(crate) fn excerpt(table: &str, used: &BTreeSet<&str>, keeps_order: bool) -> 
     text
 }
 
-/// Splits an excerpt into its table's hash and its pairs. Each pair has three words, so the number of words tells an
-/// excerpt from a plain list whose first site is called `own`.
+/// Splits an excerpt into its table's hash and its pairs. Each pair has three words, so the number
+/// of words tells an excerpt from a plain list whose first site is called `own`.
 fn split_excerpt(text: &str) -> Option<(&str, &str)> {
-    let parts = text.strip_prefix(OWN)?.split_once('-');
+    let parts = text.strip_prefix(USER_TABLE_PREFIX)?.split_once('-');
     parts.filter(|(_, pairs)| pairs.split('-').count().is_multiple_of(3))
 }
 
-/// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for `São Paulo`.
+/// Returns a name as settings and files have it: `us_east_1` for `us-east-1`, and `Sao_Paulo` for
+/// `São Paulo`.
 fn site_name(written: &str) -> Result<String, BadText> {
     let words = written.split(|c: char| c.is_whitespace() || "-.()".contains(c));
     let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
@@ -143,13 +151,15 @@ fn site_name(written: &str) -> Result<String, BadText> {
     if is_name(&name) {
         return Ok(name);
     }
-    // Use the region code only if the full name is invalid, so that other names keep their spelling in suites and results.
+    // Use the region code only if the full name is invalid, so that other names keep their spelling
+    // in suites and results.
     region_code(written).map_or_else(|| Err(BadText::Name(written.to_owned())), site_name)
 }
 
 /// Returns the code in a name like `Asia Pacific (Tokyo) ap-northeast-1`.
 fn region_code(written: &str) -> Option<&str> {
-    let code = written.rsplit_once(')')?.1.trim();
+    let (_, code) = written.rsplit_once(')')?;
+    let code = code.trim();
     let is_one_word = !code.contains(char::is_whitespace);
     (is_one_word && code.matches('-').count() > 1 && code.ends_with(char::is_numeric))
         .then_some(code)
@@ -171,25 +181,26 @@ pub(crate) struct RoundTrips<'a> {
 
 impl<'a> RoundTrips<'a> {
     pub(crate) fn parse(text: &'a str) -> Result<Self, BadText> {
-        let (mut all, mut seen) = (RoundTrips::default(), HashSet::new());
+        let mut table = RoundTrips::default();
+        let mut seen = HashSet::new();
         let words: Vec<&str> = match text {
             NO_CONDITION => Vec::new(),
             WORLD => WORLD_PAIRS.split('-').collect(),
-            _ => (split_excerpt(text)
-                .map_or(text, |(_, pairs)| pairs)
-                .split('-'))
-            .collect(),
+            _ => {
+                let pairs = split_excerpt(text).map_or(text, |(_, pairs)| pairs);
+                pairs.split('-').collect()
+            }
         };
-        let wrong = || BadText::Pairs(text.to_owned());
+        let not_pairs = || BadText::Pairs(text.to_owned());
         for pair in words.chunks(3) {
             let &[one, other, time] = pair else {
-                return Err(wrong());
+                return Err(not_pairs());
             };
             if !seen.insert([one, other]) {
                 return Err(BadText::SparePair(one.to_owned(), other.to_owned()));
             }
-            let time = parse_duration(time).map_err(|_| wrong())?;
-            all.pairs.push(([one, other], time));
+            let time = parse_duration(time).map_err(|_| not_pairs())?;
+            table.pairs.push(([one, other], time));
             for site in [one, other] {
                 if !is_name(site) {
                     return Err(BadText::Name(site.to_owned()));
@@ -197,15 +208,15 @@ impl<'a> RoundTrips<'a> {
                 if site == NO_CONDITION {
                     return Err(BadText::Reserved);
                 }
-                if !all.sites.contains(&site) {
-                    all.sites.push(site);
+                if !table.sites.contains(&site) {
+                    table.sites.push(site);
                 }
             }
-            if all.sites.len() > MAX_SITES {
+            if table.sites.len() > MAX_SITES {
                 return Err(BadText::TooManySites);
             }
         }
-        Ok(all)
+        Ok(table)
     }
 
     /// Returns the round trip that the table gives for the direction `from` to `to`.
@@ -214,7 +225,8 @@ impl<'a> RoundTrips<'a> {
         found.map(|(_, time)| *time)
     }
 
-    /// Returns the round trip between two sites, or the mean of both directions. Within a site, it takes no time by default.
+    /// Returns the round trip between two sites, or the mean of both directions. Within a site, it
+    /// takes no time by default.
     pub(crate) fn between(&self, one: &str, other: &str) -> Option<Duration> {
         match (self.directed(one, other), self.directed(other, one)) {
             (Some(there), Some(back)) => Some(there.saturating_add(back) / 2),

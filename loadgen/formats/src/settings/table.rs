@@ -21,10 +21,11 @@ use crate::workload::bounds::{CONNECTIONS, MESSAGE_BYTES, REPLICAS};
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Setting {
-    /// The `[[also]]` table of a configuration that a suite has several times. Nothing else differs,
-    /// so every difference is a false alarm.
+    /// The `[[also]]` table of a configuration that a suite has several times. Nothing else
+    /// differs, so every difference is a false alarm.
     Part,
-    /// The system under test. Every cluster is compared with `null`, which has no replicas and no log.
+    /// The system under test. Every cluster is compared with `null`, which has no replicas and no
+    /// log.
     System,
     /// The number of replicas.
     Replicas,
@@ -40,7 +41,7 @@ pub enum Setting {
     Jitter,
     /// The limit of each connection between replicas.
     Bandwidth,
-    /// The shortest time of a sync to disk.
+    /// The shortest time of an fsync.
     SyncTime,
     /// The added round trip between clients and replicas.
     ClientRtt,
@@ -78,11 +79,11 @@ pub enum Setting {
     LeaderSite,
     /// The site of the clients.
     ClientSite,
-    /// The shortest time of a sync at one replica.
+    /// The shortest time of an fsync at one replica.
     SlowSyncTime,
     /// The replica whose syncs take `SlowSyncTime`.
     SlowReplica,
-    /// The share of a processor that each replica gets.
+    /// The CPU limit per replica.
     Cpus,
     /// The share of reads among the operations.
     Reads,
@@ -420,13 +421,15 @@ impl Setting {
     }
 }
 
-/// A run that measures a time has 0. An open loop computes all due times before it begins, which takes seconds at the upper bound.
+/// 0 means that the run measures a duration instead. An open loop computes its whole schedule
+/// before it begins, which takes seconds at the upper bound.
 const OPERATION_COUNTS: Kind = Kind::Count(0..=100_000_000, " operations");
 
 /// Beyond this bound, fewer than a quarter of the requests get a response.
 const LOSSES: Kind = Kind::Count(0..=50, PERCENT);
 
-// The words that settings take, each with its help. The first word is the default, unless the row names another.
+// The words that settings take, each with its help. The first word is the default, unless the row
+// names another.
 
 const CONSISTENCIES: Kind = Kind::Words(&[
     (
@@ -498,7 +501,8 @@ const ID_MODES: Kind = Kind::Words(&[
     ),
 ]);
 
-/// Returns the row of a setting for sites or a slow disk. It reaches all systems with replicas, so a suite can refuse it by name.
+/// Returns the row of a setting for sites or a slow disk. It reaches all systems with replicas, so
+/// a suite can refuse it by name.
 fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     Definition {
         sweeps: true,
@@ -509,7 +513,8 @@ fn place_row(key: &'static str, label: &'static str, kind: Kind) -> Definition {
     }
 }
 
-/// Returns a row that reaches every system, and has its key for all its names. The default is no delay, or the first word.
+/// Returns a row that reaches every system, and has its key for all its names. The default is no
+/// delay, or the first word.
 fn row(key: &'static str, topic: Topic, kind: Kind) -> Definition {
     let value_name = match kind {
         Kind::Count(_, PERCENT) => "SHARE",
@@ -568,7 +573,8 @@ fn stores(system: System) -> bool {
     system.promises().has(Promise::Stores)
 }
 
-/// Whether the system has the promise, or is a system file, which gets the setting so that the suite can refuse it by name.
+/// Whether the system has the promise, or is a system file, which gets the setting so that the
+/// suite can refuse it by name.
 fn has_or_refuses(system: System, promise: Promise) -> bool {
     system.promises().has(promise) || system.file().is_some()
 }

@@ -11,10 +11,11 @@ use crate::systems::{ElectionTimer, Promise, System};
 use crate::workload::units::duration_text;
 
 /// The fewest replicas that can elect a leader while one is down.
-const FEWEST_VOTERS: usize = 3;
+const MIN_VOTERS: usize = 3;
 /// The largest factor by which a long election timeout lengthens waits, so that no time overflows.
 const MAX_SLOWNESS: u32 = 1_000;
-/// The longest round trip or sync with any election timeout. A send may wait for several, and a request has 5 s.
+/// The longest round trip or sync with any election timeout. A send may wait for several, and a
+/// request has 5 s.
 pub(crate) const MAX_DELAY: Duration = Duration::from_secs(1);
 
 /// A delay with which elections would time out.
@@ -34,8 +35,8 @@ pub struct TooSlow {
 }
 
 impl TooSlow {
-    /// Checks that `delay` is at most half of the shortest election timeout. A delay up to `usual` is always allowed,
-    /// because experiments on elections need timeouts that are too short.
+    /// Checks that `delay` is at most half of the shortest election timeout. A delay up to `usual`
+    /// is always allowed, because experiments on elections need timeouts that are too short.
     pub(crate) fn check(
         what: &str,
         delay: Duration,
@@ -55,9 +56,10 @@ impl TooSlow {
     }
 }
 
-/// Advises an election timeout of `enough_ms`, unless one of the job's `systems` would refuse the option.
+/// Advises an election timeout of `enough_ms`, unless one of the job's `systems` would refuse the
+/// option.
 pub fn timeout_advice(systems: &[System], enough_ms: u128) -> String {
-    let refuses = |it: &&System| it.promises().has(Promise::Stores) && !it.has_timing();
+    let refuses = |system: &&System| system.promises().has(Promise::Stores) && !system.has_timing();
     match systems.iter().find(refuses) {
         Some(system) => format!("a longer timeout can be set only without {system}"),
         None => format!("use --election-timeout {enough_ms}ms or more"),
@@ -81,11 +83,12 @@ impl Added {
         }
     }
 
-    /// Returns the election timeout that the system's replicas really have; none if it has no replicas, or if that is unknown.
+    /// Returns the election timeout that the system's replicas really have; none if it has no
+    /// replicas, or if that is unknown.
     pub fn election_timeout_of(&self, system: System) -> Option<RangeInclusive<Duration>> {
         let given = self
             .election_timeout()
-            .map(|it| it.shortest()..=it.longest());
+            .map(|range| range.shortest()..=range.longest());
         match system.election_timer() {
             ElectionTimer::Ticks => etcd_timing::real_election_timeout(self),
             ElectionTimer::Range => given.or(Some(ELECTION_TIMEOUT..=ELECTION_TIMEOUT * 2)),
@@ -110,7 +113,8 @@ impl Added {
         }
     }
 
-    /// Estimates how long the elections of a run take: one and a half of the longest timeouts for each.
+    /// Estimates how long the elections of a run take: one and a half of the longest timeouts for
+    /// each.
     pub fn time_of_elections(&self) -> Duration {
         let longest = self.election_timeout().unwrap_or_default().longest();
         let count = u32::try_from(self.elections()).unwrap_or(u32::MAX);
@@ -128,25 +132,30 @@ impl Added {
         )
     }
 
-    /// Returns this run's longest election timeout divided by the default one, rounded up. Waits that must outlast an
-    /// election are multiplied by this factor.
+    /// Returns this run's longest election timeout divided by the default one, rounded up. Waits
+    /// that must outlast an election are multiplied by this factor.
     pub fn slowness(&self) -> u32 {
         let given = self.election_timeout().unwrap_or_default();
-        let [given, usual] = [given, ElectionTimeout::default()].map(|it| it.longest().as_nanos());
-        u32::try_from(given.div_ceil(usual)).map_or(MAX_SLOWNESS, |it| it.min(MAX_SLOWNESS))
+        let default_ns = ElectionTimeout::default().longest().as_nanos();
+        let factor = given.longest().as_nanos().div_ceil(default_ns);
+        u32::try_from(factor).unwrap_or(u32::MAX).min(MAX_SLOWNESS)
     }
 
     /// Says why a cluster cannot have this timing or these elections, if it cannot.
     pub fn timing_refusal(&self, system: System, replicas: usize) -> Option<String> {
-        match self.elections() {
-            1.. if !system.reports_elections() => Some(format!(
+        let has_elections = self.elections() > 0;
+        if has_elections && !system.reports_elections() {
+            Some(format!(
                 "the elections of {system} cannot be timed: leave out {system} or --elections"
-            )),
-            1.. if replicas < FEWEST_VOTERS => Some(format!(
-                "--elections kills the leader: fewer than {FEWEST_VOTERS} replicas could not elect another"
-            )),
-            _ if system.election_timer() == ElectionTimer::Ticks => etcd_timing::refusal(self),
-            _ => self.timing().err().map(|why| why.to_string()),
+            ))
+        } else if has_elections && replicas < MIN_VOTERS {
+            Some(format!(
+                "--elections kills the leader: fewer than {MIN_VOTERS} replicas could not elect another"
+            ))
+        } else if system.election_timer() == ElectionTimer::Ticks {
+            etcd_timing::refusal(self)
+        } else {
+            self.timing().err().map(|why| why.to_string())
         }
     }
 }

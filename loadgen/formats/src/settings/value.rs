@@ -20,13 +20,14 @@ pub(crate) const DEFAULT: &str = "default";
 
 /// The value of `--cpus` that lets the replicas use the whole machine.
 pub(crate) const ALL_CPUS: &str = "all";
-/// The bounds of `--cpus`. The limiter runs a replica for a millisecond after even its longest stop, so it cannot give much less.
+/// The bounds of `--cpus`. The limiter runs a replica for a millisecond after even its longest
+/// stop, so it cannot give much less.
 pub(crate) const CPUS: RangeInclusive<f64> = 0.05..=1024.0;
 
 /// The unit that marks a count as a share.
 pub(crate) const PERCENT: &str = " %";
-/// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other programs may match [`Kind`] and
-/// [`Value`] in full, so neither can gain a variant for it.
+/// A share of the operations, or `default`. Its value is a [`Value::Rate`] from 0 to 1. Other
+/// programs may match [`Kind`] and [`Value`] in full, so neither can gain a variant for it.
 pub(crate) const SHARE: Kind = Kind::Count(ANY_SHARE, PERCENT);
 /// The bounds of [`SHARE`], in percent. A share with other bounds has no value `default`.
 const ANY_SHARE: RangeInclusive<usize> = 0..=100;
@@ -38,11 +39,11 @@ pub enum Kind {
     Count(RangeInclusive<usize>, &'static str),
     /// A size in bytes.
     Size(RangeInclusive<usize>),
-    /// Operations a second.
+    /// Operations per second.
     Rate,
-    /// A number of processors, or `all`.
+    /// A CPU limit, or `all`.
     Cpus,
-    /// Bytes a second.
+    /// Bytes per second.
     Bandwidth,
     /// A delay of at most this time.
     Delay(Duration),
@@ -61,11 +62,11 @@ pub enum Kind {
 pub enum Value {
     /// A count.
     Count(usize),
-    /// Bytes, or bytes a second.
+    /// Bytes, or bytes per second.
     Bytes(usize),
-    /// Operations a second, or a share of all operations.
+    /// Operations per second, or a share of all operations.
     Rate(f64),
-    /// Processors.
+    /// A CPU limit.
     Cpus(f64),
     /// A time.
     Time(Duration),
@@ -96,7 +97,7 @@ pub enum Refusal {
     /// The rate is not above zero.
     #[error("{0:?} is not a rate above zero")]
     NoRate(String),
-    /// The text is not a number of processors.
+    /// The text is not a CPU limit.
     #[error("{0:?} is not a CPU limit: write a number such as 0.1, or all")]
     NoCpus(String),
     /// The delay is longer than this time.
@@ -159,7 +160,8 @@ impl Kind {
             },
             Kind::Timeout | Kind::Interval if text == DEFAULT => Ok(Value::Word(DEFAULT)),
             Kind::Timeout => match text.parse() {
-                // No heartbeat is given here, so this error can only mean that the range begins at zero.
+                // No heartbeat is given here, so this error can only mean that the range begins at
+                // zero.
                 Err(TimingError::SlowHeartbeat(..)) => Err(Refusal::NoTimeout),
                 range => Ok(Value::Timeout(range?)),
             },
@@ -185,7 +187,9 @@ impl Kind {
             (Kind::Bandwidth, Value::Bytes(rate)) => within(rate, &BANDWIDTH, usize::to_string),
             (Kind::Rate, Value::Rate(rate)) => within(rate, &(MIN_RATE..=MAX_RATE), f64::to_string),
             (Kind::Delay(longest), Value::Time(time)) => {
-                within(time, &(Duration::ZERO..=*longest), |it| duration_text(*it))
+                within(time, &(Duration::ZERO..=*longest), |time| {
+                    duration_text(*time)
+                })
             }
             _ => self.parse(&value.to_string()).map(drop),
         }
@@ -219,8 +223,8 @@ pub fn within<T: PartialOrd>(
     if bounds.contains(&value) {
         return Ok(());
     }
-    let [value, least, most] = [&value, bounds.start(), bounds.end()].map(text);
-    Err(Refusal::Bounds(value, least, most))
+    let [value, min, max] = [&value, bounds.start(), bounds.end()].map(text);
+    Err(Refusal::Bounds(value, min, max))
 }
 
 /// Parses a percentage or a fraction, and returns the fraction.
@@ -256,6 +260,10 @@ pub fn count(text: &str) -> Result<usize, Refusal> {
 /// # Errors
 /// The text is not a finite number above zero.
 pub fn rate(text: &str) -> Result<f64, Refusal> {
-    let rate = Some(parse_number(text)?).filter(|rate| rate.is_finite() && *rate > 0.0);
-    rate.ok_or_else(|| Refusal::NoRate(text.to_owned()))
+    let rate = parse_number(text)?;
+    if rate.is_finite() && rate > 0.0 {
+        Ok(rate)
+    } else {
+        Err(Refusal::NoRate(text.to_owned()))
+    }
 }

@@ -39,9 +39,11 @@ pub struct SystemFile {
     pub directory: PathBuf,
     /// The file's text, with Unix line endings.
     pub text: String,
-    /// The program and its arguments, which may contain the placeholders of [`IN_COMMAND`](Self::IN_COMMAND).
+    /// The program and its arguments, which may contain the placeholders of
+    /// [`IN_COMMAND`](Self::IN_COMMAND).
     pub command: Vec<String>,
-    /// The template for one item of `{peers}`, which may contain the placeholders of [`IN_PEER`](Self::IN_PEER).
+    /// The template for one item of `{peers}`, which may contain the placeholders of
+    /// [`IN_PEER`](Self::IN_PEER).
     pub peer: String,
     /// The promises of the optional parts that the file lists in `has`.
     pub has: Vec<Promise>,
@@ -57,7 +59,8 @@ impl SystemFile {
         "other_peers",
         "data_dir",
     ];
-    /// Further placeholders of `command`: the parts of `{peer_listen}`, and of the replica's own address in `{peers}`.
+    /// Further placeholders of `command`: the parts of `{peer_listen}`, and of the replica's own
+    /// address in `{peers}`.
     #[doc(hidden)]
     pub const ADDRESS_PARTS: [&str; 4] = [
         "peer_listen_host",
@@ -87,21 +90,25 @@ impl SystemFile {
 
     /// Returns the part of an error message that explains why the program lacks this promise.
     pub fn lacks(&self, promise: Promise) -> String {
-        let part = OPTIONAL_PARTS.iter().find(|(_, of)| *of == promise);
+        let part = OPTIONAL_PARTS
+            .iter()
+            .find(|(_, provided)| *provided == promise);
         let Some((part, _)) = part else {
             return "only Telegraft's own replicas can do that".to_owned();
         };
         format!("`has` in {} does not list \"{part}\"", self.path.display())
     }
 
-    /// Returns why the program cannot run with this durability, mailbox or workload; none if it can.
+    /// Returns why the program cannot run with this durability, mailbox or workload; none if it
+    /// can.
     pub fn refusal(
         &self,
         durability: Durability,
         mailbox: Mailbox,
         workload: &Workload,
     ) -> Option<String> {
-        let (name, consistency) = (&self.name, workload.consistency);
+        let name = &self.name;
+        let consistency = workload.consistency;
         if workload.transport != Transport::Http {
             return Some(format!(
                 "--transport {} does not apply to {name}: a system file describes a program that serves HTTP",
@@ -123,20 +130,24 @@ impl SystemFile {
             Consistency::Lease => Promise::Lease,
             Consistency::Local => Promise::LocalReads,
         };
-        (!self.has.contains(&needed)).then(|| {
-            let why = self.lacks(needed);
-            format!("--consistency {consistency} does not apply to {name}: {why}")
-        })
+        if self.has.contains(&needed) {
+            return None;
+        }
+        let why = self.lacks(needed);
+        Some(format!(
+            "--consistency {consistency} does not apply to {name}: {why}"
+        ))
     }
 }
 
-/// Directories that are searched after `PATH`, because Debian installs servers outside the `PATH` of users.
-const SERVERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
+/// Directories that are searched after `PATH`, because Debian installs servers outside the `PATH`
+/// of users.
+const SERVER_DIRECTORIES: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 
 /// Finds a program in the directories of `PATH`.
 pub fn in_path(program: &str) -> Option<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
-    let directories = env::split_paths(&path).chain(SERVERS.map(PathBuf::from));
+    let directories = env::split_paths(&path).chain(SERVER_DIRECTORIES.map(PathBuf::from));
     let mut files = directories.map(|directory| directory.join(program));
     files.find(|file| file.is_file())
 }

@@ -25,14 +25,16 @@ pub enum System {
     /// A cluster of this program's replicas.
     #[default]
     Telegraft,
-    /// The same HTTP server with nothing behind it. It shows the highest throughput that HTTP allows.
+    /// The same HTTP server with nothing behind it. It shows the highest throughput that HTTP
+    /// allows.
     Null,
     /// A cluster of etcd.
     Etcd,
     /// A cluster of NATS with JetStream.
     Nats,
-    /// Any other system, because this enum cannot grow. That is the user's own program, or a later row of `table.rs`, whose file
-    /// has only a name. ⚠ No name parses to a file with a command, so a suite or a result directory cannot start a program.
+    /// Any other system, because this enum cannot grow. That is the user's own program, or a later
+    /// row of `table.rs`, whose file has only a name. ⚠ No name parses to a file with a command, so
+    /// a suite or a result directory cannot start a program.
     #[doc(hidden)]
     File(&'static SystemFile),
 }
@@ -57,18 +59,19 @@ impl System {
 impl System {
     /// Returns every built-in system.
     pub fn built_in() -> impl Iterator<Item = System> {
-        static LATER: LazyLock<Vec<SystemFile>> = LazyLock::new(|| {
+        static WITHOUT_VARIANT: LazyLock<Vec<SystemFile>> = LazyLock::new(|| {
             let file = |row: &Definition| SystemFile {
                 name: row.name.to_owned(),
                 ..SystemFile::default()
             };
             BUILT_IN[System::ALL.len()..].iter().map(file).collect()
         });
-        let later = LATER.iter().map(System::File);
-        System::ALL.into_iter().chain(later)
+        let without_variant = WITHOUT_VARIANT.iter().map(System::File);
+        System::ALL.into_iter().chain(without_variant)
     }
 
-    /// Returns the system's row; none for a user's program, which cannot have the name of a built-in system.
+    /// Returns the system's row; none for a user's program, which cannot have the name of a
+    /// built-in system.
     fn definition(self) -> Option<&'static Definition> {
         BUILT_IN.iter().find(|row| row.name == self.name())
     }
@@ -106,7 +109,8 @@ impl System {
         )
     }
 
-    /// Whether the system's replicas report their role and term over HTTP, which `--elections` polls.
+    /// Whether the system's replicas report their role and term over HTTP, which `--elections`
+    /// polls.
     pub(crate) fn reports_elections(self) -> bool {
         self == System::Telegraft || self.file().is_some()
     }
@@ -116,7 +120,8 @@ impl System {
         self == System::Nats
     }
 
-    /// Whether the replicas are processes of this program, and so take the options of `telegraft node`.
+    /// Whether the replicas are processes of this program, and so take the options of
+    /// `telegraft node`.
     pub(crate) fn runs_own_replicas(self) -> bool {
         self == System::Telegraft
     }
@@ -132,10 +137,11 @@ impl System {
 
 impl VariantNames for System {
     const VARIANTS: &'static [&'static str] = &{
-        let (mut names, mut nth) = ([""; BUILT_IN.len()], 0);
-        while nth < names.len() {
-            names[nth] = BUILT_IN[nth].name;
-            nth += 1;
+        let mut names = [""; BUILT_IN.len()];
+        let mut index = 0;
+        while index < names.len() {
+            names[index] = BUILT_IN[index].name;
+            index += 1;
         }
         names
     };
@@ -145,7 +151,7 @@ impl FromStr for System {
     type Err = UnknownName;
 
     fn from_str(text: &str) -> Result<Self, UnknownName> {
-        let found = System::built_in().find(|each| each.name() == text);
+        let found = System::built_in().find(|system| system.name() == text);
         found.ok_or_else(|| UnknownName::among::<System>(text))
     }
 }
@@ -194,8 +200,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_row_is_a_system_whose_name_starts_no_program_of_a_user() {
-        let names = Vec::from_iter(System::built_in().map(System::name));
+    fn built_in_names_round_trip_and_are_not_user_programs() {
+        let names: Vec<_> = System::built_in().map(System::name).collect();
         assert_eq!(names, System::VARIANTS);
         for system in System::built_in() {
             let text = serde_json::to_string(&system).unwrap();

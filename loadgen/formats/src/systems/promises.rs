@@ -1,5 +1,5 @@
-//! What a system promises. The lifecycle of a run, the audit, the faults and the report decide by these promises, and never
-//! by a system's name.
+//! The guarantees and capabilities of a system, called promises. A run, the audit, the faults and
+//! the report decide by them, and never by a system's name.
 
 use std::fmt;
 
@@ -16,7 +16,8 @@ use crate::workload::{Arrival, Kind, Workload};
 #[strum(serialize_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Promise {
-    /// The replicas keep every acknowledged message. So the system can be audited, and faults can be injected.
+    /// The replicas keep every acknowledged message. So the system can be audited, and faults can
+    /// be injected.
     Stores,
     /// The system gives the messages of a room one order, which does not come from the clients.
     Order,
@@ -118,8 +119,10 @@ impl FromIterator<Promise> for Promises {
 
 impl fmt::Display for Promises {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let kept = Promise::VARIANTS.iter().filter(|each| self.has(**each));
-        let words: Vec<&str> = kept.map(<&str>::from).collect();
+        let present = Promise::VARIANTS
+            .iter()
+            .filter(|promise| self.has(**promise));
+        let words: Vec<&str> = present.map(<&str>::from).collect();
         f.write_str(&words.join(" "))
     }
 }

@@ -9,12 +9,14 @@ use super::Promise::{
     self, Accounts, AnyReplica, FreshReads, Inbox, LocalReads, Once, Order, Socket, Stores,
 };
 
-/// How the replicas of a system choose their election timeout. Unlike a [`Promise`], this is not written to result files.
+/// How the replicas of a system choose their election timeout. Unlike a [`Promise`], this is not
+/// written to result files.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum ElectionTimer {
     /// The replicas draw the timeout from any range that the user sets.
     Range,
-    /// The replicas count the timeout in whole heartbeats, up to twice the shortest one (`settings/etcd_timing.rs`).
+    /// The replicas count the timeout in whole heartbeats, up to twice the shortest one
+    /// (`settings/etcd_timing.rs`).
     Ticks,
     /// The replicas draw the timeout from this range, which cannot be set.
     Fixed(RangeInclusive<Duration>),

@@ -1,4 +1,5 @@
-//! Texts with placeholders such as `{listen}`. Other braces stay as they are, so that JSON and `${HOME}` can be arguments.
+//! Texts with placeholders such as `{listen}`. Other braces stay as they are, so that JSON and
+//! `${HOME}` can be arguments.
 
 use std::ffi::{OsStr, OsString};
 
