@@ -1,6 +1,8 @@
-//! The baseline: another build of Telegraft, whose replicas run in turn with those of this one.
+//! The baseline of `bench`: another build of Telegraft, whose trials are interleaved with this
+//! one's.
 //!
-//! ⚠ Only the command line names the program. A suite or a result directory can say that there is one, and nothing more.
+//! ⚠ Only the command line names the binary. A suite or a result directory records only that a
+//! baseline exists.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _};
@@ -25,7 +27,7 @@ use crate::jobs::run::PlannedRun;
 
 const BASELINE: Value = Value::Word("baseline");
 
-/// How long the program may take to say its version.
+/// The time limit for `--version`.
 const VERSION_LIMIT: Duration = Duration::from_secs(10);
 const VERSION_POLL: Duration = Duration::from_millis(5);
 /// The most bytes that are read from the output of `--version`.
@@ -105,8 +107,8 @@ async fn identify(path: &Path) -> io::Result<Installed> {
     if !binary.is_file() {
         return Err(io::Error::other("it is not a file"));
     }
-    let answer = ask_version(&binary).await?;
-    let first_line = answer.lines().next().unwrap_or_default();
+    let printed = ask_version(&binary).await?;
+    let first_line = printed.lines().next().unwrap_or_default();
     let version = first_line.strip_prefix("telegraft ");
     let version = version.ok_or_else(|| io::Error::other("--version does not name telegraft"))?;
     let hash = content_hash(&binary)?;
@@ -119,16 +121,19 @@ async fn identify(path: &Path) -> io::Result<Installed> {
 }
 
 fn content_hash(path: &Path) -> io::Result<u64> {
-    let (mut file, mut hash, mut piece) = (File::open(path)?, Xxh3::new(), vec![0; 1 << 16]);
-    while let read @ 1.. = file.read(&mut piece)? {
-        hash.update(&piece[..read]);
+    let mut file = File::open(path)?;
+    let mut hash = Xxh3::new();
+    let mut chunk = vec![0; 1 << 16];
+    while let read @ 1.. = file.read(&mut chunk)? {
+        hash.update(&chunk[..read]);
     }
     Ok(hash.digest())
 }
 
 /// Returns the start of what the program prints for `--version`.
 async fn ask_version(binary: &Path) -> io::Result<String> {
-    // Unlike a pipe, a file never blocks its reader. This file is in memory, so it needs no temporary directory.
+    // Unlike a pipe, a file never blocks its reader. This file is in memory, so it needs no
+    // temporary directory.
     let mut output = File::from(memfd_create("version", MemfdFlags::CLOEXEC)?);
     let mut command = Command::new(binary);
     command
@@ -143,19 +148,20 @@ async fn ask_version(binary: &Path) -> io::Result<String> {
         }
         sleep(VERSION_POLL).await;
     }
-    let mut answer = Vec::new();
+    let mut printed = Vec::new();
     output.rewind()?;
-    output.take(MAX_VERSION_BYTES).read_to_end(&mut answer)?;
-    Ok(String::from_utf8_lossy(&answer).into_owned())
+    output.take(MAX_VERSION_BYTES).read_to_end(&mut printed)?;
+    Ok(String::from_utf8_lossy(&printed).into_owned())
 }
 
 /// Returns the version of another baseline that has runs in the result directory.
 fn other_version(directory: &Path, baseline: &Installed) -> Option<String> {
     // Ignore read errors here, because the resume reports them.
     let rows = ResultDir::open(directory).ok()?.read_runs().ok()?.rows;
-    let version =
-        |(_, row): (u64, RunRow)| row.system_version.filter(|_| row.system == baseline.system);
+    let expected = baseline.version.trim_end_matches(SAME_BUILD);
     rows.into_iter()
-        .filter_map(version)
-        .find(|it| it.trim_end_matches(SAME_BUILD) != baseline.version.trim_end_matches(SAME_BUILD))
+        .map(|(_, row): (u64, RunRow)| row)
+        .filter(|row| row.system == baseline.system)
+        .filter_map(|row| row.system_version)
+        .find(|version| version.trim_end_matches(SAME_BUILD) != expected)
 }

@@ -1,4 +1,5 @@
-//! Begins a new suite: plans its runs, makes its pilot runs, and stores it in a new result directory.
+//! Begins a new suite: plans its runs, makes its pilot runs, and stores it in a new result
+//! directory.
 
 use std::collections::BTreeSet;
 
@@ -18,24 +19,30 @@ pub(super) async fn new_suite(job: &Job, stop: &Stop) -> Result<PreparedSuite, J
     let baseline = baseline::find(job, &plan.runs).await?;
     checks::all(job, &plan.runs)?;
     lengths::fit(&mut plan, &job.overrides)?;
-    // This comes first, because a suite without its hosts or programs must not leave an empty result directory.
+    // This comes first, because a suite without its hosts or programs must not leave an empty
+    // result directory.
     let (machines, mut installed) = programs::get_ready(job, &mut plan, stop).await?;
     installed.extend(baseline);
 
-    let (out, name) = (job.out.as_deref(), &plan.suite.name);
-    let mut workplace = JobContext::create(machines, out, name, stop.clone(), job.quiet)?;
-    let probed = workplace.probe(&job.build, plan.measured_time()).await?;
-    pilots::fit(&mut plan, &workplace, &installed).await?;
+    let mut context = JobContext::create(
+        machines,
+        job.out.as_deref(),
+        &plan.suite.name,
+        stop.clone(),
+        job.quiet,
+    )?;
+    let probed = context.probe(&job.build, plan.measured_time()).await?;
+    pilots::fit(&mut plan, &context, &installed).await?;
 
-    system_files::copy(&plan.suite.systems, &workplace.results)?;
-    plan.replayed().write(&workplace.results)?;
-    workplace
+    system_files::copy(&plan.suite.systems, &context.results)?;
+    plan.replayed().write(&context.results)?;
+    context
         .results
-        .write_suite(&plan.suite_text(&workplace.nonce))?;
-    workplace.record(&probed)?;
+        .write_suite(&plan.suite_text(&context.nonce))?;
+    context.record(&probed)?;
     Ok(PreparedSuite {
         plan,
-        workplace,
+        context,
         installed,
     })
 }
@@ -48,13 +55,13 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
     if job.options.draft {
         suite.shorten_to_draft(job.overrides.trials.unwrap_or(1));
     }
-    let unfit = suite.fit_cpus(job.hosts.is_some(), job.has_built_in_suite())?;
-    let filled = suite.fill_rooms();
-    for note in opened.notes.iter().chain(&unfit).chain(&filled) {
+    let cpu_notes = suite.fit_cpus(job.hosts.is_some(), job.has_built_in_suite())?;
+    let room_notes = suite.fill_rooms();
+    for note in opened.notes.iter().chain(&cpu_notes).chain(&room_notes) {
         say!("{note}");
     }
     for system in &suite.systems {
-        for note in left_out_by(*system, suite) {
+        for note in skipped_workload_notes(*system, suite) {
             say!("{note}");
         }
     }
@@ -68,7 +75,7 @@ pub(super) fn open_suite(job: &Job) -> Result<OpenedSuite, SuiteError> {
 
 fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
     // A user's program has no TLS. The plan refuses it, and says why.
-    if job.needs_tls() && suite.systems.iter().all(|it| it.file().is_none()) {
+    if job.needs_tls() && suite.systems.iter().all(|system| system.file().is_none()) {
         suite.use_tls_by_default();
     }
     let why = "real hosts cannot have simulated sites or disks";
@@ -79,14 +86,14 @@ fn adapt_to_hosts(job: &Job, suite: &mut Suite) {
     }
 }
 
-/// Warns once about each doubtful round trip, election timeout and heartbeat. Runs with elections experiment with the timeout
-/// and the heartbeat, so they get no warning about these.
+/// Warns once about each doubtful round trip, election timeout and heartbeat. Runs with elections
+/// experiment with the timeout and the heartbeat, so they get no warning about these.
 fn warn_of_timing(configurations: &[RunSettings]) {
     let mut warnings = BTreeSet::new();
-    for each in configurations {
-        let added = &each.added;
-        let mut round_trip = each.conditions.cluster.network.round_trip;
-        if let Some(places) = each.places() {
+    for settings in configurations {
+        let added = &settings.added;
+        let mut round_trip = settings.conditions.cluster.network.round_trip;
+        if let Some(places) = settings.places() {
             round_trip += places.longest_round_trip();
             warnings.extend(places.warnings());
         }
@@ -108,7 +115,7 @@ fn warn_of_missing_slow_disk(configurations: &[RunSettings]) {
     let is_given = |setting| {
         configurations
             .iter()
-            .any(|each| each.added.text(setting).is_some())
+            .any(|settings| settings.added.text(setting).is_some())
     };
     if is_given(Setting::SlowReplica) && !is_given(Setting::SlowSyncTime) {
         say!(
@@ -119,7 +126,7 @@ fn warn_of_missing_slow_disk(configurations: &[RunSettings]) {
 }
 
 /// Names the workloads of the suite that a system cannot run, and why.
-fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
+fn skipped_workload_notes(system: System, suite: &Suite) -> impl Iterator<Item = String> {
     // A system that stores nothing cannot have faults. That is expected, and needs no note.
     let reasons = [
         (
@@ -136,8 +143,8 @@ fn left_out_by(system: System, suite: &Suite) -> impl Iterator<Item = String> {
     reasons.into_iter().filter_map(move |(promise, why)| {
         let workloads = suite.workloads.iter();
         let left_out =
-            workloads.filter(|each| system.promises().missing_for(each) == Some(promise));
-        let names: Vec<&str> = left_out.map(|each| each.name.as_str()).collect();
+            workloads.filter(|workload| system.promises().missing_for(workload) == Some(promise));
+        let names: Vec<&str> = left_out.map(|workload| workload.name.as_str()).collect();
         let why = match system.file() {
             Some(file) if matches!(promise, Promise::Accounts | Promise::Inbox) => {
                 format!("{why}, because {}", file.lacks(promise))

@@ -50,7 +50,8 @@ pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     recordings::check_record(job.record.as_deref(), workloads)?;
     on_hosts(job, runs)?;
     for PlannedRun { id, settings, .. } in runs {
-        // The replicas have the same limit of open files, and the leader has the connections of all clients.
+        // The replicas have the same limit of open files, and the leader has the connections of all
+        // clients.
         let has_socket = settings.system.promises().has(Promise::Socket);
         let enough = descriptors::check(settings.workload.open_files(has_socket), SERVER_RESERVE);
         enough.map_err(JobError::in_run(id))?;
@@ -61,7 +62,8 @@ pub(super) fn all(job: &Job, runs: &[PlannedRun]) -> Result<(), JobError> {
     Ok(())
 }
 
-/// Refuses what the job's hosts cannot run. It needs no login, so `--explain` gives the same answer.
+/// Refuses what the job's hosts cannot run. It needs no login, so `--explain` gives the same
+/// answer.
 pub(super) fn on_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
     if job.hosts.is_some() && job.baseline.is_some() {
         let why = "--baseline-bin cannot be used with --hosts: only this build is copied to them";
@@ -73,10 +75,11 @@ pub(super) fn on_hosts(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError>
 
 /// Refuses runs on hosts without TLS, unless the user accepts that.
 fn check_tls(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
-    let without = runs
-        .iter()
-        .find(|run| job.needs_tls() && run.settings.tls == Tls::Off);
-    let Some(system) = without.map(|run| run.settings.system) else {
+    if !job.needs_tls() {
+        return Ok(());
+    }
+    let unencrypted = runs.iter().find(|run| run.settings.tls == Tls::Off);
+    let Some(system) = unencrypted.map(|run| run.settings.system) else {
         return Ok(());
     };
     let why = if system.promises().has(Promise::Socket) {
@@ -91,10 +94,13 @@ fn check_tls(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
 
 /// Refuses simulated sites and disks if the replicas run on real hosts.
 fn check_places(job: &Job, runs: &[PlannedRun]) -> Result<(), SuiteError> {
+    if job.hosts.is_none() {
+        return Ok(());
+    }
     let setting = runs
         .iter()
         .find_map(|run| Places::first_setting(&run.settings.added));
-    match setting.filter(|_| job.hosts.is_some()) {
+    match setting {
         None => Ok(()),
         Some(setting) => Err(SuiteError::Override(format!(
             "--hosts cannot be used with {}, because real hosts cannot have simulated sites or disks: omit one of them",

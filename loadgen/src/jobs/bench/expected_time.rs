@@ -1,4 +1,4 @@
-//! Estimates how long a suite takes, with everything that its plan has beside the loads.
+//! Estimates how long a suite takes, including start-up and audits, for the outline of its plan.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use telegraft_formats::workload::counted;
 use super::plan::Plan;
 use super::{reuse, stress};
 
-/// What the steps beside the load take, in seconds.
+/// The durations of the steps other than the load, in seconds.
 struct Overhead {
     /// The start of a cluster, with its first election and its sync check.
     cluster: f64,
@@ -33,54 +33,69 @@ const OWN_PROGRAM: Overhead = Overhead {
     restart: 1.0,
     stress: 45.0,
 };
-/// The time of a situation for that program, in seconds.
-const SITUATION: f64 = 9.0;
+/// The duration of one situation (a scripted fault scenario) with the same Java program.
+const SITUATION_S: f64 = 9.0;
 
-fn overhead(system: System) -> Overhead {
-    system.file().map_or(BUILT_IN, |_| OWN_PROGRAM)
+fn overhead_for(system: System) -> Overhead {
+    if system.file().is_some() {
+        OWN_PROGRAM
+    } else {
+        BUILT_IN
+    }
 }
 
-/// Returns the time of the runs that are left, up to this trial; none if a number of operations decides it.
-pub(super) fn of(plan: &Plan, last_trial: u32) -> Option<Duration> {
-    let (preheat, left) = (plan.options.preheat, plan.runs_left());
-    let runs = Vec::from_iter(left.filter(|run| run.trial <= last_trial));
+/// Estimates the duration of the remaining runs up to `last_trial`. It is unknown if a run measures
+/// a number of operations.
+pub(super) fn estimate(plan: &Plan, last_trial: u32) -> Option<Duration> {
+    let preheat = plan.options.preheat;
+    let runs = plan
+        .runs_left()
+        .filter(|run| run.trial <= last_trial)
+        .collect();
     let runs = reuse::order(runs, &plan.runs, preheat);
     if runs
         .iter()
-        .any(|it| it.settings.added.operations().is_some())
+        .any(|run| run.settings.added.operations().is_some())
     {
         return None;
     }
     let mut seconds = 0.0;
     for (nth, run) in runs.iter().enumerate() {
-        let (settings, besides) = (&run.settings, overhead(run.settings.system));
+        let settings = &run.settings;
+        let overhead = overhead_for(settings.system);
         let load = settings.warmup + settings.duration + settings.added.time_of_elections();
-        seconds += load.as_secs_f64() + besides.load;
-        seconds += besides.restart * settings.added.elections() as f64;
-        match (reuse::preheat_before(&runs, nth, preheat), preheat) {
-            (Some(time), _) => seconds += besides.cluster + time.as_secs_f64() + besides.load,
-            (None, Some(_)) if reuse::can_share(run) => {}
-            (None, _) => seconds += besides.cluster,
+        seconds += load.as_secs_f64() + overhead.load;
+        seconds += overhead.restart * settings.added.elections() as f64;
+        let shares_cluster = preheat.is_some() && reuse::can_share(run);
+        if let Some(time) = reuse::preheat_before(&runs, nth, preheat) {
+            seconds += overhead.cluster + time.as_secs_f64() + overhead.load;
+        } else if !shares_cluster {
+            seconds += overhead.cluster;
         }
     }
-    let situations = stress::situation_names(&plan.options).len() as f64 * SITUATION;
+    let situations = stress::situation_names(&plan.options).len() as f64 * SITUATION_S;
     for system in stress::systems(&plan.suite) {
-        let length = plan.suite.stress.as_ref().map(|it| it.duration);
-        seconds += length.unwrap_or_default().as_secs_f64() + overhead(system).stress;
-        seconds += system.file().map_or(0.0, |_| situations);
+        let length = plan.suite.stress.as_ref().map(|stress| stress.duration);
+        seconds += length.unwrap_or_default().as_secs_f64() + overhead_for(system).stress;
+        if system.file().is_some() {
+            seconds += situations;
+        }
     }
     Some(Duration::from_secs_f64(seconds))
 }
 
 /// Says how long the plan takes. With a precision, that is a range.
 pub(super) fn describe(plan: &Plan) -> Option<String> {
-    let text = |time: Duration| match time.as_secs() as usize {
+    let format_time = |time: Duration| match time.as_secs() as usize {
         seconds @ ..90 => counted(seconds.max(1), "second"),
         seconds => counted((seconds + 30) / 60, "minute"),
     };
-    let longest = text(of(plan, u32::MAX)?);
-    let shortest = plan.rounds.and_then(|it| of(plan, it.fewest)).map(text);
-    let time = match shortest.filter(|it| *it != longest) {
+    let longest = format_time(estimate(plan, u32::MAX)?);
+    let shortest = plan
+        .rounds
+        .and_then(|rounds| estimate(plan, rounds.fewest))
+        .map(format_time);
+    let time = match shortest.filter(|shortest| *shortest != longest) {
         Some(shortest) => format!("from about {shortest} to {longest}"),
         None => format!("about {longest}"),
     };

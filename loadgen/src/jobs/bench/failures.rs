@@ -13,19 +13,20 @@ impl SuiteTotals {
     pub(super) fn add_failure(
         &mut self,
         failure: FailureRow,
-        workplace: &JobContext,
+        context: &JobContext,
         progress: &Progress,
     ) -> Result<(), JobError> {
         self.failed += 1;
         self.violated += usize::from(failure.kind == FailureKind::Violation);
         self.has_repeatable_failure |= failure.kind == FailureKind::Error;
         progress.done(&format!("⚠ {} failed: {}", failure.run_id, failure.reason));
-        workplace.results.append_if_any(&[failure])?;
-        Ok(workplace.hand_over()?)
+        context.results.append_if_any(&[failure])?;
+        Ok(context.hand_over()?)
     }
 }
 
-/// Returns the recorded failures of one kind. An unreadable row is an error, because it may be a violation.
+/// Returns the recorded failures of one kind. An unreadable row is an error, because it may be a
+/// violation.
 pub(super) fn recorded(
     results: &ResultDir,
     kind: FailureKind,
@@ -48,8 +49,12 @@ pub(super) fn unaudited(results: &ResultDir) -> Result<Vec<FailureRow>, ResultsE
             && row.verdict == RunVerdict::AuditFailed
             && let Some(reason) = row.audit.as_str().strip_prefix(AuditResult::IMPOSSIBLE)
         {
-            let (system, kind) = (row.system.as_str(), FailureKind::Unaudited);
-            rows.push(FailureRow::new(&row.run_id, system, kind, reason));
+            rows.push(FailureRow::new(
+                &row.run_id,
+                row.system.as_str(),
+                FailureKind::Unaudited,
+                reason,
+            ));
         }
     })?;
     Ok(rows)

@@ -1,4 +1,5 @@
-//! Judges a whole suite by its result directory, so that a resumed suite ends as it would have in one go.
+//! Judges a whole suite by its result directory, so that a resumed suite ends as it would have in
+//! one go.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ use crate::jobs::run::PlannedRun;
 /// The suite that `bench` runs without an argument.
 const DEFAULT_SUITE: &str = "default";
 
-/// Adds to `totals` the failures of the runs from before a resume, and whether all runs meet their goals.
+/// Adds to `totals` the failures from before a resume, and whether all runs meet their SLOs.
 pub(super) fn whole_suite(
     plan: &Plan,
     results: &ResultDir,
@@ -35,11 +36,13 @@ pub(super) fn whole_suite(
             totals.notes.push(note);
         }
     }
-    let default = (plan.suite.name == DEFAULT_SUITE)
-        .then(|| suite::open(DEFAULT_SUITE, &Overrides::default()).ok())
-        .flatten();
+    let default = if plan.suite.name == DEFAULT_SUITE {
+        suite::open(DEFAULT_SUITE, &Overrides::default()).ok()
+    } else {
+        None
+    };
     let mut configurations = BTreeMap::new();
-    // Do not judge the baseline: it may miss a goal that this build was changed to meet.
+    // Do not judge the baseline: it may miss an SLO that this build was changed to meet.
     for run in plan.runs.iter().filter(|run| !run.has_baseline()) {
         let new = || Configuration {
             name: &run.settings.name,
@@ -47,7 +50,7 @@ pub(super) fn whole_suite(
             runs: Vec::new(),
             tolerates_stalls: default
                 .as_ref()
-                .is_some_and(|it| is_part_of(&it.suite, run)),
+                .is_some_and(|opened| has_slos_and_duration_from(&opened.suite, run)),
         };
         let configuration = configurations.entry(&run.settings.name).or_insert_with(new);
         configuration.runs.push(&run.id);
@@ -57,12 +60,13 @@ pub(super) fn whole_suite(
     Ok(())
 }
 
-/// Whether the run has its goals and its length from this suite, and not from the user.
-fn is_part_of(suite: &Suite, run: &PlannedRun) -> bool {
+/// Whether the user has left the run's SLOs and duration as `suite` defines them.
+fn has_slos_and_duration_from(suite: &Suite, run: &PlannedRun) -> bool {
     let mut workloads = suite.workloads.iter();
     run.settings.duration == suite.duration
-        && workloads
-            .any(|it| it.name == run.settings.workload.name && it.slo == run.settings.workload.slo)
+        && workloads.any(|workload| {
+            workload.name == run.settings.workload.name && workload.slo == run.settings.workload.slo
+        })
 }
 
 impl SuiteTotals {
@@ -102,17 +106,21 @@ mod tests {
     use crate::jobs::bench::plan::runs_of;
 
     #[test]
-    fn only_the_goals_and_the_length_of_the_default_suite_are_its_own() {
+    fn a_changed_slo_or_duration_no_longer_matches_the_default_suite() {
         let default = suite::load(DEFAULT_SUITE, &Overrides::default()).unwrap();
         let (runs, _) = runs_of(&default).unwrap();
         let chat = runs
             .iter()
             .find(|run| !run.settings.workload.slo.is_empty())
             .unwrap();
-        assert!(is_part_of(&default, chat));
-        let (mut longer, mut other_goals) = (chat.clone(), chat.clone());
+        assert!(has_slos_and_duration_from(&default, chat));
+        let mut longer = chat.clone();
+        let mut other_slos = chat.clone();
         longer.settings.duration = Duration::from_secs(60);
-        other_goals.settings.workload.slo.remove("inbox");
-        assert!(!is_part_of(&default, &longer) && !is_part_of(&default, &other_goals));
+        other_slos.settings.workload.slo.remove("inbox");
+        assert!(
+            !has_slos_and_duration_from(&default, &longer)
+                && !has_slos_and_duration_from(&default, &other_slos)
+        );
     }
 }

@@ -11,8 +11,8 @@ use telegraft_generator::driver::telegraft::inspector::Inspector;
 use telegraft_generator::driver::{self, ATTEMPT_LIMIT};
 use tokio::time::{sleep, timeout};
 
-/// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an election timeout. With the
-/// default timeout, this allows many attempts.
+/// The time limit for moving the leadership. A transfer takes a few round trips, and fails after an
+/// election timeout. With the default timeout, this allows many attempts.
 const LIMIT: Duration = Duration::from_secs(20);
 /// How often to poll which replica leads.
 const POLL: Duration = Duration::from_millis(20);
@@ -22,27 +22,29 @@ pub(super) async fn find(system: System, urls: &[String]) -> Option<NodeId> {
     Some(driver::of(system).leader(urls).await? as NodeId + 1)
 }
 
-/// Transfers the leadership until replica `id` leads. `slowness` is the factor by which the election timeout lengthens waits.
+/// Transfers the leadership until replica `id` leads. `slowness` is the factor by which the
+/// election timeout lengthens waits.
 pub(super) async fn move_to(
     id: NodeId,
     system: System,
     urls: &[String],
     slowness: u32,
 ) -> Result<(), LocalError> {
-    let (limit, inspector) = ((LIMIT + margin(urls)) * slowness, Inspector::new(urls));
+    let limit = (LIMIT + margin(urls)) * slowness;
+    let inspector = Inspector::new(urls);
     let to = usize::try_from(id - 1).expect("replicas are few");
     // Clients may send to a follower. One that has applied the leader's whole log knows the leader.
-    let is_known = || async {
+    let all_know_leader = || async {
         let statuses = inspector.statuses().await;
-        let last = statuses.get(&id).map(|it| it.last_index);
-        last.is_some_and(|last| statuses.values().all(|it| it.applied_index == last))
+        let last = statuses.get(&id).map(|status| status.last_index);
+        last.is_some_and(|last| statuses.values().all(|status| status.applied_index == last))
     };
     let moving = async {
         loop {
             if find(system, urls).await != Some(id) {
                 // The next poll shows whether it worked.
                 let _ = timeout(ATTEMPT_LIMIT, driver::of(system).move_leader(urls, to)).await;
-            } else if !system.promises().has(Promise::Members) || is_known().await {
+            } else if !system.promises().has(Promise::Members) || all_know_leader().await {
                 return;
             }
             sleep(POLL).await;
@@ -57,10 +59,14 @@ pub(super) async fn move_to(
 }
 
 /// Returns a note if another replica than `id` led in the measured time, or is the `last` leader.
-pub(super) fn has_left(id: NodeId, rows: &[ClusterLine], last: Option<NodeId>) -> Option<String> {
+pub(super) fn change_note(
+    id: NodeId,
+    rows: &[ClusterLine],
+    last: Option<NodeId>,
+) -> Option<String> {
     let leads = |row: &&ClusterLine| row.role == OrOther::Known(ReplicaRole::Leader);
     let leaders = rows.iter().filter(leads).map(|row| row.replica);
-    let other = leaders.chain(last).find(|it| *it != id)?;
+    let other = leaders.chain(last).find(|leader| *leader != id)?;
     Some(format!(
         "replica {other} was leader instead of replica {id}, so the run does not measure the requested placement"
     ))

@@ -23,8 +23,8 @@ pub(super) struct Leftovers {
 }
 
 impl Leftovers {
-    /// Finds the data of the clusters that are named after the `killed` runs. The data of other runs
-    /// stays: a finished run keeps its data if the audit found something.
+    /// Finds the data of the clusters that are named after the `killed` runs. The data of other
+    /// runs stays: a finished run keeps its data if the audit found something.
     ///
     /// # Errors
     /// When something that no run has made is in the way, or a directory cannot be read.
@@ -33,7 +33,8 @@ impl Leftovers {
         killed: &BTreeSet<String>,
     ) -> Result<Leftovers, ResumeError> {
         let data = results.path().join(DATA);
-        let (mut runs, mut probes) = (Vec::new(), Vec::new());
+        let mut runs = Vec::new();
+        let mut probes = Vec::new();
         // Do not follow symbolic links: a run makes none.
         if !is_directory(&data)? {
             return Ok(Leftovers { data, runs, probes });
@@ -58,7 +59,8 @@ impl Leftovers {
         self.data.join(run).exists()
     }
 
-    /// Moves the replicas' data and logs of the `repeated` runs into `backup`. They may show why a run or its audit failed.
+    /// Moves the replicas' data and logs of the `repeated` runs into `backup`. They may show why a
+    /// run or its audit failed.
     pub(super) fn move_data(
         &self,
         repeated: &BTreeSet<String>,
@@ -92,7 +94,8 @@ impl Leftovers {
 fn check_run(path: &Path) -> Result<(), ResumeError> {
     for entry in fs::read_dir(path).map_err(ResultsError::io("read", path))? {
         let entry = entry.map_err(ResultsError::io("read", path))?;
-        let is_ours = is_of_cluster(&entry).map_err(ResultsError::io("inspect", &entry.path()))?;
+        let is_ours =
+            is_cluster_entry(&entry).map_err(ResultsError::io("inspect", &entry.path()))?;
         if !is_ours && !is_mac_companion(&entry.file_name()) {
             return Err(ResumeError::NotOurs(entry.path()));
         }
@@ -118,9 +121,9 @@ fn is_probe(entry: &DirEntry) -> io::Result<bool> {
     Ok(is_named && entry.file_type()?.is_file())
 }
 
-/// Whether a local cluster makes an entry of this name and type in its directory: `cluster.json`, and
-/// `node-1` and `node-1.log` for each replica.
-fn is_of_cluster(entry: &DirEntry) -> io::Result<bool> {
+/// Whether a local cluster makes an entry of this name and type in its directory: `cluster.json`,
+/// and `node-1` and `node-1.log` for each replica.
+fn is_cluster_entry(entry: &DirEntry) -> io::Result<bool> {
     let kind = entry.file_type()?;
     let name = entry.file_name();
     let Some(name) = name.to_str() else {

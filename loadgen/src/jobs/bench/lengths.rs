@@ -8,14 +8,16 @@ use telegraft_formats::workload::bounds::MAX_DURATION;
 use super::plan::Plan;
 use crate::jobs::{JobError, lengths, warn_if_cut_off};
 
-/// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each workload that is
-/// cut off.
+/// Lets the runs replay their recordings whole, unless the user has given a duration. Warns of each
+/// workload that is cut off.
 pub(super) fn fit(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError> {
-    let (suite, runs) = (&mut plan.suite, &mut plan.runs);
-    let before = suite.duration;
-    let mut known = BTreeSet::new();
+    let Plan {
+        suite, runs, given, ..
+    } = plan;
+    let original_duration = suite.duration;
+    let mut seen_workloads = BTreeSet::new();
     for run in runs.iter() {
-        if !known.insert(&run.settings.workload.name) {
+        if !seen_workloads.insert(&run.settings.workload.name) {
             continue;
         }
         if run.replay.is_none() {
@@ -25,8 +27,9 @@ pub(super) fn fit(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError
         let scenario = run.scenario()?;
         if overrides.trace.is_some() {
             let lengths = lengths(&scenario, overrides, suite)?;
-            (suite.warmup, suite.duration) = (lengths.warmup, lengths.duration);
-        } else if plan.given.duration {
+            suite.warmup = lengths.warmup;
+            suite.duration = lengths.duration;
+        } else if given.duration {
             warn_if_cut_off(&run.settings.workload, scenario.length(), run.lengths());
         } else {
             let length = scenario.length().unwrap_or_default();
@@ -36,14 +39,14 @@ pub(super) fn fit(plan: &mut Plan, overrides: &Overrides) -> Result<(), JobError
     if suite.duration > MAX_DURATION {
         return Err(JobError::LongRecording(suite.duration));
     }
-    if overrides.trace.is_some() || suite.duration != before {
+    if overrides.trace.is_some() || suite.duration != original_duration {
         // Short trials keep their own length.
         let configurations = suite.resolve()?;
         for run in runs {
-            let own = configurations
+            let resolved = configurations
                 .iter()
-                .find(|it| it.name == run.settings.name);
-            run.settings = own.expect("a length changes no name").clone();
+                .find(|settings| settings.name == run.settings.name);
+            run.settings = resolved.expect("a length changes no name").clone();
         }
     }
     Ok(())

@@ -1,17 +1,21 @@
 //! The job `bench`: makes all runs of a suite.
 //!
-//! 1. `begin.rs` for a new suite, or `resume.rs` for an interrupted one, returns a `PreparedSuite`. Both resolve the suite into runs
-//!    (`plan.rs`), refuse what cannot work (`checks.rs`), and get the machines and programs (`programs.rs`).
-//! 2. `prepared.rs` has the loop that makes the runs. With `--precision`, `rounds.rs` calls it once for each round.
-//! 3. `runner.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps in between. `reuse.rs` lets
-//!    several runs share the cluster of a program that warms up slowly.
-//! 4. `judge.rs` judges the whole suite by its result files. `failures.rs` records the runs that left none.
+//! 1. `begin.rs` for a new suite, or `resume.rs` for an interrupted one, returns a `PreparedSuite`.
+//!    Both resolve the suite into runs (`plan.rs`), refuse what cannot work (`checks.rs`), and get
+//!    the machines and programs (`programs.rs`).
+//! 2. `prepared.rs` has the loop that makes the runs. With `--precision`, `rounds.rs` calls it once
+//!    for each round.
+//! 3. `runner.rs` starts and stops the cluster of one run. [`Run`](super::run::Run) takes the steps
+//!    in between. `reuse.rs` lets several runs share the cluster of a program that warms up slowly.
+//! 4. `judge.rs` judges the whole suite by its result files. `failures.rs` records the runs that
+//!    left none.
 //!
-//! The `Plan` has all runs of the suite. A `PreparedSuite` is that plan with its result directory, machines and programs. A `RunList`
-//! names the runs of one pass of the loop, and is all that a generator's host needs beside the suite.
+//! The `Plan` has all runs of the suite. A `PreparedSuite` is that plan with its result directory,
+//! machines and programs. A `RunList` names the runs of one pass of the loop, and is all that a
+//! generator's host needs beside the suite.
 //!
-//! Suites, settings and result files are in `loadgen/formats/` (`telegraft_formats`). The clients are in `loadgen/generator/`
-//! (`telegraft_generator`).
+//! Suites, settings and result files are in `loadgen/formats/` (`telegraft_formats`). The clients
+//! are in `loadgen/generator/` (`telegraft_generator`).
 
 mod baseline;
 mod begin;
@@ -62,8 +66,8 @@ pub struct Job {
     pub overrides: Overrides,
     /// The options that replace those of the suite's file for the whole job.
     pub options: JobOptions,
-    /// The function that measures the width of the intervals. It is passed in because the statistics are in a crate that
-    /// depends on this one.
+    /// Measures the width of the confidence intervals. It is passed in because this crate does not
+    /// depend on the analysis.
     pub measure_width: MeasureWidth,
     /// The result directory; by default `results/<UTC yyyymmddThhmmssZ>-<suite>`.
     pub out: Option<PathBuf>,
@@ -77,8 +81,9 @@ pub struct Job {
     pub programs: Programs,
     /// The source that the binary was built from.
     pub build: BuildInfo,
-    /// The result directory of an interrupted suite, whose missing runs are made. `suite`, `options`,
-    /// `overrides` and `out` are ignored then, but for the system files in `overrides.systems`.
+    /// The result directory of an interrupted suite, whose missing runs are made. `suite`,
+    /// `options`, `overrides` and `out` are ignored then, but for the system files in
+    /// `overrides.systems`.
     pub resume: Option<PathBuf>,
     /// Whether a resume also repeats the runs whose audit was not possible.
     pub repeat_unaudited: bool,
@@ -92,7 +97,9 @@ pub struct Job {
 
 impl Job {
     fn has_built_in_suite(&self) -> bool {
-        built_in_suites().iter().any(|it| it.name == self.suite)
+        built_in_suites()
+            .iter()
+            .any(|suite| suite.name == self.suite)
     }
 
     /// Whether the replicas run on hosts, and the user has not accepted that anyone can reach them.
@@ -108,10 +115,10 @@ pub struct SuiteTotals {
     pub directory: PathBuf,
     /// The number of runs whose results were written.
     pub runs: usize,
-    /// The runs, those from before a resume too, whose audit found an acknowledged message lost, altered or duplicated, or
-    /// replicas that differ: exit code 3.
+    /// The number of runs whose audit found a lost, altered or duplicated message, or replicas that
+    /// differ: exit code 3. It includes runs from before a resume.
     pub violated: usize,
-    /// The runs, those from before a resume too, that could not be audited: exit code 1.
+    /// The number of runs that could not be audited, also before a resume: exit code 1.
     pub not_audited: usize,
     /// The number of runs that failed, or whose replicas did not end cleanly. The notes say why.
     pub failed: usize,
@@ -119,7 +126,7 @@ pub struct SuiteTotals {
     pub has_repeatable_failure: bool,
     /// Whether the situations, or a stress run from before a resume, did not pass: exit code 1.
     pub has_failed_check: bool,
-    /// Whether the runs meet their goals, including the runs from before a resume.
+    /// Whether the runs meet their SLOs, including the runs from before a resume.
     pub goals: GoalOutcome,
     /// The number of runs that had been finished before a resumed suite went on.
     pub resumed: usize,
@@ -137,8 +144,8 @@ pub struct SuiteTotals {
 /// Makes the runs. When `interrupt` completes, the current run ends early, and no other begins.
 ///
 /// # Errors
-/// When no run can be made. A run that fails and what audits find are not errors: the [`SuiteTotals`] has
-/// them.
+/// When no run can be made. A run that fails and what audits find are not errors: the
+/// [`SuiteTotals`] has them.
 pub async fn run(
     job: Job,
     interrupt: impl Future<Output = ()> + Send,
@@ -150,18 +157,18 @@ pub async fn run(
 /// The future is boxed, so that this crate compiles it and not each caller of [`run`].
 fn run_suite(job: Job, stop: Stop) -> BoxFuture<'static, Result<SuiteTotals, JobError>> {
     Box::pin(async move {
-        let agenda = match &job.resume {
+        let prepared = match &job.resume {
             None => begin::new_suite(&job, &stop).await?,
             Some(directory) => resume::interrupted_suite(&job, directory, &stop).await?,
         };
-        let mut totals = agenda.execute(&job).await?;
-        judge::whole_suite(&agenda.plan, &agenda.workplace.results, &mut totals)?;
+        let mut totals = prepared.execute(&job).await?;
+        judge::whole_suite(&prepared.plan, &prepared.context.results, &mut totals)?;
         // The situations need neither the machines nor the lock of the result directory.
-        drop(agenda.workplace);
-        for stressed in stress::jobs(&agenda.plan.suite, &job) {
-            if stressed.system.file().is_some() && !totals.interrupted {
-                let names = stress::situation_names(&agenda.plan.options);
-                stress::play_situations(stressed, &names, &stop, &mut totals).await?;
+        drop(prepared.context);
+        for stress_job in stress::jobs(&prepared.plan.suite, &job) {
+            if stress_job.system.file().is_some() && !totals.interrupted {
+                let names = stress::situation_names(&prepared.plan.options);
+                stress::play_situations(stress_job, &names, &stop, &mut totals).await?;
             }
         }
         Ok(totals)
@@ -183,12 +190,12 @@ pub fn explain(job: &Job) -> Result<String, JobError> {
         text += &(rounds.describe() + "\n");
     }
     if !pilots::wanted(&plan, &plan.runs).is_empty() {
-        text += match (plan.given.warmup, plan.is_own_exam && !plan.options.draft) {
-            (true, _) => "A pilot run comes first, to check your warm-up.\n",
-            (false, true) => {
-                "Pilot runs come first, and may lengthen these times to half an hour for each program.\n"
-            }
-            (false, false) => "Pilot runs come first, and may lengthen these times.\n",
+        text += if plan.given.warmup {
+            "A pilot run comes first, to check your warm-up.\n"
+        } else if plan.is_own_exam && !plan.options.draft {
+            "Pilot runs come first, and may lengthen these times to half an hour for each program.\n"
+        } else {
+            "Pilot runs come first, and may lengthen these times.\n"
         };
     }
     Ok(text + &plan.recordings + &Upload::explain(&plan.uploads))

@@ -48,7 +48,8 @@ pub(super) struct Plan {
 
 impl Plan {
     pub(super) fn new(job: &Job, opened: OpenedSuite) -> Result<Plan, JobError> {
-        let (mut suite, mut options) = (opened.suite, opened.options);
+        let mut suite = opened.suite;
+        let mut options = opened.options;
         let uploads = Upload::all(&suite.systems, job.hosts.as_ref())?;
         let given = ExplicitOptions {
             warmup: opened.has_warmup,
@@ -57,21 +58,28 @@ impl Plan {
                 || job.overrides.trials.is_some()
                 || options.precision.is_some(),
         };
-        let has_program = suite.systems.iter().any(|it| it.file().is_some());
+        let has_program = suite.systems.iter().any(|system| system.file().is_some());
         let is_own_exam = has_program && job.suite == "exam" && job.resume.is_none();
         if is_own_exam && options.draft && !given.warmup {
             // A draft has no time for pilot runs, so it takes every program for cold.
             reuse::begin(&mut suite, &mut options, DRAFT_PREHEAT);
         }
-        let rounds = options.precision.map(|it| Rounds::plan(&mut suite, it));
+        let rounds = options
+            .precision
+            .map(|precision| Rounds::plan(&mut suite, precision));
         let rounds = rounds.transpose()?;
         let (runs, recordings) = runs_of(&suite)?;
-        let one_file = job.record.as_ref().map(|_| "--record");
-        let one_file = one_file.or(options.samples.then_some("--samples"));
+        let per_operation_option = if job.record.is_some() {
+            Some("--record")
+        } else if options.samples {
+            Some("--samples")
+        } else {
+            None
+        };
         generators::check(
             job.hosts.as_ref(),
-            runs.iter().map(|it| &it.settings),
-            one_file,
+            runs.iter().map(|run| &run.settings),
+            per_operation_option,
         )?;
         Ok(Plan {
             stress: stress::plan(&suite, job)?,
@@ -101,10 +109,10 @@ impl Plan {
         all.filter(|run| !self.finished.contains(&run.run_id))
     }
 
-    /// Returns the ids of both.
+    /// Returns the ids of all remaining runs, including stress runs.
     pub(super) fn ids_left(&self) -> BTreeSet<String> {
-        let of_stress = self.stress_left().map(|run| &run.run_id);
-        let ids = self.runs_left().map(|run| &run.id).chain(of_stress);
+        let stress_ids = self.stress_left().map(|run| &run.run_id);
+        let ids = self.runs_left().map(|run| &run.id).chain(stress_ids);
         ids.cloned().collect()
     }
 
@@ -116,7 +124,7 @@ impl Plan {
     /// Returns the files that the runs replay, with their hashes.
     pub(super) fn replayed(&self) -> Replayed {
         let runs = self.runs.iter();
-        Replayed::of(runs.map(|run| (&run.settings.workload, run.replay.as_ref())))
+        Replayed::from_runs(runs.map(|run| (&run.settings.workload, run.replay.as_ref())))
     }
 
     /// Lists the configurations and the expected time for the user.
@@ -141,8 +149,9 @@ impl Plan {
     }
 }
 
-/// Returns the runs of a suite, and describes how its recordings were understood. Each trial runs all configurations before the
-/// next trial begins, so that slow changes of the machine affect all systems alike.
+/// Returns the runs of a suite, and describes how its recordings were understood. Each trial runs
+/// all configurations before the next trial begins, so that slow changes of the machine affect all
+/// systems alike.
 pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobError> {
     let configurations = suite.resolve()?;
     if configurations.is_empty() {
@@ -150,12 +159,14 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
         return Err(SuiteError::Override(why.to_owned()).into());
     }
     let mut traces = Traces::default();
-    let needs_proxies = configurations
-        .iter()
-        .filter(|each| each.replicas > 1 && !each.system.promises().has(Promise::Conditions));
+    let needs_proxies = configurations.iter().filter(|settings| {
+        settings.replicas > 1 && !settings.system.promises().has(Promise::Conditions)
+    });
     let needs_proxies: Vec<_> = needs_proxies.collect();
     let mut runs = Vec::new();
-    for (trial, settings) in take_turns(&configurations, |it| (&it.workload, it.trials)) {
+    for (trial, settings) in take_turns(&configurations, |settings| {
+        (&settings.workload, settings.trials)
+    }) {
         runs.push(PlannedRun {
             id: settings.run_id(trial),
             settings: settings.clone(),
@@ -170,17 +181,21 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
         });
     }
     check_forwarding(&runs)?;
-    Ok((runs, traces.understood))
+    Ok((runs, traces.description))
 }
 
 /// Refuses runs in which a system would avoid a part of the delay that the others get.
 fn check_forwarding(runs: &[PlannedRun]) -> Result<(), SuiteError> {
-    let avoids = |run: &&PlannedRun| {
+    let bypasses_proxies = |run: &&PlannedRun| {
         run.delay_by() == Some(DelayBy::Proxies)
             && run.settings.workload.targets != Targets::Leader
             && driver::of(run.settings.system).forwards_as_client()
     };
-    match runs.iter().find(avoids).map(|run| run.settings.system) {
+    match runs
+        .iter()
+        .find(bypasses_proxies)
+        .map(|run| run.settings.system)
+    {
         None => Ok(()),
         Some(system) => Err(SuiteError::Override(format!(
             "the followers of {system} forward requests directly, and so avoid the delay that the other systems get: \
@@ -193,7 +208,7 @@ fn check_forwarding(runs: &[PlannedRun]) -> Result<(), SuiteError> {
 #[derive(Default)]
 struct Traces<'a> {
     read: Vec<(&'a Workload, Replay)>,
-    understood: String,
+    description: String,
 }
 
 impl<'a> Traces<'a> {
@@ -204,10 +219,10 @@ impl<'a> Traces<'a> {
         if let Some((_, replay)) = known {
             return Ok(Some(replay.clone()));
         }
-        let Some((replay, understood)) = Scenario::read_and_describe(workload)? else {
+        let Some((replay, description)) = Scenario::read_and_describe(workload)? else {
             return Ok(None);
         };
-        self.understood += &understood;
+        self.description += &description;
         self.read.push((workload, replay.clone()));
         Ok(Some(replay))
     }
@@ -350,12 +365,12 @@ replicas = [5]
     #[test]
     fn only_equal_configurations_have_the_same_hash() {
         let hashes = hashes(SUITE);
-        let of = |system: &str, part: &str, trial: u32| {
+        let hash_of = |system: &str, part: &str, trial: u32| {
             let id = format!("{system}-write-heavy{part}-t{trial}");
             hashes.get(&id).unwrap_or_else(|| panic!("no {id}"))
         };
-        let of_the_cluster = ["-fifo", "-no-sync", "-far", "-slow-disk"];
-        let of_the_load = [
+        let cluster_variants = ["-fifo", "-no-sync", "-far", "-slow-disk"];
+        let load_variants = [
             "-far-clients",
             "-lease",
             "-any",
@@ -363,23 +378,23 @@ replicas = [5]
             "-rate",
             "-faster",
         ];
-        let own = of("telegraft-3", "", 1);
+        let reference = hash_of("telegraft-3", "", 1);
         for same in [
-            of("telegraft-3", "", 2),
-            of("telegraft-3", "-again", 2),
-            of("telegraft-3", "-said", 1),
+            hash_of("telegraft-3", "", 2),
+            hash_of("telegraft-3", "-again", 2),
+            hash_of("telegraft-3", "-said", 1),
         ] {
-            assert_eq!(same, own);
+            assert_eq!(same, reference);
         }
-        let mut different = vec![own, of("telegraft-5", "-five", 1)];
-        let parts = of_the_cluster.iter().chain(&of_the_load);
-        different.extend(parts.map(|part| of("telegraft-3", part, 1)));
+        let mut different = vec![reference, hash_of("telegraft-5", "-five", 1)];
+        let parts = cluster_variants.iter().chain(&load_variants);
+        different.extend(parts.map(|part| hash_of("telegraft-3", part, 1)));
         // The null system has no mailbox, no disk and no peers.
-        for same in ["-again", "-said", "-five"].iter().chain(&of_the_cluster) {
-            assert_eq!(of("null", same, 1), of("null", "", 1), "{same}");
+        for same in ["-again", "-said", "-five"].iter().chain(&cluster_variants) {
+            assert_eq!(hash_of("null", same, 1), hash_of("null", "", 1), "{same}");
         }
-        different.push(of("null", "", 1));
-        different.extend(of_the_load.iter().map(|part| of("null", part, 1)));
+        different.push(hash_of("null", "", 1));
+        different.extend(load_variants.iter().map(|part| hash_of("null", part, 1)));
         for (nth, hash) in different.iter().enumerate() {
             assert!(!different[..nth].contains(hash), "{nth}: {different:?}");
         }

@@ -25,15 +25,17 @@ use crate::jobs::{JobContext, JobError, Progress, RunDurations};
 /// The file in which the generator's host records operations, below the result directory.
 const RECORDING: &str = "latency/recording.csv";
 
-/// A plan whose result directory, machines and programs are ready. If no run is left, no machine is prepared and none is used.
+/// A plan whose result directory, machines and programs are ready. If no run is left, no machine is
+/// prepared and none is used.
 pub(super) struct PreparedSuite {
     pub(super) plan: Plan,
-    pub(super) workplace: JobContext,
+    pub(super) context: JobContext,
     /// The programs of the other systems in the suite, and the baseline.
     pub(super) installed: Vec<Installed>,
 }
 
-/// Runs to make in one go: all that are left, or one round of them. The list can be sent to the generator's host.
+/// Runs to make in one go: all that are left, or one round of them. The list can be sent to the
+/// generator's host.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(in crate::jobs) struct RunList {
     pub(super) ids: BTreeSet<String>,
@@ -42,7 +44,7 @@ pub(in crate::jobs) struct RunList {
     /// The number of runs that are finished already.
     finished: usize,
     /// The progress towards the precision, if these runs are an added round.
-    pub(super) outlook: Option<PrecisionProgress>,
+    pub(super) precision: Option<PrecisionProgress>,
     installed: Vec<Installed>,
     /// The file that the operations are recorded in.
     record: Option<PathBuf>,
@@ -63,12 +65,12 @@ pub(super) struct PrecisionProgress {
 impl PreparedSuite {
     /// Executes the remaining runs.
     pub(super) async fn execute(&self, job: &Job) -> Result<SuiteTotals, JobError> {
-        let (plan, workplace) = (&self.plan, &self.workplace);
+        let PreparedSuite { plan, context, .. } = self;
         let list = RunList {
             ids: plan.runs_left().map(|run| run.id.clone()).collect(),
             stress: plan.stress_left().cloned().collect(),
             finished: plan.finished.len(),
-            outlook: None,
+            precision: None,
             installed: self.installed.clone(),
             record: job.record.clone(),
             writes_samples: plan.options.samples,
@@ -76,12 +78,12 @@ impl PreparedSuite {
         };
         let mut totals = SuiteTotals::default();
         if !plan.ids_left().is_empty() {
-            workplace.results.begin()?;
+            context.results.begin()?;
             let sweeps = plan.suite.sweeps();
-            if !workplace.quiet && !sweeps.is_empty() {
+            if !context.quiet && !sweeps.is_empty() {
                 say!("Sweeping {}.", sweeps.join(" and "));
             }
-            let made = match plan.rounds {
+            let outcome = match plan.rounds {
                 None => self.make_list(list).await,
                 Some(rounds) => {
                     rounds
@@ -90,16 +92,20 @@ impl PreparedSuite {
                 }
             };
             // If the data of a run was kept, the directory is not empty and stays.
-            let _ = fs::remove_dir(&workplace.data_dir);
-            match made {
-                Err(_) if workplace.machines.lost().is_some() => totals.interrupted = true,
-                made => totals = made?,
+            let _ = fs::remove_dir(&context.data_dir);
+            match outcome {
+                Err(_) if context.machines.lost().is_some() => totals.interrupted = true,
+                outcome => totals = outcome?,
             }
         }
         // Ignore a host that was lost after the last run, because no result is missing.
-        let lost_host = workplace.machines.lost().filter(|_| totals.interrupted);
+        let lost_host = if totals.interrupted {
+            context.machines.lost()
+        } else {
+            None
+        };
         Ok(SuiteTotals {
-            directory: workplace.results.path().to_owned(),
+            directory: context.results.path().to_owned(),
             resumed: plan.finished.len(),
             missing: plan.uninstalled.clone(),
             lost_host: lost_host.map(|lost| lost.to_string()),
@@ -109,46 +115,51 @@ impl PreparedSuite {
 
     /// Makes the listed runs, here or on the generator's host.
     pub(super) async fn make_list(&self, list: RunList) -> Result<SuiteTotals, JobError> {
-        let (plan, workplace) = (&self.plan, &self.workplace);
-        if workplace.has_generator() {
-            list.send_to_generator(&plan.suite, workplace).await
+        let PreparedSuite { plan, context, .. } = self;
+        if context.has_generator() {
+            list.send_to_generator(&plan.suite, context).await
         } else {
-            list.execute_locally(&plan.suite, &plan.runs, workplace)
-                .await
+            list.execute_locally(&plan.suite, &plan.runs, context).await
         }
     }
 }
 
 impl RunList {
-    /// The loop of `bench`: executes those of the suite's `runs` that are listed, and then the stress runs.
+    /// The loop of `bench`: executes those of the suite's `runs` that are listed, and then the
+    /// stress runs.
     async fn execute_locally(
         self,
         suite: &Suite,
         runs: &[PlannedRun],
-        workplace: &JobContext,
+        context: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
-        let mut reuse = Reuse::of(runs, self.preheat);
-        let listed = Vec::from_iter(runs.iter().filter(|run| self.ids.contains(&run.id)));
+        let mut reuse = Reuse::new(runs, self.preheat);
+        let listed = runs
+            .iter()
+            .filter(|run| self.ids.contains(&run.id))
+            .collect();
         let runs = reuse::order(listed, runs, self.preheat);
-        let (bench, mut progress) = (
-            self.bench(suite, workplace),
-            self.progress(&runs, workplace.quiet),
-        );
-        let reached = self.outlook.map_or(String::new(), |it| it.reached + ", ");
+        let runner = self.runner(suite, context);
+        let mut progress = self.progress(&runs, context.quiet);
+        let reached = self
+            .precision
+            .map_or(String::new(), |precision| precision.reached + ", ");
         let mut totals = SuiteTotals::default();
         for (nth, run) in runs.iter().enumerate() {
             let lengths = expected_lengths(&runs, nth, self.preheat);
             progress.begin(&format!("{reached}{}", run.id), lengths);
-            let made = match reuse.as_mut().filter(|_| reuse::can_share(run)) {
-                Some(reuse) => reuse.run(&bench, &runs[nth..], &mut progress).await,
-                None => bench.run(run, &mut progress).await,
+            let outcome = match &mut reuse {
+                Some(reuse) if reuse::can_share(run) => {
+                    reuse.run(&runner, &runs[nth..], &mut progress).await
+                }
+                _ => runner.run(run, &mut progress).await,
             };
-            match made {
+            match outcome {
                 Ok(Some(done)) => totals.add(done),
                 Ok(None) => totals.interrupted = true,
                 // Add no note: the job reports the lost host.
                 Err(error @ JobError::Run { .. })
-                    if workplace.machines.lost().is_some() && !error.is_violation() => {}
+                    if context.machines.lost().is_some() && !error.is_violation() => {}
                 // The next runs may succeed, and the results so far are kept.
                 Err(ref error @ JobError::Run { ref reason, .. }) => {
                     let kind = if error.is_violation() {
@@ -158,12 +169,12 @@ impl RunList {
                     };
                     let system = run.settings.system.name();
                     let failure = FailureRow::new(&run.id, system, kind, &reason.to_string());
-                    totals.add_failure(failure, workplace, &progress)?;
+                    totals.add_failure(failure, context, &progress)?;
                     totals.notes.push(error.to_string());
                 }
                 Err(error) => return Err(error),
             }
-            totals.interrupted |= workplace.stop.is_stopped();
+            totals.interrupted |= context.stop.is_stopped();
             if totals.interrupted {
                 break;
             }
@@ -173,37 +184,43 @@ impl RunList {
                 progress.begin(&run.run_id, stress_lengths(&run));
                 // A stress run shows its own progress.
                 progress.finish();
-                stress::execute(run, workplace, &progress, &mut totals).await?;
+                stress::execute(run, context, &progress, &mut totals).await?;
             }
         }
         progress.finish();
         Ok(totals)
     }
 
-    fn bench(&self, suite: &Suite, workplace: &JobContext) -> Runner {
-        let mut bench = Runner::new(workplace, &suite.name);
-        bench.installed.clone_from(&self.installed);
-        bench.options.record.clone_from(&self.record);
-        bench.options.writes_samples = self.writes_samples;
-        // Beside other systems, the results must say which of them sync their writes.
+    fn runner(&self, suite: &Suite, context: &JobContext) -> Runner {
+        let mut runner = Runner::new(context, &suite.name);
+        runner.installed.clone_from(&self.installed);
+        runner.options.record.clone_from(&self.record);
+        runner.options.writes_samples = self.writes_samples;
+        // A comparison with other systems must show which of them fsync their writes.
         let has_others = self
             .installed
             .iter()
-            .any(|it| it.system != System::Telegraft);
-        if has_others || suite.systems.iter().any(|it| it.file().is_some()) {
-            bench.options.sync_check = Some(workplace.data_dir.clone());
+            .any(|program| program.system != System::Telegraft);
+        if has_others || suite.systems.iter().any(|system| system.file().is_some()) {
+            runner.options.sync_check = Some(context.data_dir.clone());
         }
-        bench
+        runner
     }
 
     fn progress(&self, runs: &[&PlannedRun], quiet: bool) -> Progress {
         let lengths = (0..runs.len()).map(|nth| expected_lengths(runs, nth, self.preheat));
-        let lengths = Vec::from_iter(lengths.chain(self.stress.iter().map(stress_lengths)));
-        let rounds = self.outlook.as_ref().map_or(1, |it| it.rounds.max(1));
+        let lengths: Vec<_> = lengths
+            .chain(self.stress.iter().map(stress_lengths))
+            .collect();
+        let rounds = self
+            .precision
+            .as_ref()
+            .map_or(1, |precision| precision.rounds.max(1));
         Progress::new(quiet, self.finished, Some(&lengths.repeat(rounds)))
     }
 
-    /// Returns the list of the next round, which has the runs with these `ids`. The first round also gets the stress runs.
+    /// Returns the list of the next round, which has the runs with these `ids`. The first round
+    /// also gets the stress runs.
     pub(super) fn split_off(&mut self, ids: BTreeSet<String>) -> RunList {
         let round = RunList {
             ids,
@@ -218,17 +235,19 @@ impl RunList {
     async fn send_to_generator(
         mut self,
         suite: &Suite,
-        workplace: &JobContext,
+        context: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
         let record = self
             .record
             .as_mut()
             .map(|file| std::mem::replace(file, RECORDING.into()));
-        let mut totals: SuiteTotals = workplace
+        let mut totals: SuiteTotals = context
             .delegate(Delegation::Bench(self), Some(suite))
             .await?;
-        let arrived = workplace.results.path().join(RECORDING);
-        if let Some(file) = record.filter(|_| arrived.exists()) {
+        let arrived = context.results.path().join(RECORDING);
+        if let Some(file) = record
+            && arrived.exists()
+        {
             let moved = fs::copy(&arrived, &file).and_then(|_| fs::remove_file(&arrived));
             moved.map_err(ResultsError::io("write", &file))?;
             let shown = |path: &Path| path.display().to_string();
@@ -243,15 +262,16 @@ impl RunList {
     pub(in crate::jobs) async fn execute_on_generator(
         mut self,
         suite: &Suite,
-        workplace: &JobContext,
+        context: &JobContext,
     ) -> Result<SuiteTotals, JobError> {
         let (runs, _) = runs_of(suite)?;
-        self.record = self.record.map(|file| workplace.results.path().join(file));
-        self.execute_locally(suite, &runs, workplace).await
+        self.record = self.record.map(|file| context.results.path().join(file));
+        self.execute_locally(suite, &runs, context).await
     }
 }
 
-/// For the time left, elections and a preheat are like the warm-up: they take time outside the measured window.
+/// Returns a run's durations for the progress display. Elections and a preheat count as warm-up,
+/// because they take time outside the measured window.
 fn expected_lengths(runs: &[&PlannedRun], nth: usize, preheat: Option<Duration>) -> RunDurations {
     let mut lengths = runs[nth].lengths();
     lengths.warmup += runs[nth].settings.added.time_of_elections();

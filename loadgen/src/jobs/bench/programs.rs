@@ -1,4 +1,4 @@
-//! The machines and the programs of a suite: which other systems are installed, and whether the user's own answer as they should.
+//! Prepares a suite's machines, finds the installed systems, and checks the user's programs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,34 +17,48 @@ use crate::hosts::overview::warn_of_timeouts;
 use crate::jobs::run::RunError;
 use crate::jobs::{JobError, Machines, system_files};
 
-/// Returns the machines and the programs for the runs that are left. The plan loses the runs that cannot be made with them.
+/// Returns the machines and the programs for the runs that are left. The plan loses the runs that
+/// cannot be made with them.
 pub(super) async fn get_ready(
     job: &Job,
     plan: &mut Plan,
     stop: &Stop,
 ) -> Result<(Arc<Machines>, Vec<Installed>), JobError> {
-    check_own(job, plan, stop).await?;
-    let runs = Vec::from_iter(plan.runs_left().map(|run| &run.settings));
-    let stressed = plan.stress_left().next().map_or(1, |run| run.extent().0);
-    let replicas = runs.iter().map(|it| it.replicas).fold(stressed, usize::max);
-    let tls = job.needs_tls() || runs.iter().any(|it| it.tls == Tls::On);
-    let (hosts, needs) = (job.hosts.as_ref(), (replicas, tls));
-    let machines =
-        Machines::prepare(&job.binary, hosts, &plan.uploads, needs, stop, job.quiet).await?;
-    let clusters = runs.iter().map(|it| (it.system, it.replicas, &it.added));
-    warn_of_timeouts(machines.testbed(), &Vec::from_iter(clusters));
+    check_user_programs(job, plan, stop).await?;
+    let runs: Vec<_> = plan.runs_left().map(|run| &run.settings).collect();
+    let stress_replicas = plan.stress_left().next().map_or(1, |run| run.extent().0);
+    let replicas = runs
+        .iter()
+        .map(|run| run.replicas)
+        .fold(stress_replicas, usize::max);
+    let tls = job.needs_tls() || runs.iter().any(|run| run.tls == Tls::On);
+    let machines = Machines::prepare(
+        &job.binary,
+        job.hosts.as_ref(),
+        &plan.uploads,
+        (replicas, tls),
+        stop,
+        job.quiet,
+    )
+    .await?;
+    let clusters: Vec<_> = runs
+        .iter()
+        .map(|run| (run.system, run.replicas, &run.added))
+        .collect();
+    warn_of_timeouts(machines.testbed(), &clusters);
     let installed = find_programs(plan, &job.programs, &machines)?;
     Ok((machines, installed))
 }
 
-/// Checks the program of each system file once for each number of replicas, from the lowest. Many Rafts count votes only when a
-/// peer answers, and so never lead alone. The suite then goes on without that size, if it has another.
-async fn check_own(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<(), JobError> {
+/// Checks the program of each system file once for each number of replicas, from the lowest. Many
+/// Rafts count votes only when a peer answers, and so never lead alone. The suite then goes on
+/// without that size, if it has another.
+async fn check_user_programs(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<(), JobError> {
     let runs = plan.runs_left().map(|run| &run.settings);
-    let clusters: BTreeSet<_> = runs.map(|it| (it.system, it.replicas)).collect();
+    let clusters: BTreeSet<_> = runs.map(|run| (run.system, run.replicas)).collect();
     let mut warned = Vec::new();
     for (system, size) in clusters {
-        // The situations follow a stress run, whatever faults that has.
+        // Situations follow every stress run, and need proxies even if its own faults do not.
         let needs_proxies = plan.stress_left().any(|run| run.extent().0 > 1)
             || plan
                 .runs_left()
@@ -63,12 +77,14 @@ async fn check_own(job: &Job, plan: &mut Plan, stop: &Stop) -> Result<(), JobErr
             let finished = &plan.finished;
             plan.runs
                 .retain(|run| run.settings.replicas != 1 || finished.contains(&run.id));
-            plan.suite.replicas.retain(|it| *it != 1);
+            plan.suite.replicas.retain(|replicas| *replicas != 1);
             plan.suite.also.retain_mut(|part| {
-                part.replicas.retain(|it| *it != 1);
+                part.replicas.retain(|replicas| *replicas != 1);
                 !part.replicas.is_empty()
             });
-        } else if let Some(warning) = checked?.filter(|_| !warned.contains(&system)) {
+        } else if let Some(warning) = checked?
+            && !warned.contains(&system)
+        {
             say!("{warning}");
             warned.push(system);
         }
@@ -87,8 +103,8 @@ fn find_programs(
 ) -> Result<Vec<Installed>, JobError> {
     let mut found = Vec::new();
     for system in System::built_in() {
-        let own = plan.runs_left().filter(|run| run.settings.system == system);
-        let durabilities: Vec<_> = own.map(|run| run.settings.durability).collect();
+        let runs = plan.runs_left().filter(|run| run.settings.system == system);
+        let durabilities: Vec<_> = runs.map(|run| run.settings.durability).collect();
         if durabilities.is_empty() {
             continue;
         }

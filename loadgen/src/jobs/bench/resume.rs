@@ -21,7 +21,8 @@ use super::{Job, SUITE_FILE, baseline, checks, failures, lengths, programs, reus
 use crate::jobs::run::PlannedRun;
 use crate::jobs::{JobContext, JobError, Machines, ResumeError, system_files};
 
-/// Plans the suite that `directory` has stored, and makes room for the runs that it lacks. The stored times need no pilot run.
+/// Plans the suite that `directory` has stored, and makes room for the runs that it lacks. The
+/// stored times need no pilot run.
 pub(super) async fn interrupted_suite(
     job: &Job,
     directory: &Path,
@@ -31,9 +32,10 @@ pub(super) async fn interrupted_suite(
         directory: directory.to_owned(),
         reason,
     };
-    let mut files = job.overrides.systems.clone().unwrap_or_default();
-    files.retain(|system| system.file().is_some());
-    let (nonce, overrides) = read(directory, &files, job.hosts.as_ref()).map_err(refused)?;
+    let mut user_systems = job.overrides.systems.clone().unwrap_or_default();
+    user_systems.retain(|system| system.file().is_some());
+    let (nonce, overrides) =
+        read_stored_suite(directory, &user_systems, job.hosts.as_ref()).map_err(refused)?;
     let mut opened = suite::open(&directory.join(SUITE_FILE).to_string_lossy(), &overrides)?;
     opened.suite.fit_cpus(job.hosts.is_some(), false)?;
     let mut plan = Plan::new(job, opened)?;
@@ -44,31 +46,31 @@ pub(super) async fn interrupted_suite(
 
     let (results, finished) = make_room(directory, &plan, job).map_err(refused)?;
     plan.finished = finished;
-    let machines = Arc::new(Machines::with(None));
-    let mut workplace = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
+    let machines = Arc::new(Machines::new(None));
+    let mut context = JobContext::new(machines, results, nonce, stop.clone(), job.quiet);
     let mut installed = Vec::new();
     // Only the runs that are left need their hosts and programs.
     if !plan.ids_left().is_empty() {
         if !plan.finished.is_empty() {
-            system_files::warn_of_changes(directory, &files);
-            keep_connections(&workplace.results, &mut plan.runs)?;
+            system_files::warn_of_changes(directory, &user_systems);
+            keep_connections(&context.results, &mut plan.runs)?;
         }
-        (workplace.machines, installed) = programs::get_ready(job, &mut plan, stop).await?;
+        (context.machines, installed) = programs::get_ready(job, &mut plan, stop).await?;
         installed.extend(baseline);
-        let probed = workplace.probe(&job.build, plan.measured_time()).await?;
-        record_environment(&workplace.results, &probed, &plan)?;
-        record_hosts(&workplace, &plan)?;
+        let probed = context.probe(&job.build, plan.measured_time()).await?;
+        record_environment(&context.results, &probed, &plan)?;
+        record_hosts(&context, &plan)?;
     }
     Ok(PreparedSuite {
         plan,
-        workplace,
+        context,
         installed,
     })
 }
 
-/// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load it. `given` are the
-/// systems of the user's system files.
-fn read(
+/// Reads the nonce of the suite that was begun in `directory`, and the overrides with which to load
+/// it. `given` are the systems of the user's system files.
+fn read_stored_suite(
     directory: &Path,
     given: &[System],
     hosts: Option<&HostList>,
@@ -77,12 +79,21 @@ fn read(
     let text = results.read_suite()?;
     match (results.read_testbed()?, hosts) {
         (Some(testbed), None) => {
-            let names = Vec::from_iter(testbed.hosts.iter().map(|host| printable(&host.name)));
+            let names: Vec<_> = testbed
+                .hosts
+                .iter()
+                .map(|host| printable(&host.name))
+                .collect();
             return Err(ResumeError::NoHosts(names.join(", ")));
         }
         (Some(testbed), Some(list)) => {
-            let further = testbed.further_generators.iter().map(|it| &*it.name);
-            let names = Vec::from_iter(testbed.generator.as_deref().into_iter().chain(further));
+            let further = testbed.further_generators.iter().map(|host| &*host.name);
+            let names: Vec<_> = testbed
+                .generator
+                .as_deref()
+                .into_iter()
+                .chain(further)
+                .collect();
             if names.len() != list.generators() {
                 let before = match names[..] {
                     [] => "the local machine".to_owned(),
@@ -98,10 +109,17 @@ fn read(
     let nonce = table.get("nonce").and_then(|nonce| nonce.as_str());
     let nonce = nonce.ok_or(ResumeError::NoNonce)?.to_owned();
     let listed = table.get("systems").and_then(|list| list.as_array());
-    let names = listed.into_iter().flatten().filter_map(|it| it.as_str());
+    let names = listed
+        .into_iter()
+        .flatten()
+        .filter_map(|name| name.as_str());
     let systems = system_files::resumed(directory, &names.collect::<Vec<_>>(), given)?;
     let overrides = Overrides {
-        systems: Some(systems).filter(|_| !given.is_empty()),
+        systems: if given.is_empty() {
+            None
+        } else {
+            Some(systems)
+        },
         ..Overrides::default()
     };
     Ok((nonce, overrides))
@@ -116,7 +134,8 @@ fn make_room(
     plan: &Plan,
     job: &Job,
 ) -> Result<(ResultDir, BTreeSet<String>), ResumeError> {
-    let (results, planned) = (ResultDir::open_to_write(directory)?, &plan.ids_left());
+    let results = ResultDir::open_to_write(directory)?;
+    let planned = &plan.ids_left();
     let unaudited = if job.repeat_unaudited {
         failures::unaudited(&results)?
     } else {
@@ -138,7 +157,8 @@ fn make_room(
         repeated.extend(failed.filter(|run| missing.contains(run)));
         let mut killed = missing.clone();
         if plan.options.preheat.is_some() && !finished.is_empty() {
-            let shared = reuse::of_killed_clusters(&plan.runs, &missing, &failed_audits(&results)?);
+            let shared =
+                reuse::runs_on_killed_clusters(&plan.runs, &missing, &failed_audits(&results)?);
             killed.extend(shared.iter().map(|run| run.id.clone()));
         }
         let leftovers = Leftovers::find(&results, &(&killed - &repeated))?;
@@ -173,8 +193,9 @@ fn failed_audits(results: &ResultDir) -> Result<BTreeSet<String>, ResultsError> 
     Ok(failed)
 }
 
-/// Gives each missing run the number of connections that its finished trials had. Earlier versions fixed that number even if
-/// the suite's file names none, namely for a closed workload of 64 clients to which the suite gives a rate.
+/// Gives each missing run the number of connections that its finished trials had. Earlier versions
+/// fixed that number even if the suite's file names none, namely for a closed workload of 64
+/// clients to which the suite gives a rate.
 fn keep_connections(results: &ResultDir, runs: &mut [PlannedRun]) -> Result<(), ResultsError> {
     let mut fixed = BTreeMap::new();
     results.for_each(|_, line: RunLine| {
@@ -215,18 +236,21 @@ fn record_environment(
     }
     results.add_environment(&LaterEnvironment {
         environment: now.clone(),
-        runs: Vec::from_iter(plan.ids_left()),
+        runs: plan.ids_left().into_iter().collect(),
     })
 }
 
-/// Records the hosts that run the replicas of the missing runs. Warns the user if they differ from those of the finished
-/// runs.
-fn record_hosts(workplace: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
-    let (results, machines) = (&workplace.results, &workplace.machines);
+/// Records the hosts that run the replicas of the missing runs. Warns the user if they differ from
+/// those of the finished runs.
+fn record_hosts(context: &JobContext, plan: &Plan) -> Result<(), ResultsError> {
+    let JobContext {
+        results, machines, ..
+    } = context;
+    let first = results.read_testbed()?;
     // Without finished runs, no result depends on the earlier hosts.
-    let first = results
-        .read_testbed()?
-        .filter(|_| !plan.finished.is_empty());
+    if plan.finished.is_empty() {
+        return machines.record(results);
+    }
     let Some((first, mut now)) = first.zip(machines.testbed().cloned()) else {
         return machines.record(results);
     };
@@ -237,14 +261,19 @@ fn record_hosts(workplace: &JobContext, plan: &Plan) -> Result<(), ResultsError>
         _ => "Do not compare the earlier runs with the new ones",
     };
     for (old, new) in before.hosts.iter().zip(&now.hosts) {
-        let [old, new] = [old, new].map(|it| format!("{} at {}", it.name, it.address));
-        changes.extend((old != new).then(|| format!("{new} replaces {old}")));
+        let [old, new] = [old, new].map(|host| format!("{} at {}", host.name, host.address));
+        if old != new {
+            changes.push(format!("{new} replaces {old}"));
+        }
     }
     if changes.is_empty() {
         return Ok(());
     }
-    let lines = String::from_iter(changes.iter().map(|it| format!("\n  {}", printable(it))));
+    let lines: String = changes
+        .iter()
+        .map(|change| format!("\n  {}", printable(change)))
+        .collect();
     say!("The suite is resumed on other hosts. {advice}:{lines}");
-    now.runs = Vec::from_iter(plan.ids_left());
+    now.runs = plan.ids_left().into_iter().collect();
     results.write_testbed(&now)
 }

@@ -1,10 +1,14 @@
-//! Lets one cluster of a user's program serve several runs, because a JVM takes longer to warm up than to measure.
+//! Lets one cluster of a user's program serve several runs, because a JVM takes longer to warm up
+//! than to measure.
 //!
 //! - Only runs of one trial share a cluster, so the trials stay independent.
-//! - A closed loop preheats the cluster. That load is audited too, and its findings count for the first run.
+//! - A closed loop preheats the cluster. That load is audited too, and its findings count for the
+//!   first run.
 //! - Each load has a nonce and rooms of its own, so its audit is as exact as on a fresh cluster.
-//! - Later runs meet a longer log. So every second trial runs backwards, and a pair of trials cancels a steady change.
-//! - ⚠ Runs with faults or elections have fresh clusters. A run that cannot be made, or whose audit fails, ends its cluster.
+//! - Later runs see a longer log. So every second trial runs in reverse order, and a pair of trials
+//!   cancels a linear drift.
+//! - ⚠ Runs with faults or elections have fresh clusters. A run that cannot be made, or whose audit
+//!   fails, ends its cluster.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -18,16 +22,17 @@ use telegraft_generator::audit::Verdict;
 use telegraft_generator::driver::telegraft::inspector::Inspector;
 use tokio::time::{sleep, timeout};
 
-use super::runner::{Runner, is_fine, link_delay};
+use super::runner::{Runner, link_delay, passed_or_skipped};
 use crate::jobs::run::{Audited, PlannedRun, Run, RunError, RunResult, Turn, as_closed_loop};
 use crate::jobs::{JobError, Progress, new_nonce};
 use crate::launch::Launcher;
 
-/// The shortest warm-up of a run on a preheated cluster. It covers the new connections, and code that the preheat has not used.
-const SHORTEST_WARMUP: Duration = Duration::from_secs(1);
+/// The shortest warm-up of a run on a preheated cluster. It covers the new connections, and code
+/// that the preheat has not used.
+const MIN_WARMUP: Duration = Duration::from_secs(1);
 /// How long the followers may take to catch up with one load, before the next begins.
 const CATCH_UP: Duration = Duration::from_secs(5);
-/// How often they are asked.
+/// The polling interval while the followers catch up.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Lets the suite reuse the clusters of the user's programs.
@@ -35,7 +40,7 @@ pub(super) fn begin(suite: &mut Suite, options: &mut JobOptions, preheat: Durati
     options.preheat = Some(preheat);
     // All runs of a cluster need the same number of trials.
     suite.short = None;
-    suite.warmup = suite.warmup.max(SHORTEST_WARMUP);
+    suite.warmup = suite.warmup.max(MIN_WARMUP);
 }
 
 pub(super) fn describe(preheat: Duration) -> String {
@@ -52,21 +57,20 @@ pub(super) fn can_share(run: &PlannedRun) -> bool {
     settings.system.file().is_some() && !has_faults && run.replay.is_none()
 }
 
-/// Whether two runs need the same cluster. Proxies can change their delay, and no other setting reaches a user's program.
-fn share(one: &PlannedRun, other: &PlannedRun) -> bool {
-    let cluster = |it: &PlannedRun| {
-        (
-            it.trial,
-            it.settings.system,
-            it.settings.replicas,
-            it.delay_by(),
-        )
-    };
-    can_share(one) && can_share(other) && cluster(one) == cluster(other)
+/// Whether two runs need the same cluster. Proxies can change their delay, and no other setting
+/// reaches a user's program.
+fn share_cluster(one: &PlannedRun, other: &PlannedRun) -> bool {
+    can_share(one)
+        && can_share(other)
+        && one.trial == other.trial
+        && one.settings.system == other.settings.system
+        && one.settings.replicas == other.settings.replicas
+        && one.delay_by() == other.delay_by()
 }
 
-/// With a preheat, puts the runs of each cluster next to each other. They take turns as in `take_turns`. The first trial keeps
-/// the order of `all` runs, because a report answers for the first workload.
+/// With a preheat, groups the runs by cluster. Their order rotates between trials, as in
+/// `take_turns`. The first trial keeps the order of `all` runs, because a report's main result is
+/// that of the first workload.
 pub(super) fn order<'a>(
     runs: Vec<&'a PlannedRun>,
     all: &[PlannedRun],
@@ -77,16 +81,20 @@ pub(super) fn order<'a>(
     }
     let mut clusters: Vec<Vec<&PlannedRun>> = Vec::new();
     for run in runs {
-        match clusters.iter_mut().find(|it| share(it[0], run)) {
+        match clusters
+            .iter_mut()
+            .find(|cluster| share_cluster(cluster[0], run))
+        {
             Some(cluster) => cluster.push(run),
             None => clusters.push(vec![run]),
         }
     }
     for cluster in &mut clusters {
-        let (trial, count) = (cluster[0].trial as usize, cluster.len());
+        let trial = cluster[0].trial as usize;
+        let count = cluster.len();
         cluster.sort_by_cached_key(|run| {
             all.iter()
-                .position(|it| it.settings.name == run.settings.name)
+                .position(|other| other.settings.name == run.settings.name)
         });
         cluster.rotate_left((trial - 1) / 2 % count);
         if trial.is_multiple_of(2) {
@@ -102,19 +110,25 @@ pub(super) fn preheat_before(
     nth: usize,
     preheat: Option<Duration>,
 ) -> Option<Duration> {
-    let follows = nth > 0 && share(runs[nth - 1], runs[nth]);
-    preheat.filter(|_| can_share(runs[nth]) && !follows)
+    let follows = nth > 0 && share_cluster(runs[nth - 1], runs[nth]);
+    if can_share(runs[nth]) && !follows {
+        preheat
+    } else {
+        None
+    }
 }
 
-/// Returns the runs whose id may be the name of a killed cluster's directory. A shared cluster has the id of its first run, which
-/// may be finished. ⚠ If one of its runs has `failed` its audit, the directory may be kept data, and must stay.
-pub(super) fn of_killed_clusters<'a>(
+/// Returns the runs whose id may be the name of a killed cluster's directory. A shared cluster has
+/// the id of its first run, which may be finished. ⚠ If one of its runs has `failed` its audit, the
+/// directory may be kept data, and must stay.
+pub(super) fn runs_on_killed_clusters<'a>(
     all: &'a [PlannedRun],
     missing: &BTreeSet<String>,
     failed: &BTreeSet<String>,
 ) -> Vec<&'a PlannedRun> {
     let shares_with = |run: &PlannedRun, ids: &BTreeSet<String>| {
-        all.iter().any(|it| share(run, it) && ids.contains(&it.id))
+        all.iter()
+            .any(|other| share_cluster(run, other) && ids.contains(&other.id))
     };
     let is_killed = |run: &&PlannedRun| shares_with(run, missing) && !shares_with(run, failed);
     all.iter().filter(is_killed).collect()
@@ -125,11 +139,11 @@ pub(super) struct Reuse {
     preheat: Duration,
     /// The load of the preheat.
     workload: Workload,
-    idle: Option<Shared>,
+    idle: Option<SharedCluster>,
 }
 
 /// A cluster that serves several runs.
-struct Shared {
+struct SharedCluster {
     launcher: Box<dyn Launcher>,
     data_dir: PathBuf,
     /// The turn of its next load.
@@ -137,9 +151,10 @@ struct Shared {
 }
 
 impl Reuse {
-    /// Takes all runs of the suite, so that a resume preheats with the same workload. Returns `None` if none shares its cluster.
-    pub(super) fn of(all: &[PlannedRun], preheat: Option<Duration>) -> Option<Reuse> {
-        let first = all.iter().find(|it| can_share(it))?;
+    /// Takes all runs of the suite, so that a resume preheats with the same workload. Returns
+    /// `None` if none shares its cluster.
+    pub(super) fn new(all: &[PlannedRun], preheat: Option<Duration>) -> Option<Reuse> {
+        let first = all.iter().find(|run| can_share(run))?;
         Some(Reuse {
             preheat: preheat?,
             workload: Workload {
@@ -153,15 +168,15 @@ impl Reuse {
     /// Makes the first of the ordered runs that are `left`, as [`Runner::run`] does.
     pub(super) async fn run(
         &mut self,
-        bench: &Runner,
+        runner: &Runner,
         left: &[&PlannedRun],
         progress: &mut Progress,
     ) -> Result<Option<RunResult>, JobError> {
         let planned = left[0];
-        let has_next = left.get(1).is_some_and(|next| share(planned, next));
+        let has_next = left.get(1).is_some_and(|next| share_cluster(planned, next));
         let mut cluster = match self.idle.take() {
             Some(cluster) => cluster,
-            None => match self.start(bench, planned, progress).await? {
+            None => match self.start(runner, planned, progress).await? {
                 Some(cluster) => cluster,
                 None => return Ok(None),
             },
@@ -170,44 +185,39 @@ impl Reuse {
         if cluster.next.nth == 0 {
             let mut closed = planned.clone();
             closed.settings.workload = self.workload.clone();
-            preheat = Some(cluster.next_run(bench, closed)?);
+            preheat = Some(cluster.next_run(runner, closed)?);
         }
-        let run = cluster.next_run(bench, planned.clone())?;
-        let mut earlier = Verdict::Skipped;
+        let run = cluster.next_run(runner, planned.clone())?;
+        let mut preheat_verdict = Verdict::Skipped;
         let measuring = async {
             if let Some(preheat) = preheat {
                 progress.stage("preheating the cluster");
-                earlier = preheat.preheat_cluster(self.preheat).await?;
+                preheat_verdict = preheat.preheat_cluster(self.preheat).await?;
             }
             run.stop.unless_stopped(cluster.catch_up()).await;
             if let Some(delay) = link_delay(planned) {
                 cluster.launcher.set_all_links(delay)?;
             }
-            bench.measure(&run, &mut *cluster.launcher, progress).await
+            runner.measure(&run, &mut *cluster.launcher, progress).await
         };
         let outcome = Box::pin(measuring).await;
-        match with_preheat(outcome, earlier) {
+        match with_preheat(outcome, preheat_verdict) {
             Ok(Some(audited))
                 if has_next
                     && matches!(audited.audit, Verdict::Ok { .. })
                     && !run.stop.is_stopped() =>
             {
                 cluster.next.flushes_per_write = audited.facts.flushes_per_write;
-                let done = bench
+                let done = runner
                     .conclude_and_keep(&run, audited, &*cluster.launcher, progress)
                     .await?;
                 self.idle = Some(cluster);
                 Ok(Some(done))
             }
             audited => {
-                (bench.stop_and_conclude(
-                    &run,
-                    audited,
-                    cluster.launcher,
-                    &cluster.data_dir,
-                    progress,
-                ))
-                .await
+                runner
+                    .stop_and_conclude(&run, audited, cluster.launcher, &cluster.data_dir, progress)
+                    .await
             }
         }
     }
@@ -215,10 +225,10 @@ impl Reuse {
     /// Starts the cluster that begins with this run. Returns `None` if that was interrupted.
     async fn start(
         &self,
-        bench: &Runner,
+        runner: &Runner,
         first: &PlannedRun,
         progress: &Progress,
-    ) -> Result<Option<Shared>, JobError> {
+    ) -> Result<Option<SharedCluster>, JobError> {
         let next = Turn {
             preheat: self.preheat,
             ..Turn::default()
@@ -227,9 +237,9 @@ impl Reuse {
             turn: Some(next),
             ..first.clone()
         };
-        let data_dir = bench.data_dir(&first);
-        let launcher = bench.start(&first, &data_dir, progress).await?;
-        Ok(launcher.map(|launcher| Shared {
+        let data_dir = runner.data_dir(&first);
+        let launcher = runner.start(&first, &data_dir, progress).await?;
+        Ok(launcher.map(|launcher| SharedCluster {
             launcher,
             data_dir,
             next,
@@ -247,14 +257,15 @@ impl Drop for Reuse {
     }
 }
 
-/// Adds the verdict on the preheat to the outcome of the first run. ⚠ A violation counts even if that run has no results.
+/// Adds the verdict on the preheat to the outcome of the first run. ⚠ A violation counts even if
+/// that run has no results.
 fn with_preheat(
     outcome: Result<Option<Audited>, RunError>,
     preheat: Verdict,
 ) -> Result<Option<Audited>, RunError> {
     match (outcome, preheat) {
         (Ok(Some(mut audited)), preheat) => {
-            if !is_fine(&preheat) && !matches!(audited.audit, Verdict::Violated(_)) {
+            if !passed_or_skipped(&preheat) && !matches!(audited.audit, Verdict::Violated(_)) {
                 audited.audit = preheat;
             }
             Ok(Some(audited))
@@ -264,28 +275,31 @@ fn with_preheat(
     }
 }
 
-impl Shared {
+impl SharedCluster {
     /// Gives a load the next turn, with rooms and a nonce of its own.
-    fn next_run(&mut self, bench: &Runner, mut planned: PlannedRun) -> Result<Run, JobError> {
+    fn next_run(&mut self, runner: &Runner, mut planned: PlannedRun) -> Result<Run, JobError> {
         planned.turn = Some(self.next);
         let scenario = planned.scenario().map_err(JobError::in_run(&planned.id))?;
         self.next.nth += 1;
         // The sync check has one more room.
         self.next.used_rooms += scenario.people().rooms() as u64 + 1;
-        let mut run = bench.run_on(&*self.launcher, &planned, scenario);
+        let mut run = runner.run_on(&*self.launcher, &planned, scenario);
         run.options.nonce = new_nonce()?;
         Ok(run)
     }
 
-    /// Waits until all replicas have applied the whole log, so that the rest of one load does not slow the next.
+    /// Waits until all replicas have applied the whole log, so that the rest of one load does not
+    /// slow the next.
     async fn catch_up(&self) {
         let urls = self.launcher.urls();
         let inspector = Inspector::new(&urls);
         let waiting = async {
             loop {
                 let all = inspector.statuses().await;
-                let end = all.values().map(|it| it.last_index).max();
-                if all.len() == urls.len() && all.values().all(|it| Some(it.applied_index) == end) {
+                let end = all.values().map(|status| status.last_index).max();
+                if all.len() == urls.len()
+                    && all.values().all(|status| Some(status.applied_index) == end)
+                {
                     return;
                 }
                 sleep(POLL).await;
@@ -319,7 +333,10 @@ mod tests {
         let (all, _) = runs_of(&suite::load("exam", &overrides).unwrap()).unwrap();
         let runs = order(all.iter().collect(), &all, Some(Duration::from_secs(1)));
         assert_eq!(runs.len(), all.len());
-        let shared = Vec::from_iter(runs.chunk_by(|a, b| share(a, b)).filter(|it| it.len() > 1));
+        let shared: Vec<_> = runs
+            .chunk_by(|a, b| share_cluster(a, b))
+            .filter(|cluster| cluster.len() > 1)
+            .collect();
         assert_eq!(shared.len(), 4 * 3);
         for run in shared.concat() {
             assert!(
@@ -330,19 +347,21 @@ mod tests {
         }
         assert_eq!(shared[0][0].id, "mine-1-write-heavy-t1");
         let ids = |run: &PlannedRun| BTreeSet::from([run.id.clone()]);
-        let (failed, missing) = (ids(shared[0][1]), ids(shared[0][2]));
-        let killed = of_killed_clusters(&all, &missing, &BTreeSet::new());
+        let failed = ids(shared[0][1]);
+        let missing = ids(shared[0][2]);
+        let killed = runs_on_killed_clusters(&all, &missing, &BTreeSet::new());
         assert_eq!(killed.len(), shared[0].len());
         assert_eq!(killed[0].id, shared[0][0].id);
-        assert!(of_killed_clusters(&all, &missing, &failed).is_empty());
-        let names =
-            |runs: &[&PlannedRun]| Vec::from_iter(runs.iter().map(|it| it.settings.name.clone()));
+        assert!(runs_on_killed_clusters(&all, &missing, &failed).is_empty());
+        let names = |runs: &[&PlannedRun]| -> Vec<String> {
+            runs.iter().map(|run| run.settings.name.clone()).collect()
+        };
         let mut backwards = names(shared[0]);
         backwards.reverse();
         assert!(
             shared
                 .iter()
-                .any(|it| it[0].trial == 2 && names(it) == backwards)
+                .any(|cluster| cluster[0].trial == 2 && names(cluster) == backwards)
         );
     }
 }

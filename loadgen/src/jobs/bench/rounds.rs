@@ -1,7 +1,7 @@
-//! `--precision`: adds rounds of trials until the intervals are narrow enough.
+//! `--precision`: adds rounds of trials until the confidence intervals are narrow enough.
 //!
-//! A round is one trial of every configuration. Only the width of the intervals ends the rounds. If the size of a difference
-//! did, equal builds would differ more often than the intervals admit.
+//! A round is one trial of every configuration. The stopping rule uses only the width of the
+//! intervals. Stopping on the size of a difference would inflate the false positive rate.
 
 use std::path::Path;
 
@@ -15,17 +15,17 @@ use crate::hosts::blocking;
 use crate::jobs::JobError;
 
 /// The minimum number of rounds. Fewer trials often underestimate their own variance.
-const FEWEST_ROUNDS: u32 = 10;
+const MIN_ROUNDS: u32 = 10;
 
-/// Returns half the width of the widest interval in a result directory, as a fraction. It is infinite if a row has no interval, and
-/// `None` if no trial counts.
+/// Returns half the width of the widest interval in a result directory, as a fraction. It is
+/// infinite if a row has no interval, and `None` if no trial is valid.
 pub type MeasureWidth = fn(&Path) -> Option<f64>;
 
 /// The rounds of a suite with a precision.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rounds {
     /// The half width to reach, as a fraction.
-    goal: f64,
+    target_width: f64,
     pub(super) fewest: u32,
     most: u32,
     has_elections: bool,
@@ -33,14 +33,17 @@ pub(super) struct Rounds {
 
 impl Rounds {
     /// Gives all configurations of `suite` the most trials that they may need.
-    pub(super) fn plan(suite: &mut Suite, goal: f64) -> Result<Rounds, SuiteError> {
+    pub(super) fn plan(suite: &mut Suite, target_width: f64) -> Result<Rounds, SuiteError> {
         let configurations = suite.resolve()?;
-        let planned = configurations.iter().map(|each| each.trials);
-        let fewest = planned.fold(FEWEST_ROUNDS, u32::max);
-        let (most, count) = (fewest.max(MOST_ROUNDS), configurations.len() as u64);
-        let has_elections = configurations.iter().any(|each| each.added.elections() > 0);
+        let planned = configurations.iter().map(|settings| settings.trials);
+        let fewest = planned.fold(MIN_ROUNDS, u32::max);
+        let most = fewest.max(MOST_ROUNDS);
+        let count = configurations.len() as u64;
+        let has_elections = configurations
+            .iter()
+            .any(|settings| settings.added.elections() > 0);
         let refused = |why: String| Err(SuiteError::Override(why));
-        if goal <= 0.0 {
+        if target_width <= 0.0 {
             return refused("no number of trials reaches a precision of 0%: try 5%".to_owned());
         }
         if count * u64::from(most) > MAX_RUNS {
@@ -51,7 +54,7 @@ impl Rounds {
         }
         suite.set_trials(most);
         Ok(Rounds {
-            goal,
+            target_width,
             fewest,
             most,
             has_elections,
@@ -75,7 +78,7 @@ impl Rounds {
         format!(
             "After {} trials, more follow until the 95 % CIs are within ±{} %, up to {} trials.{}",
             self.fewest,
-            (self.goal * 1e8).round() / 1e6,
+            (self.target_width * 1e8).round() / 1e6,
             self.most,
             if self.has_elections {
                 " This does not apply to election times."
@@ -85,15 +88,15 @@ impl Rounds {
         )
     }
 
-    /// Makes as many rounds of the runs that are left as the goal needs.
+    /// Executes rounds until the target width is reached, a run fails, or no round is left.
     pub(super) async fn make_until_precise(
         self,
-        agenda: &PreparedSuite,
+        prepared: &PreparedSuite,
         mut list: RunList,
         measure: MeasureWidth,
     ) -> Result<SuiteTotals, JobError> {
-        let (plan, workplace) = (&agenda.plan, &agenda.workplace);
-        if !workplace.quiet {
+        let PreparedSuite { plan, context, .. } = prepared;
+        if !context.quiet {
             say!("{}", self.describe());
         }
         let finished = plan
@@ -101,24 +104,25 @@ impl Rounds {
             .iter()
             .filter(|run| plan.finished.contains(&run.id));
         let begun = finished.map(|run| run.trial).fold(self.fewest, u32::max);
-        let (mut totals, mut left) = (SuiteTotals::default(), list.ids.clone());
+        let mut totals = SuiteTotals::default();
+        let mut left = list.ids.clone();
         for round in begun..=self.most {
             let due = plan.runs.iter().filter(|run| run.trial <= round);
             let due = due.filter_map(|run| left.take(&run.id)).collect();
-            totals.add_round(agenda.make_list(list.split_off(due)).await?);
+            totals.add_round(prepared.make_list(list.split_off(due)).await?);
             // The exit code is decided, and further rounds would repeat the failure.
             if totals.interrupted || totals.failed + totals.violated + totals.not_audited > 0 {
                 break;
             }
-            let directory = workplace.results.path().to_owned();
+            let directory = context.results.path().to_owned();
             let Some(width) = blocking(move || measure(&directory)).await else {
                 totals
                     .notes
                     .push("No trials are added, because none is valid.".to_owned());
                 break;
             };
-            if width <= self.goal {
-                if !workplace.quiet {
+            if width <= self.target_width {
+                if !context.quiet {
                     say!(
                         "The 95 % CIs are within ±{:.1} % after {round} trials.",
                         width * 100.0
@@ -127,9 +131,9 @@ impl Rounds {
                 break;
             }
             // The width of an interval falls with the square root of the number of rounds.
-            let needed = f64::from(round) * (width / self.goal).powi(2);
-            let rounds = (round..self.most).take_while(|it| f64::from(*it) < needed);
-            list.outlook = Some(PrecisionProgress {
+            let needed = f64::from(round) * (width / self.target_width).powi(2);
+            let rounds = (round..self.most).take_while(|next| f64::from(*next) < needed);
+            list.precision = Some(PrecisionProgress {
                 rounds: rounds.count(),
                 reached: if width.is_finite() {
                     format!("±{:.1} % so far", width * 100.0)

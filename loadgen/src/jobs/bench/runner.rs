@@ -1,4 +1,5 @@
-//! One run on a fresh cluster: starts the cluster, lets the run measure it, stops it, and lets the run write its results.
+//! One run on a fresh cluster: starts the cluster, lets the run measure it, stops it, and lets the
+//! run write its results.
 
 use std::fs;
 use std::num::NonZeroU64;
@@ -22,37 +23,38 @@ use crate::jobs::run::{
 use crate::jobs::{JobContext, JobError, Progress};
 use crate::launch::{Launcher, Spec};
 
-/// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of such runs.
+/// The summary of a shorter run is overwritten by the next one, because a suite has hundreds of
+/// such runs.
 const SHORTEST_LISTED: Duration = Duration::from_secs(2);
 
-/// Every cluster gets the number of HTTP threads that suits this many replicas. So the number depends neither on the cluster's
-/// size nor on the suite.
+/// Every cluster gets the number of HTTP threads that suits this many replicas. So the number
+/// depends neither on the cluster's size nor on the suite.
 const USUAL_REPLICAS: usize = 3;
 
 /// Executes runs, each on a fresh cluster.
 #[derive(Debug)]
 pub(crate) struct Runner {
-    workplace: JobContext,
+    context: JobContext,
     pub(crate) options: RunOptions,
     /// The programs of the other systems in the suite, and the baseline.
     pub(crate) installed: Vec<Installed>,
 }
 
 /// How the cluster of a run has ended.
-struct Ended {
+struct Shutdown {
     /// Where the replicas' data is kept; none if it is not needed.
     kept: Option<std::io::Result<Option<PathBuf>>>,
     stopped: Result<(), LocalError>,
 }
 
 impl Runner {
-    /// Returns a bench for plain runs.
-    pub(crate) fn new(workplace: &JobContext, suite_name: &str) -> Self {
+    /// Returns a runner with the default options.
+    pub(crate) fn new(context: &JobContext, suite_name: &str) -> Self {
         Runner {
-            workplace: workplace.clone(),
+            context: context.clone(),
             options: RunOptions {
-                generators: Generators::of(workplace.machines.hosts.as_ref()),
-                ..RunOptions::new(suite_name, &workplace.nonce)
+                generators: Generators::on_hosts(context.machines.hosts.as_ref()),
+                ..RunOptions::new(suite_name, &context.nonce)
             },
             installed: Vec::new(),
         }
@@ -74,7 +76,8 @@ impl Runner {
         };
         let run = self.run_on(&*launcher, planned, scenario);
         let audited = self.measure(&run, &mut *launcher, progress).await;
-        (self.stop_and_conclude(&run, audited, launcher, &data_dir, progress)).await
+        self.stop_and_conclude(&run, audited, launcher, &data_dir, progress)
+            .await
     }
 
     /// Takes the steps of a run that need its cluster.
@@ -84,12 +87,12 @@ impl Runner {
         launcher: &mut (dyn Launcher + 'static),
         progress: &mut Progress,
     ) -> Result<Option<Audited>, RunError> {
-        let first = self.own_leader(&run.planned, launcher).await;
+        let first = self.user_program_leader(&run.planned, launcher).await;
         let mut audited = Box::pin(run.measure(Some(&mut *launcher), progress)).await?;
         if let Some((audited, first)) = audited.as_mut().zip(first) {
             let may_move =
                 !run.workload().faults.is_empty() || run.settings().added.elections() > 0;
-            match self.own_leader(&run.planned, launcher).await {
+            match self.user_program_leader(&run.planned, launcher).await {
                 Some(last) if last != first && !may_move && !run.stop.is_stopped() => {
                     let note = format!(
                         "leadership moved from replica {first} to replica {last} without a fault"
@@ -104,7 +107,7 @@ impl Runner {
 
     /// Returns the directory for the replicas' data of a cluster that begins with this run.
     pub(super) fn data_dir(&self, planned: &PlannedRun) -> PathBuf {
-        self.workplace.data_dir.join(&planned.id)
+        self.context.data_dir.join(&planned.id)
     }
 
     /// Starts the cluster of a run. Returns `None` if that was interrupted.
@@ -116,7 +119,7 @@ impl Runner {
     ) -> Result<Option<Box<dyn Launcher>>, JobError> {
         progress.stage("starting the cluster");
         let starting = self.start_cluster(planned, data_dir);
-        let Some(started) = self.workplace.stop.unless_stopped(starting).await else {
+        let Some(started) = self.context.stop.unless_stopped(starting).await else {
             // Dropping the future has ended the processes that it had started.
             let _ = fs::remove_dir_all(data_dir);
             return Ok(None);
@@ -137,9 +140,10 @@ impl Runner {
     ) -> Result<Option<RunResult>, JobError> {
         progress.stage("stopping the cluster");
         let planned = &run.planned;
-        let keeps_data = matches!(&audited, Ok(Some(audited)) if !is_fine(&audited.audit));
+        let keeps_data =
+            matches!(&audited, Ok(Some(audited)) if !passed_or_skipped(&audited.audit));
         let last_leader = self.last_leader(planned, &*launcher).await;
-        let ended = Ended {
+        let shutdown = Shutdown {
             kept: keeps_data.then(|| launcher.keep_data()),
             stopped: launcher.kill_all().await,
         };
@@ -149,8 +153,8 @@ impl Runner {
         };
         // Write the results first, so that no later failure loses them.
         let mut done = self.conclude(run, audited, last_leader, progress)?;
-        self.clean_up(run, ended, data_dir.to_owned(), &mut done);
-        self.workplace.hand_over()?;
+        self.clean_up(run, shutdown, data_dir.to_owned(), &mut done);
+        self.context.hand_over()?;
         Ok(Some(done))
     }
 
@@ -164,7 +168,7 @@ impl Runner {
     ) -> Result<RunResult, JobError> {
         let last_leader = self.last_leader(&run.planned, launcher).await;
         let done = self.conclude(run, audited, last_leader, progress)?;
-        self.workplace.hand_over()?;
+        self.context.hand_over()?;
         Ok(done)
     }
 
@@ -176,15 +180,17 @@ impl Runner {
         last_leader: Option<u64>,
         progress: &Progress,
     ) -> Result<RunResult, JobError> {
-        let (planned, mut done) = (&run.planned, run.conclude(audited)?);
-        let (id, mut notes) = (&planned.id, done.audited.notes.clone());
-        let (wanted, rows) = (
-            self.lasting_leader(planned),
-            &done.audited.facts.scraped.cluster,
-        );
+        let planned = &run.planned;
+        let id = &planned.id;
+        let mut done = run.conclude(audited)?;
+        let mut notes = done.audited.notes.clone();
         // A lost host explains a new leader.
-        let wanted = wanted.filter(|_| self.workplace.machines.lost().is_none());
-        notes.extend(wanted.and_then(|it| leader::has_left(it, rows, last_leader)));
+        if let Some(wanted) = self.lasting_leader(planned)
+            && self.context.machines.lost().is_none()
+        {
+            let rows = &done.audited.facts.scraped.cluster;
+            notes.extend(leader::change_note(wanted, rows, last_leader));
+        }
         done.notes
             .splice(..0, notes.iter().map(|note| format!("{id}: {note}")));
         done.notes.extend(findings(id, &done.audited.audit));
@@ -202,10 +208,8 @@ impl Runner {
         planned: &PlannedRun,
         may_be_cold: bool,
     ) -> Result<Option<Settling>, JobError> {
-        let (stop, data_dir) = (
-            &self.workplace.stop,
-            self.workplace.data_dir.join(pilot::DIRECTORY),
-        );
+        let stop = &self.context.stop;
+        let data_dir = self.context.data_dir.join(pilot::DIRECTORY);
         let piloting = async {
             let scenario = planned.scenario()?;
             let started = stop
@@ -233,7 +237,7 @@ impl Runner {
         let mut spec = Spec {
             system: settings.system,
             replicas: settings.replicas.max(1),
-            threads_for: Some(self.workplace.machines.per_machine(USUAL_REPLICAS)),
+            threads_for: Some(self.context.machines.per_machine(USUAL_REPLICAS)),
             durability: settings.durability,
             mailbox: settings.mailbox,
             conditions: settings.conditions.cluster,
@@ -250,16 +254,16 @@ impl Runner {
             spec.conditions.network = Network::default();
         }
         // A shared cluster gets its delay before each run.
-        spec.delay = delay.filter(|_| planned.turn.is_none()).unwrap_or_default();
+        if planned.turn.is_none() {
+            spec.delay = delay.unwrap_or_default();
+        }
         if planned.needs_proxies() {
             spec.links = Links::Faulty { seed: planned.seed };
         }
-        let program = self.installed(planned).map(|it| it.binary.as_path());
-        let launcher = self
-            .workplace
-            .machines
-            .start(spec, program, data_dir)
-            .await?;
+        let program = self
+            .installed(planned)
+            .map(|program| program.binary.as_path());
+        let launcher = self.context.machines.start(spec, program, data_dir).await?;
         if let Some(id) = self.wanted_leader(planned) {
             let slowness = settings.added.slowness();
             leader::move_to(id, settings.system, &launcher.urls(), slowness).await?;
@@ -269,8 +273,8 @@ impl Runner {
 
     fn start_error(&self, planned: &PlannedRun, error: LocalError) -> JobError {
         match (self.installed(planned), error) {
-            // An older baseline may not know an option. Fail the whole job, because the other runs are useless without the
-            // baseline.
+            // An older baseline may not know an option. Fail the whole job, because the other runs
+            // are useless without the baseline.
             (Some(program), LocalError::NotServing(why)) if planned.has_baseline() => {
                 baseline::unusable(&program.binary, format!("{}: {why}", planned.id))
             }
@@ -292,17 +296,20 @@ impl Runner {
                 endpoints: launcher.urls().into_iter().map(Endpoint::from).collect(),
                 origin: Origin::Fresh {
                     hosts: launcher.hosts(),
-                    is_in_memory: self.workplace.is_in_memory,
-                    version: self.installed(planned).map(|it| it.version.clone()),
+                    is_in_memory: self.context.is_in_memory,
+                    version: self
+                        .installed(planned)
+                        .map(|program| program.version.clone()),
                 },
             },
             options: self.options.clone(),
-            results: self.workplace.results.clone(),
-            stop: self.workplace.stop.clone(),
+            results: self.context.results.clone(),
+            stop: self.context.stop.clone(),
         }
     }
 
-    /// Returns the leader at the end of a run, if only that can show whether the leadership has moved.
+    /// Returns the leader at the end of a run, if only that can show whether the leadership has
+    /// moved.
     async fn last_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
         let system = planned.settings.system;
         // With metrics, the scrapes show who has led.
@@ -315,14 +322,16 @@ impl Runner {
     }
 
     /// Removes the replicas' data unless it is kept, and adds the notes on the cluster's end.
-    fn clean_up(&self, run: &Run, ended: Ended, data_dir: PathBuf, done: &mut RunResult) {
+    fn clean_up(&self, run: &Run, shutdown: Shutdown, data_dir: PathBuf, done: &mut RunResult) {
         let id = &run.planned.id;
-        if let (Err(error), None) = (ended.stopped, self.workplace.machines.lost()) {
+        if let Err(error) = shutdown.stopped
+            && self.context.machines.lost().is_none()
+        {
             done.stopped = false;
             done.notes
                 .insert(0, format!("{id}: stopping the cluster: {error}"));
         }
-        done.notes.extend(match ended.kept {
+        done.notes.extend(match shutdown.kept {
             Some(Ok(moved)) => Some(format!(
                 "  the replicas' data is kept in {}, and their logs are node-<id>.log there",
                 moved.unwrap_or(data_dir).display()
@@ -337,33 +346,48 @@ impl Runner {
 
     /// Returns the replica that must lead when a run begins, if that matters.
     fn wanted_leader(&self, planned: &PlannedRun) -> Option<u64> {
-        // With distant hosts, the result depends on where the leader is. So every system begins with its leader on the first host.
-        let is_on_hosts = self.workplace.machines.are_hosts() && planned.settings.replicas > 1;
-        let placed = planned.settings.places().map(|it| it.leader());
+        if let Some(places) = planned.settings.places() {
+            return Some(places.leader());
+        }
+        // With distant hosts, the result depends on where the leader is. So every system begins
+        // with its leader on the first host.
+        let is_on_hosts = self.context.machines.are_hosts() && planned.settings.replicas > 1;
         let can_move = planned.settings.system.file().is_none();
-        placed.or((is_on_hosts && can_move).then_some(1))
+        (is_on_hosts && can_move).then_some(1)
     }
 
-    /// Returns the replica that a user's program has elected on the hosts. Such a program cannot move its leadership.
-    async fn own_leader(&self, planned: &PlannedRun, launcher: &dyn Launcher) -> Option<u64> {
+    /// Returns the replica that a user's program has elected on the hosts. Such a program cannot
+    /// move its leadership.
+    async fn user_program_leader(
+        &self,
+        planned: &PlannedRun,
+        launcher: &dyn Launcher,
+    ) -> Option<u64> {
         let system = planned.settings.system;
-        system
-            .file()
-            .filter(|_| self.workplace.machines.are_hosts())?;
+        if system.file().is_none() || !self.context.machines.are_hosts() {
+            return None;
+        }
         leader::find(system, &launcher.urls()).await
     }
 
-    /// Returns that replica if it should also lead until the end, because the run has no faults.
+    /// Returns the wanted leader if it should lead until the end, because the run has no faults.
     fn lasting_leader(&self, planned: &PlannedRun) -> Option<u64> {
-        let has_faults = !planned.settings.workload.faults.is_empty();
-        self.wanted_leader(planned).filter(|_| !has_faults)
+        if planned.settings.workload.faults.is_empty() {
+            self.wanted_leader(planned)
+        } else {
+            None
+        }
     }
 
-    /// Returns the program of a run's replicas, unless it is this one.
+    /// Returns the program of a run's replicas, unless they run the current binary.
     fn installed(&self, planned: &PlannedRun) -> Option<&Installed> {
-        let is_other = planned.settings.system != System::Telegraft || planned.has_baseline();
-        let mut installed = self.installed.iter();
-        installed.find(|installed| is_other && installed.system == planned.settings.system)
+        let system = planned.settings.system;
+        if system == System::Telegraft && !planned.has_baseline() {
+            return None;
+        }
+        self.installed
+            .iter()
+            .find(|program| program.system == system)
     }
 }
 
@@ -379,7 +403,7 @@ pub(super) fn link_delay(planned: &PlannedRun) -> Option<LinkFault> {
 }
 
 /// Whether the audit passed or was skipped, so that the replicas' data need not be kept.
-pub(super) fn is_fine(audit: &audit::Verdict) -> bool {
+pub(super) fn passed_or_skipped(audit: &audit::Verdict) -> bool {
     matches!(audit, audit::Verdict::Ok { .. } | audit::Verdict::Skipped)
 }
 

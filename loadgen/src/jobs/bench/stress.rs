@@ -20,18 +20,21 @@ const ROOMS: usize = 8;
 /// The situations of a draft. Its stress run begins with five others.
 const DRAFT_SITUATIONS: [&str; 3] = ["outdated-candidate", "old-leader", "late-entries"];
 
-/// Returns the systems that get a stress run: the user's programs, or else Telegraft. A suite without a stress run has none.
+/// Returns the systems that get a stress run: the user's programs, or else Telegraft. A suite
+/// without a stress run has none.
 pub(super) fn systems(suite: &Suite) -> Vec<System> {
+    if suite.stress.is_none() {
+        return Vec::new();
+    }
     let mut systems = suite.systems.clone();
-    systems.retain(|it| it.file().is_some());
+    systems.retain(|system| system.file().is_some());
     if systems.is_empty() {
         systems.push(System::Telegraft);
     }
-    systems.retain(|_| suite.stress.is_some());
     systems
 }
 
-/// Returns a job for each of these systems.
+/// Returns a job for each system that gets a stress run.
 pub(super) fn jobs(suite: &Suite, bench: &Job) -> Vec<stress::Job> {
     let Some(wanted) = &suite.stress else {
         return Vec::new();
@@ -64,7 +67,8 @@ pub(super) fn plan(suite: &Suite, bench: &Job) -> Result<Vec<stress::StressRun>,
     runs.collect::<Result<_, _>>().map_err(wrong)
 }
 
-/// Does the work on several threads, because the proxies of the links must go on while the faults block one.
+/// Runs `work` on a multi-threaded runtime, because the proxies must keep forwarding while fault
+/// injection blocks a thread.
 async fn on_own_runtime<T: Send + 'static>(
     id: &str,
     work: impl AsyncFnOnce() -> T + Send + 'static,
@@ -75,28 +79,29 @@ async fn on_own_runtime<T: Send + 'static>(
         let runtime = runtime.worker_threads(threads.max(2)).enable_all().build();
         runtime.map(|runtime| runtime.block_on(work()))
     });
-    (done.await).map_err(|error| JobError::in_run(id)(error.to_string()))
+    done.await
+        .map_err(|error| JobError::in_run(id)(error.to_string()))
 }
 
 /// Returns the names of the situations that follow the stress run of a user's program.
 pub(super) fn situation_names(options: &JobOptions) -> Vec<String> {
-    let names = situations::names().filter(|it| *it != situations::EVERY);
-    let names = names.filter(|it| !options.draft || DRAFT_SITUATIONS.contains(it));
+    let names = situations::names().filter(|name| *name != situations::EVERY);
+    let names = names.filter(|name| !options.draft || DRAFT_SITUATIONS.contains(name));
     names.map(str::to_owned).collect()
 }
 
-/// Plays those of the named situations that the suite's directory lacks for a program. They count as one run of the suite.
+/// Plays those of the named situations that the suite's directory lacks for a program. They count
+/// as one run of the suite.
 pub(super) async fn play_situations(
     job: stress::Job,
     names: &[String],
     stop: &Stop,
     totals: &mut SuiteTotals,
 ) -> Result<(), JobError> {
-    let (id, quiet) = (format!("situations-{}", job.system), job.quiet);
-    let (request, own_stop) = (
-        Request::resuming(names, totals.directory.join(&id), job),
-        stop.clone(),
-    );
+    let id = format!("situations-{}", job.system);
+    let quiet = job.quiet;
+    let request = Request::resuming(names, totals.directory.join(&id), job);
+    let own_stop = stop.clone();
     let playing = on_own_runtime(&id, async move || {
         let mut has_played = false;
         let mut show = |line: &str| {
@@ -113,8 +118,10 @@ pub(super) async fn play_situations(
             let outcome = report.outcome();
             totals.runs += usize::from(has_played);
             totals.violated += usize::from(outcome == Outcome::Violated);
-            totals.has_failed_check |= outcome != Outcome::Passed;
-            (totals.notes).extend((outcome != Outcome::Passed).then(|| report.text()));
+            if outcome != Outcome::Passed {
+                totals.has_failed_check = true;
+                totals.notes.push(report.text());
+            }
         }
         Err(_) if stop.is_stopped() => {}
         Err(error) => {
@@ -126,36 +133,37 @@ pub(super) async fn play_situations(
     Ok(())
 }
 
-/// Executes the run, and adds it to the outcome.
+/// Executes a stress run, and adds it to the totals.
 pub(super) async fn execute(
-    work: stress::StressRun,
-    workplace: &JobContext,
+    run: stress::StressRun,
+    context: &JobContext,
     progress: &Progress,
-    outcome: &mut SuiteTotals,
+    totals: &mut SuiteTotals,
 ) -> Result<(), JobError> {
-    let (id, system) = (work.run_id.clone(), work.system.clone());
-    let own = JobContext {
-        data_dir: workplace.data_dir.join(&id),
-        ..workplace.clone()
+    let id = run.run_id.clone();
+    let system = run.system.clone();
+    let run_context = JobContext {
+        data_dir: context.data_dir.join(&id),
+        ..context.clone()
     };
-    let done = on_own_runtime(&id, async move || work.execute(&own).await).await?;
-    workplace.hand_over()?;
-    outcome.interrupted |= workplace.stop.is_stopped();
+    let done = on_own_runtime(&id, async move || run.execute(&run_context).await).await?;
+    context.hand_over()?;
+    totals.interrupted |= context.stop.is_stopped();
     match done {
         Ok(done) => {
-            outcome.runs += 1;
+            totals.runs += 1;
             match done.verdict.judgement {
                 Judgement::Consistent | Judgement::Interrupted => return Ok(()),
-                Judgement::Violated => outcome.violated += 1,
-                Judgement::Failed | Judgement::Inconclusive => outcome.failed += 1,
+                Judgement::Violated => totals.violated += 1,
+                Judgement::Failed | Judgement::Inconclusive => totals.failed += 1,
             }
-            outcome.notes.push(format!("{id}:\n{}", done.summary));
+            totals.notes.push(format!("{id}:\n{}", done.summary));
         }
         Err(StressError::Interrupted) => {}
         Err(error) => {
             let failure = FailureRow::new(&id, &system, FailureKind::Error, &error.to_string());
-            outcome.add_failure(failure, workplace, progress)?;
-            outcome.notes.push(format!("{id}: {error}"));
+            totals.add_failure(failure, context, progress)?;
+            totals.notes.push(format!("{id}: {error}"));
         }
     }
     Ok(())
