@@ -20,7 +20,8 @@ use crate::launch::Launcher;
 use crate::launch::pauses::Pauses;
 
 impl Run {
-    /// With a `launcher`, the replicas that faults have killed come back first, and the run holds its elections.
+    /// With a `launcher`, the replicas that faults have killed come back first, and the run holds
+    /// its elections.
     pub(super) async fn audit(
         &self,
         mut loaded: Loaded,
@@ -30,7 +31,7 @@ impl Run {
     ) -> Result<Audited, RunError> {
         let mut urls = self.cluster.urls();
         if let Some(launcher) = launcher {
-            if let Some(verdict) = without_replicas(launcher) {
+            if let Some(verdict) = verdict_if_replicas_lost(launcher) {
                 return Ok(self.with_verdict(loaded, verdict));
             }
             let members = restart_killed(launcher, &loaded.facts).await;
@@ -44,7 +45,7 @@ impl Run {
                     return Ok(self.with_verdict(loaded, Verdict::Skipped));
                 }
             }
-            urls = members.into_iter().map(|it| it.url).collect();
+            urls = members.into_iter().map(|member| member.url).collect();
         }
         if !self.options.audits || !self.promises().has(Promise::Stores) {
             return Ok(self.with_verdict(loaded, Verdict::Skipped));
@@ -52,7 +53,8 @@ impl Run {
         progress.stage("auditing");
         let began = Instant::now();
         let mut found = self.compare(&loaded, &urls).await;
-        // This process may have slept through the time that the replicas had for their answers.
+        // If this process was suspended, the audit may have timed out through no fault of the
+        // replicas.
         if matches!(found, Verdict::Impossible(_)) && !pauses.since(began).is_zero() {
             found = self.compare(&loaded, &urls).await;
         }
@@ -62,7 +64,7 @@ impl Run {
         Ok(self.with_verdict(loaded, found))
     }
 
-    /// Times the status of the leader, if it is a user's program. It is warm and idle now.
+    /// Times status requests to the leader of a user's program, which is warm and idle now.
     async fn time_status(&self, urls: &[String]) -> Option<StatusTime> {
         let system = self.settings().system;
         system.file()?;
@@ -84,29 +86,33 @@ impl Run {
             .audit)
     }
 
-    /// Returns the answers that the clients found wrong. A system that stores nothing promises no right ones.
-    fn wrong_answers(&self, loaded: &Loaded) -> Findings {
+    /// Returns the wrong responses that the clients found. A system that stores nothing gives no
+    /// guarantee, and so has none.
+    fn client_findings(&self, loaded: &Loaded) -> Findings {
         let mut wrong = Findings::default();
         if self.promises().has(Promise::Stores) {
             let own = loaded.clients.iter().map(|client| &client.findings);
             let further = loaded.further_clients.iter().map(|client| &client.findings);
-            own.chain(further)
-                .for_each(|findings| wrong.merge(findings.clone()));
+            for findings in own.chain(further) {
+                wrong.merge(findings.clone());
+            }
         }
         wrong
     }
 
-    /// Returns the error of a run that fails after its load. ⚠ It keeps the wrong answers, or a resume would erase them.
+    /// Returns the error of a run that fails after its load. ⚠ It keeps the wrong responses, or a
+    /// resume would erase them.
     pub(super) fn failure(&self, loaded: &Loaded, error: impl Into<RunError>) -> RunError {
-        match self.wrong_answers(loaded) {
+        match self.client_findings(loaded) {
             wrong if wrong.is_empty() => error.into(),
             wrong => RunError::WrongBeforeFailure(wrong, Box::new(error.into())),
         }
     }
 
-    /// Ends the step with what the audit has `found`. The clients' wrong answers are violations too, even without an audit.
+    /// Ends the step with what the audit has `found`. The clients' wrong responses are violations
+    /// too, even without an audit.
     pub fn with_verdict(&self, loaded: Loaded, found: Verdict) -> Audited {
-        let mut wrong = self.wrong_answers(&loaded);
+        let mut wrong = self.client_findings(&loaded);
         let audit = match found {
             Verdict::Violated(findings) => {
                 wrong.merge(findings);
@@ -126,7 +132,11 @@ impl Run {
     /// Compares the messages at `urls` with the clients' ledgers.
     async fn compare(&self, loaded: &Loaded, urls: &[String]) -> Verdict {
         let expected = self.expected(loaded);
-        let last_index = expected.ledgers.iter().map(|it| it.last_index).max();
+        let last_index = expected
+            .ledgers
+            .iter()
+            .map(|ledger| ledger.last_index)
+            .max();
         let driver = driver::of(self.settings().system);
         let limit = CATCH_UP * self.settings().added.slowness();
         tokio::select! {
@@ -140,8 +150,8 @@ impl Run {
         let world = loaded.clients.first().map(Client::world);
         let mut rooms = world.map_or_else(Vec::new, |world| world.rooms.clone());
         let mut clients = loaded.further_clients.clone();
-        clients.extend(loaded.clients.iter().map(ClientRecord::of));
-        clients.sort_unstable_by_key(|it| it.number);
+        clients.extend(loaded.clients.iter().map(ClientRecord::new));
+        clients.sort_unstable_by_key(|client| client.number);
         let mut ledgers: Vec<Ledger> = Vec::new();
         for client in clients {
             // A client whose session did not open in time has sent nothing.
@@ -160,9 +170,10 @@ impl Run {
     }
 }
 
-/// Returns the verdict if a host is lost or a replica has ended by itself, so that no audit is possible.
-fn without_replicas(launcher: &dyn Launcher) -> Option<Verdict> {
-    let ended = Vec::from_iter(launcher.ended().into_iter().map(|(_, text)| text));
+/// Returns the verdict if a host is lost or a replica has ended by itself, so that no audit is
+/// possible.
+fn verdict_if_replicas_lost(launcher: &dyn Launcher) -> Option<Verdict> {
+    let ended: Vec<_> = launcher.ended().into_iter().map(|(_, text)| text).collect();
     if launcher.has_lost_host() {
         return Some(Verdict::Skipped);
     }

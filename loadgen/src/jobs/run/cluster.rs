@@ -1,4 +1,5 @@
-//! What a run knows of its cluster. The settings of the replicas hold only for a cluster that the job has started.
+//! What a run knows of its cluster. The settings of the replicas hold only for a cluster that the
+//! job has started.
 
 use telegraft_cluster::log::Durability;
 use telegraft_cluster::testbed::conditions::Conditions;
@@ -21,18 +22,19 @@ pub struct Cluster {
 /// Who has started a cluster.
 #[derive(Clone, Debug)]
 pub enum Origin {
-    /// The job has, with the run's settings.
+    /// The job started the cluster, with the run's settings.
     Fresh {
         /// The host of each replica; empty if they run on this machine.
         hosts: Vec<String>,
         /// Whether the replicas have their data on a tmpfs.
         is_in_memory: bool,
-        /// The version of their program, unless it is this one.
+        /// The version of the replicas' program, unless they run the current binary.
         version: Option<String>,
     },
     /// The cluster was running already.
     Running {
-        /// How far this machine's clock is ahead of the cluster's, in seconds. Only a shard measures that.
+        /// How far this machine's clock is ahead of the cluster's, in seconds. Only a shard
+        /// measures that.
         clock_offset_s: Option<f64>,
     },
 }
@@ -45,7 +47,10 @@ impl Cluster {
     }
 
     pub(super) fn urls(&self) -> Vec<String> {
-        self.endpoints.iter().map(|it| it.url.clone()).collect()
+        self.endpoints
+            .iter()
+            .map(|endpoint| endpoint.url.clone())
+            .collect()
     }
 
     /// Returns the host of each replica; none unless the job has started them on other machines.
@@ -85,7 +90,8 @@ impl Run {
         }
     }
 
-    /// Returns the network and the disks that the replicas pretend to have; none if they have none, or if that is unknown.
+    /// Returns the emulated network and disk; none for a system without replicas, or for a cluster
+    /// that was running already.
     pub(super) fn cluster_conditions(&self) -> Option<Conditions> {
         let is_known = self.cluster.is_fresh() && self.promises().has(Promise::Stores);
         is_known.then_some(self.settings().conditions.cluster)
@@ -93,14 +99,18 @@ impl Run {
 
     /// Returns what delays the messages between the replicas; none without a delay.
     pub(super) fn delay_by(&self) -> Option<DelayBy> {
-        self.planned.delay_by().filter(|_| self.cluster.is_fresh())
+        if self.cluster.is_fresh() {
+            self.planned.delay_by()
+        } else {
+            None
+        }
     }
 
     pub(super) fn tls(&self) -> Tls {
         let mut endpoints = self.cluster.endpoints.iter();
         if self.cluster.is_fresh() {
             self.settings().tls
-        } else if endpoints.any(|it| it.url.starts_with("https://")) {
+        } else if endpoints.any(|endpoint| endpoint.url.starts_with("https://")) {
             Tls::On
         } else {
             Tls::Off

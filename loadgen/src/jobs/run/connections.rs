@@ -1,8 +1,9 @@
 //! Opens the connections with which a load begins, and says how many more an open loop may add.
 //!
-//! By Little's law, an open loop needs its rate times the response time. It begins with enough for answers that are several times as
-//! slow as a write to the idle cluster, because a new session takes as long as a write. Its further sessions are spare and have no
-//! connection yet, because an idle connection may hold one of a server's few threads.
+//! By Little's law, an open loop needs as many connections as its rate times the response time.
+//! Opening a session takes as long as a write, so the loop begins with enough for responses that
+//! are several times slower than a write to the idle cluster. Spare sessions have no connection
+//! yet, because an idle connection may hold one of a server's few threads.
 
 use std::sync::Arc;
 use std::thread::available_parallelism;
@@ -23,12 +24,13 @@ use super::generators::Clock;
 use super::{LEAD, Run, RunError};
 use crate::jobs::descriptors;
 
-/// How long the first connections may take to open. They are not opened earlier either, because a server may close idle ones.
+/// How long the first connections may take to open. They are not opened earlier either, because a
+/// server may close idle ones.
 const CONNECT_LIMIT: Duration = Duration::from_secs(10);
-/// The first connections of an open loop suffice for answers that take at least so long.
-const LEAST_RESPONSE: Duration = Duration::from_millis(10);
-/// An open loop begins with so many more connections, because random arrivals come in clusters.
-const RESERVE: usize = 3;
+/// The minimum response time for which an open loop's first connections are sized.
+const MIN_RESPONSE: Duration = Duration::from_millis(10);
+/// Extra connections at the start of an open loop, because random arrivals come in bursts.
+const SPARE_CONNECTIONS: usize = 3;
 
 /// The clients of a run, ready for its load.
 #[derive(Debug)]
@@ -52,12 +54,13 @@ impl Connected {
     /// Returns the most clients that the load may have.
     pub(super) fn allowed(&self) -> usize {
         let growth = self.growth.as_ref();
-        growth.map_or(self.threads.clients().len(), |it| it.most_clients())
+        growth.map_or(self.threads.clients().len(), |growth| growth.most_clients())
     }
 }
 
 impl Run {
-    /// Adds the clients with which an open loop begins, and opens all connections. The load begins at `start_at`, if that is set.
+    /// Adds the clients with which an open loop begins, and opens all connections. The load begins
+    /// at `start_at`, if that is set.
     ///
     /// # Errors
     /// A session cannot be opened, or a thread cannot be started.
@@ -80,42 +83,56 @@ impl Run {
         mut clients: Vec<Client>,
         start_at: Option<Instant>,
     ) -> Result<Connected, RunError> {
-        let (scenario, workload) = (&self.scenario, self.workload());
-        let (added, share) = (&self.settings().added, self.own_share());
+        let scenario = &self.scenario;
+        let workload = self.workload();
+        let added = &self.settings().added;
+        let share = self.own_share();
         // A running cluster shows only now whether it has TLS.
-        let suits = added.check_http_client(workload, self.tls());
-        suits.map_err(|why| why.to_string())?;
-        let way = self.client_round_trip();
+        added
+            .check_http_client(workload, self.tls())
+            .map_err(|why| why.to_string())?;
+        let round_trip = self.client_round_trip();
         for client in &mut clients {
-            client.set_round_trip(way);
+            client.set_round_trip(round_trip);
             if added.uses_reqwest() {
                 client.use_reqwest();
             }
             client.catches_up = workload.polling.is_some_and(|polling| polling.catch_up);
         }
-        let (listeners, shares_sockets) = (workload.listeners(), self.shares_sockets(workload));
+        let listeners = workload.listeners();
+        let shares_sockets = self.shares_sockets(workload);
         let files = listeners + if shares_sockets { 0 } else { clients.len() };
         let threads = available_parallelism()
             .map_or(1, usize::from)
-            .min(descriptors::most_threads(files));
-        let (mut growth, mut connected) = (None, clients.len());
+            .min(descriptors::max_threads(files));
+        let mut growth = None;
+        let mut connected = clients.len();
         if workload.fixed_connections().is_none() {
-            let mut most = *NEEDED_CONNECTIONS.end();
+            let mut max_connections = *NEEDED_CONNECTIONS.end();
             if !shares_sockets {
                 let others = listeners + MOST_OPENING;
-                most = most.min(descriptors::most_clients(others, threads, !way.is_zero()));
+                max_connections = max_connections.min(descriptors::max_clients(
+                    others,
+                    threads,
+                    !round_trip.is_zero(),
+                ));
             }
             let numbers = (workload.connections()..).filter(|number| share.has(*number as u64));
-            let numbers = numbers.take(most.saturating_sub(clients.len())).collect();
-            let mut own = Growth::new(&clients, numbers).await?;
-            own.margin = margin(self.cluster.endpoints.iter().map(|it| &it.url));
-            let slow = (own.idle_write() + way) * SLOW;
-            own.add_until(scenario.most_due_within(slow.max(LEAST_SLOW)), &mut clients)
-                .await?;
-            let needed = scenario.most_due_within(slow.max(LEAST_RESPONSE));
-            connected =
-                (needed.div_ceil(share.of as usize) + RESERVE).next_multiple_of(self.spread());
-            growth = Some(Arc::new(own));
+            let numbers = numbers
+                .take(max_connections.saturating_sub(clients.len()))
+                .collect();
+            let mut pool = Growth::new(&clients, numbers).await?;
+            pool.margin = margin(self.cluster.endpoints.iter().map(|endpoint| &endpoint.url));
+            let slow_response = (pool.idle_write() + round_trip) * SLOW;
+            pool.add_until(
+                scenario.most_due_within(slow_response.max(LEAST_SLOW)),
+                &mut clients,
+            )
+            .await?;
+            let needed = scenario.most_due_within(slow_response.max(MIN_RESPONSE));
+            connected = (needed.div_ceil(share.of as usize) + SPARE_CONNECTIONS)
+                .next_multiple_of(self.spread());
+            growth = Some(Arc::new(pool));
         }
         let until = start_at.map_or_else(|| Instant::now() + CONNECT_LIMIT, |at| at - LEAD);
         sleep_until(until - CONNECT_LIMIT).await;
@@ -136,12 +153,13 @@ impl Run {
         files == workload.listeners() || driver::of(self.settings().system).package().is_some()
     }
 
-    /// Returns the replica that all clients talk to because of their places, and their round trip to it.
+    /// Returns the id of the replica that the placement assigns to all clients, and their RTT to
+    /// it.
     fn entry(&self) -> Option<(u64, Duration)> {
         self.settings().places()?.entry(self.workload().targets)
     }
 
-    /// Returns the id of the only replica that the clients know, if their places allow no other.
+    /// Returns the id of the only replica that the clients know, if the placement allows no other.
     pub(super) fn only_replica(&self) -> Option<usize> {
         let (id, _) = self.entry()?;
         (self.workload().targets != Targets::Leader).then_some(id as usize)
@@ -149,7 +167,8 @@ impl Run {
 
     /// Returns the delay between clients and replicas, there and back.
     pub(super) fn client_round_trip(&self) -> Duration {
-        self.settings().conditions.client_rtt + self.entry().unwrap_or_default().1
+        let (_, placement_rtt) = self.entry().unwrap_or_default();
+        self.settings().conditions.client_rtt + placement_rtt
     }
 
     /// Returns the number of replicas if each client keeps to one of them; otherwise 1.

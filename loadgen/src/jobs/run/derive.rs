@@ -20,14 +20,15 @@ use super::verdict::{is_overloaded, judge, steadiness};
 use super::{Audited, Flaw, Judgement, Measured, Origin, Run, all, elections};
 use crate::launch::machine::MachineUse;
 
-/// What follows from the measurements of a run.
+/// The verdict and the result rows of a run.
 pub(super) struct Derived {
     pub(super) judgement: Judgement,
     /// How the run was not steady, if it was not.
     pub(super) unsteady: Option<Flaw>,
     /// Deliveries and elections, which get a line and a histogram like the workload's operations.
     pub(super) further_operations: Vec<(&'static str, Counts)>,
-    /// The lines of `runs.csv`: one for each operation, and the last for all of the workload's together.
+    /// The lines of `runs.csv`: one for each operation, and the last for all of the workload's
+    /// together.
     pub(super) lines: Vec<RunLine>,
     pub(super) events: Vec<EventRow>,
     /// Empty unless the job has several generators.
@@ -38,8 +39,10 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     let measured = &audited.measured;
     let seen = deliveries(run, measured);
     let judgement = judge(run, audited, &seen, is_interrupted);
-    let mut further_operations =
-        Vec::from_iter(run.workload().measures_seen().then_some((SEEN, seen)));
+    let mut further_operations = Vec::new();
+    if run.workload().measures_seen() {
+        further_operations.push((SEEN, seen));
+    }
     further_operations.extend(elections::operations(&audited.facts.elections));
 
     let mut run = Cow::Borrowed(run);
@@ -51,7 +54,8 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
         let row = row(&run, audited, &judgement, op, counts);
         RunLine::new(row, run.settings().added.clone()).with(measures.clone())
     };
-    let (total, mut lines) = (&measured.collected.total, Vec::new());
+    let total = &measured.collected.total;
+    let mut lines = Vec::new();
     for &kind in run.scenario.kinds() {
         lines.push(line(Operation::Kind(kind).into(), &total[kind.index()]));
     }
@@ -59,8 +63,9 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
         lines.push(line((*op).into(), counts));
     }
     lines.push(line(Operation::All.into(), &all(total)));
+    let (_, unsteady) = steadiness(&run, audited);
     Derived {
-        unsteady: steadiness(&run, audited).1,
+        unsteady,
         events: events(&run, audited),
         generators: generators(&run, measured),
         judgement,
@@ -69,9 +74,9 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     }
 }
 
-/// Returns the first columns of `runs.csv` for the operations in `counts`. Its counts and latencies come from
-/// [`Counts::run_row`]. [`RunLine`] appends the added settings, such as `cpus`, and the measured columns, in the order of
-/// `results/rows/column.rs` in `loadgen/formats/`.
+/// Returns the first columns of `runs.csv` for the operations in `counts`. Its counts and latencies
+/// come from [`Counts::run_row`]. [`RunLine`] appends the added settings, such as `cpus`, and the
+/// measured columns, in the order of `results/rows/column.rs` in `loadgen/formats/`.
 fn row(
     run: &Run,
     audited: &Audited,
@@ -79,12 +84,16 @@ fn row(
     op: OrOther<Operation>,
     counts: &Counts,
 ) -> RunRow {
-    let (settings, workload, measured) = (run.settings(), run.workload(), &audited.measured);
-    let (promises, timing) = (run.promises(), &measured.totals.timing);
+    let settings = run.settings();
+    let workload = run.workload();
+    let promises = run.promises();
+    let measured = &audited.measured;
+    let timing = &measured.totals.timing;
     let election = settings.added.election_timeout_of(settings.system);
     let speaks_http = driver::of(settings.system).package().is_none();
     let connections = workload.fixed_connections().unwrap_or(AS_NEEDED);
-    let (cluster, hosts) = (run.cluster_conditions(), run.cluster.hosts());
+    let cluster = run.cluster_conditions();
+    let hosts = run.cluster.hosts();
     let (system_version, clock_offset_s) = match &run.cluster.origin {
         Origin::Fresh { version, .. } => (version.clone(), None),
         Origin::Running { clock_offset_s } => (None, *clock_offset_s),
@@ -120,7 +129,7 @@ fn row(
         schedule_lag_p99_us: p99(&timing.lag),
         audit: audited.audit.result(),
         verdict: judgement.verdict().into(),
-        failover_ms: Outage::of(audited).map(|it| it.ms as f64),
+        failover_ms: Outage::find(audited).map(|outage| outage.ms as f64),
         shard: run.options.share.into(),
         queue_p99_us: p99(&timing.queue),
         generator_delay_p99_us: p99(&timing.delay),
@@ -133,10 +142,12 @@ fn row(
         generator_busy: Some(timing.busy),
         machine_busy: machine.map(|machine| machine.busy),
         machine_stolen: machine.map(|machine| machine.stolen),
-        rtt_us: cluster.map(|it| micros(it.network.round_trip)),
-        jitter_us: cluster.map(|it| micros(it.network.jitter)),
-        bandwidth_bytes_per_s: cluster.and_then(|it| it.network.bytes_per_s).map(u64::from),
-        sync_time_us: cluster.map(|it| micros(it.sync_time)),
+        rtt_us: cluster.map(|cluster| micros(cluster.network.round_trip)),
+        jitter_us: cluster.map(|cluster| micros(cluster.network.jitter)),
+        bandwidth_bytes_per_s: cluster
+            .and_then(|cluster| cluster.network.bytes_per_s)
+            .map(u64::from),
+        sync_time_us: cluster.map(|cluster| micros(cluster.sync_time)),
         client_rtt_us: Some(micros(settings.conditions.client_rtt)),
         flushes_per_write: audited.facts.flushes_per_write,
         system_version,
@@ -181,36 +192,43 @@ fn micros(time: Duration) -> u64 {
 
 /// Returns the measured columns that follow the row.
 fn measured_columns(run: &Run, audited: &Audited) -> Measures {
-    let (measured, totals) = (&audited.measured, &audited.measured.totals);
-    let of_open_loop = |count: usize| measured.backlog.is_open().then_some(count as f64);
-    let (facts, turn) = (&audited.facts, run.planned.turn);
+    let Audited {
+        measured, facts, ..
+    } = audited;
+    let totals = &measured.totals;
+    let if_open_loop = |count: usize| measured.backlog.is_open().then_some(count as f64);
+    let turn = run.planned.turn;
     let completed = all(&measured.collected.total).completed;
     // Without a result of the sync check, other programs may have caused the flushes.
-    let flushes = (facts.flushes).filter(|_| facts.flushes_per_write.is_some() && completed > 0.0);
-    let gap_before = Outage::of(audited).and_then(|outage| outage.before_fault_ms);
+    let flushes = if facts.flushes_per_write.is_some() && completed > 0.0 {
+        facts.flushes
+    } else {
+        None
+    };
+    let gap_before = Outage::find(audited).and_then(|outage| outage.before_fault_ms);
     let new_leader = facts.injected.as_ref().and_then(|faults| faults.new_leader);
     let mut measures = Measures::default();
     for (column, value) in [
         (
             Measurement::ConnectionsUsed,
-            of_open_loop(totals.timing.most_open),
+            if_open_loop(totals.timing.most_open),
         ),
         (
             Measurement::ConnectionsAllowed,
-            of_open_loop(totals.clients_allowed),
+            if_open_loop(totals.clients_allowed),
         ),
         (
             Measurement::ConnectionsLacking,
             lacking_connections(run, measured),
         ),
-        (Measurement::MachineOthers, share_of_others(run, audited)),
+        (Measurement::MachineOthers, background_load(run, audited)),
         (
             Measurement::PausedMs,
             Some(totals.paused.as_millis() as f64),
         ),
         (
             Measurement::ListenOverflows,
-            totals.listen_overflows.map(|it| it as f64),
+            totals.listen_overflows.map(|count| count as f64),
         ),
         (
             Measurement::Overloaded,
@@ -220,20 +238,20 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
         (Measurement::CpusExceeded, facts.cpus_exceeded),
         (
             Measurement::PreheatS,
-            turn.map(|it| it.preheat.as_secs_f64()),
+            turn.map(|turn| turn.preheat.as_secs_f64()),
         ),
-        (Measurement::ClusterTurn, turn.map(|it| it.nth.into())),
+        (Measurement::ClusterTurn, turn.map(|turn| turn.nth.into())),
         (
             Measurement::StatusUs,
-            facts.status.map(|it| it.median.as_micros() as f64),
+            facts.status.map(|status| status.median.as_micros() as f64),
         ),
         (
             Measurement::DelayedAck,
-            facts.status.map(|it| it.waits_for_ack.into()),
+            facts.status.map(|status| status.waits_for_ack.into()),
         ),
         (
             Measurement::FlushesPerOp,
-            flushes.map(|it| (it as f64 / completed * 1e3).round() / 1e3),
+            flushes.map(|count| (count as f64 / completed * 1e3).round() / 1e3),
         ),
         (
             Measurement::GapBeforeFaultMs,
@@ -249,8 +267,8 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     measures
 }
 
-/// Returns the deliveries with their rate, which follows from that of sends. It leaves out the end of the run, in which nobody
-/// polls any more.
+/// Returns the deliveries with their rate, which follows from that of sends. It leaves out the end
+/// of the run, in which nobody polls any more.
 fn deliveries(run: &Run, measured: &Measured) -> Counts {
     let mut seen = measured.totals.seen.clone();
     let sends = &measured.collected.total[Kind::Send.index()];
@@ -261,26 +279,30 @@ fn deliveries(run: &Run, measured: &Measured) -> Counts {
     seen
 }
 
-/// Returns how many connections an open loop needed beyond those that it could have. Totals that were added up need a run
-/// whose share is the whole load.
+/// Returns how many connections an open loop needed beyond those that it could have. If `measured`
+/// sums several generators, the share of `run` must be the whole load.
 fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
-    let (total, backlog) = (&measured.collected.total, &measured.backlog);
+    let total = &measured.collected.total;
+    let backlog = &measured.backlog;
     if !backlog.is_open() {
         return None;
     }
     let due = all(total).due().max(1) as f64;
-    let of_kind = |kind: Kind| {
+    let weighted_fastest = |kind: Kind| {
         let share = total[kind.index()].due() as f64 / due;
         Some(backlog.fastest(kind)?.mul_f64(share))
     };
-    let idle: Duration = Kind::ALL.into_iter().filter_map(of_kind).sum();
+    let idle: Duration = Kind::ALL.into_iter().filter_map(weighted_fastest).sum();
     let needed = run.scenario.most_due_within(idle * SLOW) / run.options.share.of as usize;
     Some(needed.saturating_sub(measured.totals.clients_allowed) as f64)
 }
 
-/// Returns the processor time of the replicas within the window, in seconds. Without a launcher, only the scrapes show it.
+/// Returns the CPU time of the replicas within the window, in seconds. Without a launcher, only the
+/// scrapes show it.
 fn cluster_cpu_s(audited: &Audited) -> f64 {
-    let (measured, facts) = (&audited.measured, &audited.facts);
+    let Audited {
+        measured, facts, ..
+    } = audited;
     if let Some(injected) = &facts.injected {
         return injected.used.cpu_s;
     }
@@ -290,44 +312,59 @@ fn cluster_cpu_s(audited: &Audited) -> f64 {
     cores.fold(0.0, |sum, cores| sum + cores) * seconds / seconds.floor().max(1.0)
 }
 
-/// Returns the share of the processors' time that neither the generator nor the replicas used. That needs the processor time of all
-/// replicas, and all of them on this machine.
-fn share_of_others(run: &Run, audited: &Audited) -> Option<f64> {
-    let (measured, facts) = (&audited.measured, &audited.facts);
-    let injected = facts
-        .injected
-        .as_ref()
-        .filter(|_| run.cluster.hosts().is_empty())?;
+/// Returns the share of the machine's CPU time that other programs used. It is known only if the
+/// job started all replicas on this machine.
+fn background_load(run: &Run, audited: &Audited) -> Option<f64> {
+    if !run.cluster.hosts().is_empty() {
+        return None;
+    }
+    let measured = &audited.measured;
+    let injected = audited.facts.injected.as_ref()?;
     let all_s = measured.window.length().as_secs_f64() * measured.processors? as f64;
     let own = (measured.totals.cpu_s + injected.used.cpu_s) / all_s;
     Some((measured.machine?.busy - own).max(0.0))
 }
 
-/// Returns the highest use among the first generator's machine and the other hosts, and the name of the busiest if it is one of these.
+/// Returns the highest CPU use and steal over all machines, and the name of the busiest host. The
+/// first generator's machine has no name.
 fn busiest_machine(audited: &Audited) -> (Option<MachineUse>, Option<String>) {
-    let (mut highest, mut busiest_host) = (audited.measured.machine, None);
-    let of_replicas = audited.facts.injected.iter().flat_map(|it| &it.used.hosts);
-    let of_replicas = of_replicas.map(|(name, used)| (name, *used));
+    let mut highest = audited.measured.machine;
+    let mut busiest_host = None;
+    let replica_hosts = audited
+        .facts
+        .injected
+        .iter()
+        .flat_map(|injected| &injected.used.hosts);
+    let replica_hosts = replica_hosts.map(|(name, used)| (name, *used));
     let parts = audited.measured.totals.parts.iter();
-    let of_generators = parts.filter_map(|part| part.name.as_ref().zip(part.machine));
-    for (name, used) in of_replicas.chain(of_generators) {
+    let generator_hosts = parts.filter_map(|part| part.name.as_ref().zip(part.machine));
+    for (name, used) in replica_hosts.chain(generator_hosts) {
         let highest = highest.get_or_insert(MachineUse {
             busy: 0.0,
             stolen: 0.0,
         });
         if used.busy > highest.busy {
-            (highest.busy, busiest_host) = (used.busy, Some(name.clone()));
+            highest.busy = used.busy;
+            busiest_host = Some(name.clone());
         }
         highest.stolen = highest.stolen.max(used.stolen);
     }
     (highest, busiest_host)
 }
 
-/// Returns the faults and what the scrapes saw, in the order of time. If writes stopped for good, the last one is an event too.
+/// Returns the faults and what the scrapes saw, in the order of time. If writes stopped for good,
+/// the last one is an event too.
 fn events(run: &Run, audited: &Audited) -> Vec<EventRow> {
-    let of_faults = audited.facts.injected.iter().flat_map(|it| &it.events);
-    let mut events = Vec::from_iter(of_faults.chain(&audited.facts.scraped.events).cloned());
-    let last_write_ms = Outage::of(audited).and_then(|it| it.unended_from_ms);
+    let fault_events = audited
+        .facts
+        .injected
+        .iter()
+        .flat_map(|injected| &injected.events);
+    let mut events: Vec<_> = fault_events
+        .chain(&audited.facts.scraped.events)
+        .cloned()
+        .collect();
+    let last_write_ms = Outage::find(audited).and_then(|outage| outage.unended_from_ms);
     events.extend(last_write_ms.map(|ms| EventRow {
         schema_version: SCHEMA_VERSION,
         run_id: run.planned.id.clone(),

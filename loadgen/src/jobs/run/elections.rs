@@ -1,4 +1,5 @@
-//! The elections after the load: kills the idle leader again and again, and times how soon another replica leads.
+//! The elections after the load: kills the idle leader again and again, and times how soon another
+//! replica leads.
 
 use std::time::Duration;
 
@@ -28,16 +29,20 @@ const SLOW_POLL: Duration = Duration::from_millis(10);
 /// An election's time limit is this multiple of the longest election timeout.
 const TIMEOUTS_IN_LIMIT: u32 = 10;
 /// The lower bound for the time limit of an election.
-const LEAST_LIMIT: Duration = Duration::from_millis(1_500);
+const MIN_LIMIT: Duration = Duration::from_millis(1_500);
 /// How long the replicas may take to catch up, besides the limit of an election.
 const CATCH_UP: Duration = Duration::from_secs(30);
 /// The size of the first write's message, in bytes.
 const MESSAGE_BYTES: usize = 128;
-/// The random stream of the moments of the kills.
+/// The RNG stream for the times of the kills.
 const STREAM: u64 = 0xe1ec;
 
-/// A leader's number in the [`Inspector`], and its term.
-type Leadership = (u64, u64);
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Leadership {
+    /// The leader's number in the [`Inspector`].
+    number: u64,
+    term: u64,
+}
 
 /// A cluster whose leaders are killed.
 struct ElectionRunner<'a> {
@@ -47,8 +52,10 @@ struct ElectionRunner<'a> {
     heartbeat: Duration,
     limit: Duration,
     draws: Draws,
-    /// The client that makes the first writes, and the user for whom it does.
-    writer: (Client, u32),
+    /// The client that sends the first write after each election.
+    writer: Client,
+    /// The user who sends these writes.
+    user: u32,
 }
 
 /// The members without the leader that is killed.
@@ -58,7 +65,8 @@ struct Survivors {
 }
 
 impl Run {
-    /// Holds the run's elections, if it has any. All members run before, and afterwards unless the run is stopped.
+    /// Holds the run's elections, if it has any. All members run before, and afterwards unless the
+    /// run is stopped.
     pub(super) async fn hold_elections(
         &self,
         loaded: &mut Loaded,
@@ -67,7 +75,8 @@ impl Run {
         progress: &Progress,
         pauses: &Pauses,
     ) -> Result<(), FaultError> {
-        let (added, stop) = (&self.settings().added, &self.stop);
+        let added = &self.settings().added;
+        let stop = &self.stop;
         let count = added.elections();
         if count == 0 {
             return Ok(());
@@ -80,24 +89,26 @@ impl Run {
             members,
             inspector: inspector_of(members),
             heartbeat: timing.heartbeat(),
-            limit: LEAST_LIMIT.max(timing.election_timeout().longest() * TIMEOUTS_IN_LIMIT),
+            limit: MIN_LIMIT.max(timing.election_timeout().longest() * TIMEOUTS_IN_LIMIT),
             draws: Draws::new(self.planned.seed, STREAM, 0),
-            writer: (client, self.scenario.people().creator(0)),
+            writer: client,
+            user: self.scenario.people().creator(0),
         };
         let urls: Vec<_> = members.iter().map(|member| member.url.clone()).collect();
         let driver = driver::of(self.settings().system);
-        let mut slept_through = 0;
+        let mut suspended = 0;
         while loaded.facts.elections.len() < count && !stop.is_stopped() {
-            let (held, began) = (loaded.facts.elections.len(), Instant::now());
+            let held = loaded.facts.elections.len();
+            let began = Instant::now();
             progress.stage(&format!("election {} of {count}", held + 1));
-            let read = LeaderRead::new(driver, &urls, &series.writer.0.world().rooms);
-            let calm = timeout(CATCH_UP + series.limit, series.wait_for_kill_time(read));
-            let row = match stop.unless_stopped(calm).await {
+            let read = LeaderRead::new(driver, &urls, &series.writer.world().rooms);
+            let stable = timeout(CATCH_UP + series.limit, series.wait_for_kill_time(read));
+            let row = match stop.unless_stopped(stable).await {
                 Some(Ok(old)) => match series.replace(old, cluster, stop).await {
                     Ok(row) => row,
                     Err(error) => {
-                        // The client has findings of the load.
-                        loaded.clients.insert(0, series.writer.0);
+                        // Return the client, so that its findings from the load are reported.
+                        loaded.clients.insert(0, series.writer);
                         return Err(error);
                     }
                 },
@@ -107,7 +118,7 @@ impl Run {
             match row {
                 Some(row) if is_timed => loaded.facts.elections.push(row),
                 _ if stop.is_stopped() => {}
-                _ if !is_timed && slept_through < count => slept_through += 1,
+                _ if !is_timed && suspended < count => suspended += 1,
                 _ => {
                     let why = if is_timed {
                         "the replicas did not catch up with a leader"
@@ -121,13 +132,13 @@ impl Run {
                 }
             }
         }
-        if slept_through > 0 {
-            let elections = counted(slept_through, "election");
+        if suspended > 0 {
+            let elections = counted(suspended, "election");
             loaded.notes.push(format!(
                 "this command was suspended or stalled during {elections}; each was repeated"
             ));
         }
-        let (mut client, _) = series.writer;
+        let mut client = series.writer;
         // An interruption may have left a send open.
         client.give_up();
         loaded.clients.insert(0, client);
@@ -141,10 +152,11 @@ impl ElectionRunner<'_> {
         let statuses = self.inspector.statuses().await;
         let (number, term) = leader(&statuses)?;
         let last_index = statuses[&number].last_index;
-        let mut caught_up = statuses.values();
-        let is_calm = statuses.len() == self.members.len()
-            && caught_up.all(|it| it.term == term && it.applied_index == last_index);
-        is_calm.then_some((number, term))
+        let is_stable = statuses.len() == self.members.len()
+            && statuses
+                .values()
+                .all(|status| status.term == term && status.applied_index == last_index);
+        is_stable.then_some(Leadership { number, term })
     }
 
     /// Waits until all members have caught up, and then for a random point between two heartbeats.
@@ -163,7 +175,8 @@ impl ElectionRunner<'_> {
         }
     }
 
-    /// Kills the leader, times its replacement, and starts it again. Returns `None` if the run is stopped meanwhile.
+    /// Kills the leader, times its replacement, and starts it again. Returns `None` if the run is
+    /// stopped meanwhile.
     async fn replace(
         &mut self,
         old: Leadership,
@@ -171,10 +184,10 @@ impl ElectionRunner<'_> {
         stop: &Stop,
     ) -> Result<Option<ElectionRow>, FaultError> {
         let mut others = self.members.to_vec();
-        let id = others.remove(index_of(old.0)).id;
-        // A request to the dying leader could hang, and would delay the other answers.
+        let id = others.remove(index_of(old.number)).id;
+        // A request to the dying leader could hang, and would delay the other responses.
         let survivors = Survivors {
-            ids: others.iter().map(|it| it.id).collect(),
+            ids: others.iter().map(|replica| replica.id).collect(),
             inspector: inspector_of(&others),
         };
         // This opens the connections before the timing begins.
@@ -183,9 +196,11 @@ impl ElectionRunner<'_> {
             return Ok(None);
         }
         let cannot = |action| move |source| FaultError::Replica { action, id, source };
-        // The signal leaves when this future is first polled. The process takes a while to end, and the clock runs meanwhile.
+        // The signal leaves when this future is first polled. The process takes a while to end, and
+        // the clock runs meanwhile.
         let killing = cluster.kill(std::slice::from_ref(&id));
-        let timing = stop.unless_stopped(self.time(&survivors, (id, old.1), Instant::now()));
+        let timing =
+            stop.unless_stopped(self.time_election(&survivors, id, old.term, Instant::now()));
         let (killed, row) = tokio::join!(killing, timing);
         killed.map_err(cannot("kill"))?;
         if !stop.is_stopped() {
@@ -195,10 +210,11 @@ impl ElectionRunner<'_> {
     }
 
     /// Asks the replicas until a survivor leads or the limit is over. Then sends the first write.
-    async fn time(
+    async fn time_election(
         &mut self,
         survivors: &Survivors,
-        (killed, old_term): (NodeId, u64),
+        killed: NodeId,
+        old_term: u64,
         killed_at: Instant,
     ) -> ElectionRow {
         let mut row = ElectionRow {
@@ -222,23 +238,30 @@ impl ElectionRunner<'_> {
             if let Some(leadership) = leader(&statuses).filter(|(_, term)| *term >= old_term) {
                 break leadership;
             }
-            let begun = statuses.values().map(|it| it.term.saturating_sub(old_term));
+            let begun = statuses
+                .values()
+                .map(|status| status.term.saturating_sub(old_term));
             row.terms = begun.fold(row.terms, u64::max);
             asked_before = asked;
         };
         row.elected_ms = Some(millis(killed_at.elapsed()));
         row.uncertainty_ms = Some(millis(asked_before.elapsed()));
-        (row.leader, row.terms) = (Some(survivors.ids[index_of(new)]), new_term - old_term);
-        let (client, user) = &mut self.writer;
-        client.tries.clear();
-        let sent = client.send(*user, 0, MESSAGE_BYTES).await;
+        row.leader = Some(survivors.ids[index_of(new)]);
+        row.terms = new_term - old_term;
+        self.writer.tries.clear();
+        let sent = self.writer.send(self.user, 0, MESSAGE_BYTES).await;
         row.first_write_ms = sent.ok().map(|()| millis(killed_at.elapsed()));
         row
     }
 }
 
 fn inspector_of(replicas: &[Replica]) -> Inspector {
-    Inspector::new(&replicas.iter().map(|it| it.url.clone()).collect::<Vec<_>>())
+    Inspector::new(
+        &replicas
+            .iter()
+            .map(|replica| replica.url.clone())
+            .collect::<Vec<_>>(),
+    )
 }
 
 /// Returns the index of the replica that has this number in an [`Inspector`].
@@ -261,15 +284,17 @@ pub(super) fn median(rows: &[ElectionRow]) -> LatencyUs {
     }
 }
 
-/// Returns the elections and their first writes as operations for `runs.csv`; nothing without elections.
+/// Returns the elections and their first writes as operations for `runs.csv`; nothing without
+/// elections.
 pub(super) fn operations(rows: &[ElectionRow]) -> Vec<(&'static str, Counts)> {
-    let counted = |time_ms: fn(&ElectionRow) -> Option<f64>| {
+    let to_counts = |time_ms: fn(&ElectionRow) -> Option<f64>| {
         let mut counts = Counts::default();
         for ms in rows.iter().filter_map(time_ms) {
             let recorded = counts.response.record((ms * 1e3).round() as u64);
             recorded.expect("the histogram grows");
         }
-        (counts.attempts, counts.ok) = (rows.len() as u64, counts.response.len());
+        counts.attempts = rows.len() as u64;
+        counts.ok = counts.response.len();
         counts.unfinished = counts.attempts - counts.ok;
         counts
     };
@@ -277,8 +302,8 @@ pub(super) fn operations(rows: &[ElectionRow]) -> Vec<(&'static str, Counts)> {
         return Vec::new();
     }
     vec![
-        (ELECTION, counted(|row| row.elected_ms)),
-        (FIRST_WRITE, counted(|row| row.first_write_ms)),
+        (ELECTION, to_counts(|row| row.elected_ms)),
+        (FIRST_WRITE, to_counts(|row| row.first_write_ms)),
     ]
 }
 
@@ -288,16 +313,16 @@ mod tests {
 
     #[test]
     fn the_median_is_exact_and_counts_unended_elections() {
-        let of = |times: &[Option<f64>]| {
+        let median_of = |times: &[Option<f64>]| {
             let row = |&elected_ms: &Option<f64>| ElectionRow {
                 elected_ms,
                 ..ElectionRow::default()
             };
             median(&times.iter().map(row).collect::<Vec<_>>())
         };
-        let exact = of(&[None, Some(299.325), Some(10.0)]);
+        let exact = median_of(&[None, Some(299.325), Some(10.0)]);
         assert!(matches!(exact, LatencyUs::Known(299_325)));
-        let unended = of(&[None, None, Some(10.0)]);
+        let unended = median_of(&[None, None, Some(10.0)]);
         assert!(matches!(unended, LatencyUs::BeyondTimeout));
     }
 }

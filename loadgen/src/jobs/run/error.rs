@@ -49,7 +49,7 @@ pub enum RunError {
     #[doc(hidden)]
     #[error("the cluster's warm-up load got wrong responses, {} in total:\n  {}", .0.count(), .0.examples().join("\n  "))]
     WrongInPreheat(Findings),
-    /// Clients got wrong answers, and then the run failed.
+    /// Clients got wrong responses, and then the run failed.
     #[doc(hidden)]
     #[error("the load got wrong responses, {} in total:\n  {}\nThen the run failed: {}", .0.count(), .0.examples().join("\n  "), .1)]
     WrongBeforeFailure(Findings, Box<RunError>),

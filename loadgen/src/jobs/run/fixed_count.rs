@@ -1,8 +1,9 @@
 //! Runs that measure a number of operations: `--operations`. Their duration is only a limit.
 //!
-//! An open loop knows its due times, so it becomes a run of the right length. A closed loop stops at its last answer, and its
-//! rate is the count divided by the time until then. Operations from the warm-up would take a part of that time, so the warm-up is
-//! a load of its own, which ends with its last answer.
+//! An open loop knows its schedule, so it becomes a run of the right length. A closed loop stops at
+//! its last response, and its throughput is the count divided by the time until then. Operations
+//! from the warm-up would take a part of that time, so the warm-up is a separate load, which is
+//! drained first.
 //!
 //! The clients reconnect after the warm-up. Without a warm-up, the cluster gets no other load after
 //! the set-up; otherwise `load` says how many messages its pilot run and warm-up added. Shards
@@ -23,22 +24,27 @@ use crate::hosts::blocking;
 use crate::jobs::RunDurations;
 
 impl Run {
-    /// Returns the number of operations that the run measures on all machines; none if it measures a time.
+    /// Returns the number of operations that the run measures on all machines; none if it measures
+    /// a time.
     pub(crate) fn count(&self) -> Option<u64> {
         self.settings().added.operations()
     }
 
-    /// Returns this machine's part of the operations, if the run is a closed loop with a count. The part follows its
-    /// number of clients, so that all shards end at about the same time.
+    /// Returns this machine's part of the operations, if the run is a closed loop with a count. The
+    /// part follows its number of clients, so that all shards end at about the same time.
     pub(super) fn quota(&self) -> Option<u64> {
-        let count = self.count().filter(|_| self.workload().is_closed())?;
+        if !self.workload().is_closed() {
+            return None;
+        }
+        let count = self.count()?;
         let Share { nth, of } = self.options.share;
-        let (clients, of) = (self.workload().connections() as u64, u64::from(of));
-        let of_first = |shards: u64| {
-            let their_clients = clients / of * shards + shards.min(clients % of);
+        let shard_count = u64::from(of);
+        let clients = self.workload().connections() as u64;
+        let quota_of_first = |shards: u64| {
+            let their_clients = clients / shard_count * shards + shards.min(clients % shard_count);
             (count * their_clients).div_ceil(clients)
         };
-        Some(of_first(u64::from(nth) + 1) - of_first(nth.into()))
+        Some(quota_of_first(u64::from(nth) + 1) - quota_of_first(nth.into()))
     }
 
     /// Returns the times of the measured load. Without a count, these are the run's own.
@@ -47,11 +53,12 @@ impl Run {
         if self.quota().is_some() {
             lengths.warmup = Duration::ZERO;
         } else if let Some(count) = self.count() {
-            let (warmup, limit) = (lengths.warmup, lengths.duration);
+            let warmup = lengths.warmup;
+            let limit = lengths.duration;
             let timeline = self.scenario.timeline(self.planned.seed, warmup, limit)?;
-            let dues =
-                timeline.filter_map(move |it| Duration::from_nanos(it.due_ns).checked_sub(warmup));
-            lengths.duration = blocking(move || length_for(count, dues, limit)).await;
+            let schedule = timeline
+                .filter_map(move |step| Duration::from_nanos(step.due_ns).checked_sub(warmup));
+            lengths.duration = blocking(move || length_for(count, schedule, limit)).await;
             if let Some(why) = self.workload().too_short_for_seen(lengths.duration) {
                 return Err(format!("--operations {count} is too few, because {why}").into());
             }
@@ -85,9 +92,11 @@ impl Run {
         }
     }
 
-    /// Says that a closed loop reached neither of its limits, because the cluster was dead.
+    /// Returns the reason if a closed loop reached neither its count nor its duration, because the
+    /// cluster stopped responding.
     pub(super) fn abandoned(&self, measured: &Measured) -> Option<String> {
-        let (quota, counts) = (self.quota()?, all(&measured.collected.total));
+        let quota = self.quota()?;
+        let counts = all(&measured.collected.total);
         (counts.due() < quota && measured.window.length() < self.settings().duration).then(|| {
             format!(
                 "the cluster stopped responding after {} of {quota} operations",
@@ -102,7 +111,8 @@ impl Run {
         if self.count().is_none() {
             return self.scenario.offered_per_s(warmup, duration);
         }
-        // The trials have different lengths. Rounding gives them the same number for a constant rate.
+        // The trials have different lengths. Rounding gives them the same number for a constant
+        // rate.
         let rate = self
             .scenario
             .offered_per_s(warmup, length.max(MIN_DURATION))?;
@@ -110,18 +120,23 @@ impl Run {
     }
 }
 
-/// Returns the measured time for the first `count` of these due times. It lasts until the next operation would be due.
-fn length_for(count: u64, mut dues: impl Iterator<Item = Duration>, limit: Duration) -> Duration {
-    let last = dues
+/// Returns the measured time for the first `count` scheduled operations. It lasts until the next
+/// one's scheduled time.
+fn length_for(
+    count: u64,
+    mut schedule: impl Iterator<Item = Duration>,
+    limit: Duration,
+) -> Duration {
+    let last = schedule
         .by_ref()
         .take(count as usize)
         .last()
         .unwrap_or_default();
-    let least = MIN_DURATION.max(last + Duration::from_nanos(1));
-    match dues.next() {
-        Some(next) => next.max(least),
+    let min_length = MIN_DURATION.max(last + Duration::from_nanos(1));
+    match schedule.next() {
+        Some(next) => next.max(min_length),
         // The workload has no more operations, and the user has not asked for a time.
-        None if limit == MAX_DURATION => least,
+        None if limit == MAX_DURATION => min_length,
         None => limit,
     }
 }

@@ -12,8 +12,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::Run;
 
-/// Everything that must be equal in trials of one configuration. Its JSON is hashed, so it is a file format: a new
-/// setting goes into `added`, which leaves defaults out.
+/// Everything that must be equal in trials of one configuration. Its JSON is hashed, so it is a
+/// file format: a new setting goes into `added`, which leaves defaults out.
 #[derive(Serialize)]
 struct HashedSettings<'a> {
     system: &'a str,
@@ -37,7 +37,8 @@ struct HashedSettings<'a> {
     system_file: Option<&'a str>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     tls: bool,
-    /// The number of hosts that the replicas ran on. Their names are left out, because a resumed suite may have others.
+    /// The number of hosts that the replicas ran on. Their names are left out, because a resumed
+    /// suite may have others.
     #[serde(skip_serializing_if = "Option::is_none")]
     hosts: Option<NonZeroUsize>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,6 +61,8 @@ pub(crate) fn config_hash(run: &Run) -> String {
         cluster.sync_time.as_nanos(),
         settings.conditions.client_rtt.as_nanos(),
     ];
+    let has_conditions = conditions.iter().any(|amount| *amount > 0);
+    let distinct_hosts: BTreeSet<_> = run.cluster.hosts().iter().collect();
     let configuration = HashedSettings {
         system: settings.system.name(),
         replicas: settings.replicas,
@@ -70,13 +73,13 @@ pub(crate) fn config_hash(run: &Run) -> String {
         duration: settings.duration,
         durability: run.log_storage().name(),
         mailbox: run.mailbox().name(),
-        conditions: Some(conditions).filter(|all| all.iter().any(|one| *one > 0)),
+        conditions: has_conditions.then_some(conditions),
         proxies: run.delay_by() == Some(DelayBy::Proxies),
         system_file: settings.system.file().map(|file| file.text.as_str()),
         tls: run.tls() == Tls::On,
-        hosts: NonZeroUsize::new(BTreeSet::from_iter(run.cluster.hosts()).len()),
+        hosts: NonZeroUsize::new(distinct_hosts.len()),
         added: settings.added.unusual(),
-        preheat: run.planned.turn.map(|it| it.preheat),
+        preheat: run.planned.turn.map(|turn| turn.preheat),
     };
     let bytes = serde_json::to_vec(&configuration).expect("names and numbers have a JSON form");
     format!("{:016x}", xxh3_64(&bytes))

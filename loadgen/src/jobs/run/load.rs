@@ -1,4 +1,5 @@
-//! The step of the load. The generator loads the cluster, while faults are injected and the replicas are scraped.
+//! The step of the load. The generator loads the cluster, while faults are injected and the
+//! replicas are scraped.
 
 use std::thread::available_parallelism;
 use std::time::{Duration, SystemTime};
@@ -20,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
 
 use super::prepare::Prepared;
-use super::send::processors_in;
+use super::send::cpu_use_in;
 use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, all};
 use crate::faults::FaultError;
 use crate::faults::planned::{Injected, inject};
@@ -48,14 +49,19 @@ impl Run {
             Some(at) => return Err(RunError::SetUpTooLong(at.elapsed())),
         };
         progress.stage("warming up");
-        // The load has a stop of its own, because the last operation of a count ends it without interrupting the job.
+        // The load has a stop of its own, because the last operation of a count ends it without
+        // interrupting the job.
         let timed = Run {
             stop: Stop::default(),
             ..self.with_lengths(prepared.lengths)
         };
         // A shard of an open loop does not know its part of the count.
-        let whole = self.count().filter(|_| self.options.share.of == 1);
-        progress.load_begins(start, timed.window(start), self.quota().or(whole));
+        let known_count = if self.options.share.of == 1 {
+            self.count()
+        } else {
+            None
+        };
+        progress.load_begins(start, timed.window(start), self.quota().or(known_count));
         timed.limit_to_count(&mut prepared.clients);
         let samples = timed.begin_samples(&mut prepared.clients, start)?;
 
@@ -97,7 +103,7 @@ impl Run {
         }
         loaded
             .notes
-            .extend(injected.iter().flat_map(|it| it.notes.clone()));
+            .extend(injected.iter().flat_map(|injected| injected.notes.clone()));
         loaded.facts.injected = injected;
         loaded.facts.flushes_per_write = prepared.flushes_per_write;
         loaded.facts.flushes = flushes;
@@ -113,7 +119,8 @@ impl Run {
         }
     }
 
-    /// Lets the clients of all generators send from `start` on, and collects their seconds. `look` gets every second and the leader's id.
+    /// Runs the load on all generators from `start` on. `on_tick` gets each second's measurements
+    /// and the leader's id.
     ///
     /// # Errors
     /// The load or the recording failed, or results cannot be written.
@@ -121,16 +128,19 @@ impl Run {
         &self,
         clients: Connected,
         start: Instant,
-        mut look: impl FnMut(Tick, Option<u64>),
+        mut on_tick: impl FnMut(Tick, Option<u64>),
     ) -> Result<Loaded, RunError> {
-        let (id, workload, window) = (&self.planned.id, self.workload(), self.window(start));
+        let id = &self.planned.id;
+        let workload = self.workload();
+        let window = self.window(start);
         if workload.measures_seen() {
             let deliveries = || Deliveries::new(workload, self.scenario.people(), window);
             clients.world.deliveries.get_or_init(deliveries);
         }
         let until_start = start.saturating_duration_since(Instant::now());
         let began = SystemTime::now() + until_start + self.settings().warmup;
-        let (clocks, most_due) = (clients.clocks.clone(), clients.most_due);
+        let clocks = clients.clocks.clone();
+        let most_due = clients.most_due;
         let record = self.options.record.as_deref();
         let begun = record.map(|path| Recording::begin(path, clients.threads.count()));
         let (recording, parts) = begun.transpose()?.unzip();
@@ -148,24 +158,27 @@ impl Run {
         let (over, is_over) = oneshot::channel();
         let sending = async {
             let own = self.send(clients, start, parts.unwrap_or_default(), seconds.clone());
-            let further = self.load_further(&clocks, (start, most_due), seconds);
+            let further = self.load_further(&clocks, start, most_due, seconds);
             let sent = tokio::join!(own, further);
             // Without a scraper there is no receiver; ignore the error.
             let _ = over.send(());
             sent
         };
         let collecting = collector.run(collected, |tick| {
-            look(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
+            on_tick(tick, leader.as_ref().and_then(|leader| *leader.borrow()));
         });
         let ((sent, further), collected, scraped, (cpu_s, machine)) = tokio::join!(
             sending,
             collecting,
             scrape(scraper, window, &self.stop, is_over),
-            processors_in(window, &self.stop)
+            cpu_use_in(window, &self.stop)
         );
-        let (sent, further, mut collected) = (sent?, further?, collected?);
+        let sent = sent?;
+        let further = further?;
+        let mut collected = collected?;
 
-        let (mut backlog, mut totals) = (sent.backlog, sent.totals);
+        let mut backlog = sent.backlog;
+        let mut totals = sent.totals;
         totals.cpu_s = cpu_s;
         let mut further_clients = Vec::new();
         for outcome in further {
@@ -175,7 +188,10 @@ impl Run {
         }
         let window = window.until(&self.stop);
         backlog.settle(&mut collected.total, window);
-        let mut notes = Vec::from_iter(totals.unknown_leader.as_deref().map(unknown_leader_note));
+        let mut notes = Vec::new();
+        if let Some(leader) = &totals.unknown_leader {
+            notes.push(unknown_leader_note(leader));
+        }
         if let Some(recording) = recording {
             notes.push(self.finish_recording(recording, sent.recording).await?);
         }
@@ -199,7 +215,7 @@ impl Run {
         })
     }
 
-    /// Carries out the workload's faults, and measures the processor time of the replicas.
+    /// Carries out the workload's faults, and measures the CPU time of the replicas.
     async fn inject_faults(
         &self,
         launcher: Option<&mut (dyn Launcher + 'static)>,
@@ -208,26 +224,29 @@ impl Run {
         let Some(launcher) = launcher else {
             return Ok(None);
         };
-        let (id, settings) = (&self.planned.id, self.settings());
-        let (driver, slowness) = (driver::of(settings.system), settings.added.slowness());
-        let (window, faults) = (
-            (self.window(start), self.quota().is_none()),
-            &self.workload().faults,
-        );
+        let id = &self.planned.id;
+        let driver = driver::of(self.settings().system);
+        let slowness = self.settings().added.slowness();
+        let has_fixed_end = self.quota().is_none();
+        let window = (self.window(start), has_fixed_end);
+        let faults = &self.workload().faults;
         let injecting = inject(driver, launcher, id, window, faults, slowness, &self.stop);
         injecting.await.map(Some)
     }
 
-    /// Holds the replicas to their share of a processor, if the run has one.
+    /// Applies the run's CPU limit to the replicas, if it has one.
     pub(crate) fn limit_cpus(
         &self,
         launcher: Option<&(dyn Launcher + 'static)>,
     ) -> Result<Option<CpuLimiter>, String> {
         let settings = self.settings();
-        let limiter = launcher.zip(settings.added.cpus());
-        let limiter = limiter.map(|(launcher, cpus)| launcher.limit_cpus(cpus, settings.duration));
-        let failed = |error| format!("cannot set the replicas' CPU limit: {error}");
-        limiter.transpose().map_err(failed)
+        let (Some(launcher), Some(cpus)) = (launcher, settings.added.cpus()) else {
+            return Ok(None);
+        };
+        launcher
+            .limit_cpus(cpus, settings.duration)
+            .map(Some)
+            .map_err(|error| format!("cannot set the replicas' CPU limit: {error}"))
     }
 
     fn begin_samples(
@@ -242,11 +261,17 @@ impl Run {
             .results
             .path()
             .join(format!("samples/{}.csv", self.planned.id));
-        let (from, first) = (self.window(start).from, self.only_replica().unwrap_or(1));
-        Ok(Some(clients.threads.sample_into(&path, from, first)?))
+        let from = self.window(start).from;
+        let first_replica = self.only_replica().unwrap_or(1);
+        Ok(Some(clients.threads.sample_into(
+            &path,
+            from,
+            first_replica,
+        )?))
     }
 
-    /// Waits for the last messages of the listeners, and counts the deliveries to listeners and pollers.
+    /// Waits for the last messages of the listeners, and counts the deliveries to listeners and
+    /// pollers.
     async fn finish_deliveries(&self, listeners: Option<Listeners>, loaded: &mut Loaded) {
         let first = &mut loaded.clients[0];
         if let Some(listeners) = listeners {
@@ -272,10 +297,10 @@ impl Run {
         let names = self.scenario.names();
         let write = move || recording.finish(&|user| names.user(user), &|room| names.room(room));
         match blocking(write).await {
-            Ok(it) => Ok(format!(
+            Ok(recorded) => Ok(format!(
                 "recorded {} in {}",
-                counted(it.steps as usize, "operation"),
-                it.path.display()
+                counted(recorded.steps as usize, "operation"),
+                recorded.path.display()
             )),
             // An early stop may leave nothing to record. The measurements are still good.
             Err(why) if self.stop.is_stopped() => Ok(format!("not recorded: {why}")),
@@ -283,7 +308,7 @@ impl Run {
         }
     }
 
-    /// Fails if the replicas talked past the proxies that were to delay these acknowledged `messages`.
+    /// Fails if the replicas bypassed the proxies that were to delay these acknowledged `messages`.
     fn check_proxies(&self, launcher: &dyn Launcher, messages: u64) -> Result<(), RunError> {
         if self.delay_by() != Some(DelayBy::Proxies) {
             return Ok(());

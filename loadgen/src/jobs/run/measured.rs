@@ -44,7 +44,7 @@ pub(super) struct ClientRecord {
 }
 
 impl ClientRecord {
-    pub(super) fn of(client: &Client) -> Self {
+    pub(super) fn new(client: &Client) -> Self {
         ClientRecord {
             number: client.number(),
             ledger: client.ledger.clone(),
@@ -67,8 +67,8 @@ pub struct Audited {
     pub notes: Vec<String>,
 }
 
-/// The measurements of a load. Those of several generators add up: their seconds in the collector, and the rest through
-/// [`Backlog::add_part`] and [`GeneratorTotals::add`].
+/// The measurements of a load. Those of several generators add up: their seconds in the collector,
+/// and the rest through [`Backlog::add_part`] and [`GeneratorTotals::add`].
 #[derive(Debug)]
 pub struct Measured {
     /// The window that was measured. A stop ends it early.
@@ -83,12 +83,13 @@ pub struct Measured {
     pub totals: GeneratorTotals,
     /// How busy this machine was within the window; none if the kernel does not say it.
     pub machine: Option<MachineUse>,
-    /// The number of this machine's processors.
+    /// The number of this machine's CPUs.
     pub processors: Option<usize>,
 }
 
 impl Measured {
-    /// Returns the measured time in seconds. It is at least a millisecond, because rates are divided by it.
+    /// Returns the measured time in seconds. It is at least a millisecond, because rates are
+    /// divided by it.
     pub(crate) fn seconds(&self) -> f64 {
         self.window.length().as_secs_f64().max(1e-3)
     }
@@ -109,7 +110,7 @@ pub struct GeneratorTotals {
     pub clients_allowed: usize,
     /// The messages that the cluster acknowledged between the set-up and the window.
     pub warmup_messages: u64,
-    /// The generator's processor time within the window, in seconds.
+    /// The generator's CPU time within the window, in seconds.
     pub cpu_s: f64,
     /// How long its process was suspended.
     pub paused: Duration,
@@ -117,11 +118,11 @@ pub struct GeneratorTotals {
     pub listen_overflows: Option<u64>,
     /// The address of a leader that the clients should have used, but did not know.
     pub unknown_leader: Option<String>,
-    /// What stays apart for each generator, from the first on.
+    /// The measurements that are kept per generator. The first generator's come first.
     pub(super) parts: Vec<GeneratorPart>,
 }
 
-/// One generator's own figures.
+/// The measurements of a single generator.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct GeneratorPart {
     /// The name of its host; none unless the job has several generators.
@@ -137,8 +138,8 @@ pub(super) struct GeneratorPart {
 }
 
 impl GeneratorTotals {
-    /// Adds the totals of another generator with the same window. The rules are those by which `Measures::add_shard` combines the
-    /// finished columns of shards.
+    /// Adds the totals of another generator with the same window. The rules are those by which
+    /// `Measures::add_shard` combines the finished columns of shards.
     pub fn add(&mut self, other: GeneratorTotals) {
         self.writes.add(&other.writes);
         self.timing.add(&other.timing);
@@ -159,15 +160,16 @@ impl GeneratorTotals {
 pub struct ClusterFacts {
     /// The scrapes of the replicas; empty if they were not scraped.
     pub(crate) scraped: Scraped,
-    /// The faults, and the processor time of the replicas; none for a cluster that was running already.
+    /// The faults, and the CPU time of the replicas; none for a cluster that was running already.
     pub(super) injected: Option<Injected>,
-    /// The disk's flushes for each write of a single client, before the load; none if that is unknown.
+    /// The disk's flushes for each write of a single client, before the load; none if that is
+    /// unknown.
     pub(crate) flushes_per_write: Option<f64>,
     /// The disk's flushes in the measured time; none if that is unknown.
     pub(super) flushes: Option<u64>,
     /// How a user's program answered status requests after the audit.
     pub(super) status: Option<StatusTime>,
-    /// The fraction by which a replica exceeded its share of a processor; none without such shares.
+    /// The fraction by which a replica exceeded its CPU limit; none without a limit.
     pub(super) cpus_exceeded: Option<f64>,
     /// The replica of a user's program on hosts that led when the run began.
     pub(crate) leader: Option<u64>,
@@ -178,13 +180,18 @@ pub struct ClusterFacts {
 impl ClusterFacts {
     /// Returns when each fault hit a replica, and until when its effect counts.
     pub(super) fn faults(&self) -> &[(Instant, Instant)] {
-        self.injected.as_ref().map_or(&[], |it| &it.hits)
+        self.injected
+            .as_ref()
+            .map_or(&[], |injected| &injected.hits)
     }
 }
 
 /// Returns the number of the clients' messages that the cluster has acknowledged so far.
 pub(crate) fn acknowledged(clients: &[Client]) -> u64 {
-    clients.iter().map(|it| it.ledger.acknowledged.len()).sum()
+    clients
+        .iter()
+        .map(|client| client.ledger.acknowledged.len())
+        .sum()
 }
 
 #[cfg(test)]

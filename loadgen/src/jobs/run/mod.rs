@@ -1,16 +1,18 @@
-//! One run on a cluster that serves. The steps are the same for every system, and for `bench`, `load` and `find-max`.
+//! One run on a cluster that serves. The steps are the same for every system, and for `bench`,
+//! `load` and `find-max`.
 //!
 //! | step | result |
 //! |---|---|
 //! | `prepare.rs` | `Prepared`: the users and rooms exist, and the clients are connected (`connections.rs`) |
 //! | `load.rs` | [`Loaded`]: what the generator has measured, and what happened to the cluster (`measured.rs`) |
 //! | `audit.rs` | [`Audited`]: the same with the audit's verdict, after the run's `elections.rs` |
-//! | `derive.rs` | `Derived`: the rows, and whether the run counts (`verdict.rs`, `outage.rs`, `hash.rs`). This step is pure |
+//! | `derive.rs` | `Derived`: the rows, and whether the run is valid (`verdict.rs`, `outage.rs`, `hash.rs`). This step is pure |
 //! | `write.rs` | the result files |
 //!
-//! `planned.rs` has a run before it begins, and `cluster.rs` what a run knows of its cluster. `fixed_count.rs` is for runs that measure
-//! a number of operations, `unrecorded.rs` for loads that leave no results, and `summary.rs` for the terminal. `send.rs` has one
-//! generator's part of a load, and `generators/` shares a load among several.
+//! `planned.rs` has a run before it begins, and `cluster.rs` what a run knows of its cluster.
+//! `fixed_count.rs` is for runs that measure a number of operations, `unrecorded.rs` for loads that
+//! leave no results, and `summary.rs` for the terminal. `send.rs` has one generator's part of a
+//! load, and `generators/` shares a load among several.
 
 mod audit;
 mod cluster;
@@ -71,8 +73,8 @@ const LEAD: Duration = Duration::from_millis(50);
 pub struct Run {
     /// Its id, its settings and its seed.
     pub planned: PlannedRun,
-    /// The workload that the clients run, with the users and rooms that were drawn for it. The steps use this one, because a pilot
-    /// run or a preheat replaces the planned one.
+    /// The workload that the clients run, with the users and rooms that were drawn for it. The
+    /// steps use this one, because a pilot run or a preheat replaces the planned one.
     pub scenario: Scenario,
     /// The replicas that it loads.
     pub cluster: Cluster,
@@ -144,17 +146,19 @@ pub struct RunResult {
     pub unsteady: Option<Flaw>,
     /// The line of `runs.csv` for all operations.
     pub line: RunLine,
-    /// Whether all replicas stopped as requested. Always true for a cluster that this run did not start.
+    /// Whether all replicas stopped as requested. Always true for a cluster that this run did not
+    /// start.
     pub stopped: bool,
     /// Notes for the user. The job adds those of `audited`.
     pub notes: Vec<String>,
 }
 
 impl Run {
-    /// Takes the steps that need the cluster: prepare, load and audit. Only a run with a `launcher` has faults and elections.
-    /// Returns `None` if the run was interrupted before the load.
+    /// Takes the steps that need the cluster: prepare, load and audit. Only a run with a `launcher`
+    /// has faults and elections. Returns `None` if the run was interrupted before the load.
     ///
-    /// The future is large, so callers box it. Otherwise its copies in their frames overflow a stack of 2 MiB.
+    /// The future is large, so callers box it. Otherwise its copies in their frames overflow a
+    /// stack of 2 MiB.
     pub(crate) async fn measure(
         &self,
         mut launcher: Option<&mut (dyn Launcher + 'static)>,
@@ -199,7 +203,7 @@ impl Run {
         self.scenario.workload()
     }
 
-    /// Returns what the system promises in this run.
+    /// Returns the system's guarantees in this run.
     fn promises(&self) -> Promises {
         let all = self.settings().system.promises();
         if self.settings().added.has_ids() {
@@ -212,7 +216,8 @@ impl Run {
     /// Returns the same run with other times.
     fn with_lengths(&self, RunDurations { warmup, duration }: RunDurations) -> Run {
         let mut run = self.clone();
-        (run.planned.settings.warmup, run.planned.settings.duration) = (warmup, duration);
+        run.planned.settings.warmup = warmup;
+        run.planned.settings.duration = duration;
         run
     }
 }

@@ -12,7 +12,8 @@ pub(super) struct Outage {
     pub(super) ms: u64,
     /// The longest such time before the first fault; `None` if the fault came too early to show it.
     pub(super) before_fault_ms: Option<u64>,
-    /// When writes stopped for good, in milliseconds of the measured time. The real outage is then longer than `ms`.
+    /// When writes stopped for good, in milliseconds of the measured time. The real outage is then
+    /// longer than `ms`.
     pub(super) unended_from_ms: Option<u64>,
 }
 
@@ -21,14 +22,17 @@ const IN_FLIGHT_MS: u64 = 100;
 
 impl Outage {
     /// Returns `None` for a run without faults.
-    pub(super) fn of(audited: &Audited) -> Option<Outage> {
-        let (measured, facts) = (&audited.measured, &audited.facts);
-        let milli = |moment: Instant| {
+    pub(super) fn find(audited: &Audited) -> Option<Outage> {
+        let Audited {
+            measured, facts, ..
+        } = audited;
+        let offset_ms = |moment: Instant| {
             let since = moment.saturating_duration_since(measured.window.from);
             u64::try_from(since.as_millis()).expect("runs are bounded")
         };
-        let (first, (last, end)) = (facts.faults().first()?.0, *facts.faults().last()?);
-        let [first, last, end] = [first, last, end].map(milli);
+        let (first, _) = *facts.faults().first()?;
+        let (last, end) = *facts.faults().last()?;
+        let [first, last, end] = [first, last, end].map(offset_ms);
         let ms = measured.totals.writes.longest_gap(first, end);
         let stopped = measured.totals.writes.stopped_at().map(|at| at.max(first));
         let before = measured.totals.writes.longest_gap_before(first);
@@ -40,8 +44,8 @@ impl Outage {
     }
 }
 
-/// Whether the pause after the last write is an outage. Every load ends with a short one, so it must be the longest pause, or
-/// begin with the last fault.
+/// Whether the pause after the last write is an outage. Every load ends with a short one, so it
+/// must be the longest pause, or begin with the last fault.
 fn is_outage(pause: Range<u64>, longest: u64, last_fault: u64) -> bool {
     !pause.is_empty()
         && (pause.end - pause.start >= longest || pause.start <= last_fault + IN_FLIGHT_MS)

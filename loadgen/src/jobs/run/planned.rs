@@ -24,14 +24,14 @@ pub struct PlannedRun {
     pub seed: u64,
     /// The recording that its workload replays.
     pub replay: Option<Replay>,
-    /// Whether proxies delay the links. For a fair comparison, that is so if any system with the same workload and network
-    /// cannot delay its links by itself.
+    /// Whether proxies delay the links. For a fair comparison, that is so if any system with the
+    /// same workload and network cannot delay its links by itself.
     pub uses_proxies: bool,
     /// Its turn, once it is known to share its cluster with other runs.
     pub turn: Option<Turn>,
 }
 
-/// A run's place on a cluster that serves several runs, one after the other.
+/// A run's position in the sequence of runs that share a cluster.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Turn {
     /// How long the cluster was loaded before its first run.
@@ -45,8 +45,8 @@ pub struct Turn {
 }
 
 impl PlannedRun {
-    /// Plans the first run of a job that has one workload and one cluster. `replicas` is 0 if there are none, or if their number is
-    /// unknown.
+    /// Plans the first run of a job that has one workload and one cluster. `replicas` is 0 if there
+    /// are none, or if their number is unknown.
     pub fn single(id: &str, suite: &Suite, system: System, replicas: usize) -> PlannedRun {
         PlannedRun {
             id: id.to_owned(),

@@ -68,14 +68,17 @@ impl Run {
         })
     }
 
-    /// Creates the users, the rooms and the first messages. If several machines share the load, they must all be ready by its start.
+    /// Creates the users, the rooms and the first messages. If several machines share the load,
+    /// they must all be ready by its start.
     ///
     /// # Errors
     /// Something could not be created.
     pub async fn set_up(&self) -> Result<Vec<Client>, RunError> {
-        let (system, params) = (self.settings().system, self.set_up_params());
-        let (driver, endpoints) = (driver::of(system), self.known_endpoints());
-        let used_rooms = self.planned.turn.map_or(0, |it| it.used_rooms);
+        let system = self.settings().system;
+        let params = self.set_up_params();
+        let driver = driver::of(system);
+        let endpoints = self.known_endpoints();
+        let used_rooms = self.planned.turn.map_or(0, |turn| turn.used_rooms);
         if self.further_generators().is_empty() {
             let checks = Checks::of(system.promises(), params.consistency);
             return Ok(set_up_after(driver, params, endpoints, checks, used_rooms).await?);
@@ -88,8 +91,10 @@ impl Run {
 
     /// Returns this generator's clients, for users and rooms that the first generator has created.
     pub(super) async fn set_up_own(&self, ids: Ids) -> Result<Vec<Client>, SetUpError> {
-        let (system, mut params) = (self.settings().system, self.set_up_params());
-        // Here the flag only lets an inbox have rooms that another generator's client has joined. A preheat is a closed loop too.
+        let system = self.settings().system;
+        let mut params = self.set_up_params();
+        // Here `all_users` only allows an inbox to list rooms that another generator's client has
+        // joined. A preheat is a closed loop too.
         let is_closed = params.all_users || self.options.preheat.is_some();
         params.all_users = is_closed && self.scenario.kinds().contains(&Kind::Join);
         let driver = (driver::of(system), system.promises());
@@ -121,10 +126,14 @@ impl Run {
         }
     }
 
-    /// Returns the disk whose flushes are counted, if the job asks for that and the replicas use this machine's disk.
+    /// Returns the disk whose flushes are counted, if the job asks for that and the replicas use
+    /// this machine's disk.
     async fn disk(&self) -> Option<Disk> {
         let has_disk = self.promises().has(Promise::Stores) && self.cluster.hosts().is_empty();
-        let directory = self.options.sync_check.as_ref().filter(|_| has_disk)?;
+        if !has_disk {
+            return None;
+        }
+        let directory = self.options.sync_check.as_ref()?;
         Disk::find(directory).await
     }
 
@@ -132,9 +141,11 @@ impl Run {
         let Some(listening) = self.workload().listening else {
             return Ok(None);
         };
-        let (driver, endpoints) = (driver::of(self.settings().system), &self.cluster.endpoints);
-        let way = self.client_round_trip();
-        let starting = Listeners::start_far(listening, client.world(), driver, endpoints, way);
+        let driver = driver::of(self.settings().system);
+        let endpoints = &self.cluster.endpoints;
+        let round_trip = self.client_round_trip();
+        let starting =
+            Listeners::start_far(listening, client.world(), driver, endpoints, round_trip);
         Ok(Some(starting.await?))
     }
 }

@@ -15,7 +15,7 @@ use super::measured::GeneratorPart;
 use super::{Connected, GeneratorTotals, Run, RunError, all};
 use crate::launch::machine::{MachineUse, Reading, listen_overflows};
 
-/// What this process's clients have done, apart from their seconds.
+/// The results of this process's clients, except for the per-second measurements.
 pub(super) struct Sent {
     /// The clients, ordered by number.
     pub(super) clients: Vec<Client>,
@@ -25,8 +25,8 @@ pub(super) struct Sent {
 }
 
 impl Run {
-    /// Lets this process's clients send from `start` on. `seconds` gets each second once, as the sum of all threads. A failure stops
-    /// the run.
+    /// Lets this process's clients send from `start` on. `seconds` gets each second once, as the
+    /// sum of all threads. A failure stops the run.
     pub(super) async fn send(
         &self,
         clients: Connected,
@@ -34,18 +34,20 @@ impl Run {
         recording: Vec<RecordingPart>,
         seconds: mpsc::Sender<Second>,
     ) -> Result<Sent, RunError> {
-        let (window, overflows_before) = (self.window(start), listen_overflows());
-        let (threads, clients_allowed) = (clients.threads.count(), clients.allowed());
-        let (of_threads, to_merge) = mpsc::channel(SECONDS_CAPACITY);
+        let window = self.window(start);
+        let overflows_before = listen_overflows();
+        let threads = clients.threads.count();
+        let clients_allowed = clients.allowed();
+        let (thread_seconds, to_merge) = mpsc::channel(SECONDS_CAPACITY);
         let sending = async {
             let load = Load {
-                work: self.operations_of(&clients)?,
+                work: self.load_plan(&clients)?,
                 threads: clients.threads,
                 start,
                 window,
                 drain: self.options.drain,
                 stop: self.stop.clone(),
-                seconds: of_threads,
+                seconds: thread_seconds,
                 recording,
             };
             Ok::<_, RunError>(load.run().await?)
@@ -83,11 +85,14 @@ impl Run {
     }
 
     /// Returns the operations of this machine's clients.
-    fn operations_of(&self, clients: &Connected) -> Result<LoadPlan, ScenarioError> {
-        let (seed, settings) = (self.planned.seed, self.settings());
+    fn load_plan(&self, clients: &Connected) -> Result<LoadPlan, ScenarioError> {
+        let seed = self.planned.seed;
+        let settings = self.settings();
         let numbers = clients.threads.clients().iter().copied();
         if let Some(plans) = self.scenario.client_plans(seed, numbers)? {
-            let own = plans.into_iter().map(|it| it.of_machine(self.own_share()));
+            let own = plans
+                .into_iter()
+                .map(|plan| plan.of_machine(self.own_share()));
             return Ok(LoadPlan::Closed(own.collect()));
         }
         let mut timeline = self
@@ -104,17 +109,18 @@ impl Run {
     }
 }
 
-/// Returns this process's processor time within the window, in seconds, and how busy the machine was.
-pub(super) async fn processors_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>) {
+/// Returns this process's CPU time within the window, in seconds, and how busy the machine was.
+pub(super) async fn cpu_use_in(window: Window, stop: &Stop) -> (f64, Option<MachineUse>) {
     // This fails only without /proc.
-    let own = || cpu_seconds(std::process::id()).unwrap_or(0.0);
+    let process_cpu_s = || cpu_seconds(std::process::id()).unwrap_or(0.0);
     let reached = |moment| stop.unless_stopped(sleep_until(moment));
     reached(window.from).await;
-    let (own_before, machine_before) = (own(), Reading::now());
+    let cpu_s_before = process_cpu_s();
+    let machine_before = Reading::now();
     reached(window.to).await;
     let machine = Reading::now().zip(machine_before);
     (
-        (own() - own_before).max(0.0),
+        (process_cpu_s() - cpu_s_before).max(0.0),
         machine.and_then(|(now, before)| now.since(&before)),
     )
 }

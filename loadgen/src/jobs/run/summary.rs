@@ -9,19 +9,22 @@ use super::outage::Outage;
 use super::verdict::all;
 use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
 
-/// The largest 99th percentile of how late the generator's timers fire without a warning, in microseconds. Answers
-/// are noticed just as late.
+/// A p99 timer delay above this causes a warning. The generator notices responses equally late.
 const MAX_DELAY_US: u64 = 20_000;
 
 /// Returns the results of a run in one line.
 pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
-    let (audited, judgement) = (&done.audited, &done.judgement);
-    let (measured, facts) = (&audited.measured, &audited.facts);
+    let RunResult {
+        audited, judgement, ..
+    } = done;
+    let Audited {
+        measured, facts, ..
+    } = audited;
     let mark = if judgement.flaw.is_some() { "⚠ " } else { "" };
     let mut line = format!(
         "{mark}{}: {}, audit {}, {}",
         run.planned.id,
-        numbers(measured),
+        metrics_text(measured),
         audit_text(run.settings().replicas, &audited.audit),
         judgement.verdict().name(),
     );
@@ -46,8 +49,12 @@ pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
             times.due()
         ));
     }
-    if let Some(outage) = Outage::of(audited) {
-        let bound = outage.unended_from_ms.map_or("", |_| "more than ");
+    if let Some(outage) = Outage::find(audited) {
+        let bound = if outage.unended_from_ms.is_some() {
+            "more than "
+        } else {
+            ""
+        };
         let text = format!(
             "; {bound}{:.2} s without a successful write after a fault",
             outage.ms as f64 / 1e3
@@ -60,22 +67,24 @@ pub(crate) fn summary(run: &Run, done: &RunResult) -> String {
     line
 }
 
-/// Returns the notes on a run that does not count, or that had a late generator.
+/// Returns the notes on a run that is invalid, or that had a late generator.
 pub(super) fn notes(
     workload: &Workload,
     audited: &Audited,
     judgement: &Judgement,
     line: &RunLine,
 ) -> Vec<String> {
-    let caveat = caveat(workload, &audited.measured, judgement, line);
-    let is_news = judgement.flaw.is_none() && workload.is_closed() && !workload.overload;
-    let late = delay_warning(line).filter(|_| is_news);
-    caveat.into_iter().chain(late).collect()
+    let mut notes = Vec::new();
+    notes.extend(invalid_note(workload, &audited.measured, judgement, line));
+    if judgement.flaw.is_none() && workload.is_closed() && !workload.overload {
+        notes.extend(delay_warning(line));
+    }
+    notes
 }
 
-/// For a run that does not count, returns the reason, its numbers, and what to change. The report
+/// For an invalid run, returns the reason, its numbers, and what to change. The report
 /// does not show these numbers.
-fn caveat(
+fn invalid_note(
     workload: &Workload,
     measured: &Measured,
     judgement: &Judgement,
@@ -84,7 +93,10 @@ fn caveat(
     let flaw = judgement.flaw?;
     let (what, measured) = match flaw {
         Flaw::NothingDue => ("measured nothing", String::new()),
-        _ => ("is invalid", format!(" It measured {}.", numbers(measured))),
+        _ => (
+            "is invalid",
+            format!(" It measured {}.", metrics_text(measured)),
+        ),
     };
     let (because, advice) = match why_invalid(line) {
         // A sweep of rates overloads on purpose. Only the report sees all runs, so it advises.
@@ -104,25 +116,27 @@ fn caveat(
     Some(note.trim_end().to_owned())
 }
 
-/// Warns that the generator of a closed loop was late. Such a run counts: a generator that is not busy is late when the machine stops, and
-/// leaving out these slow trials would raise the results.
+/// Warns that the generator of a closed loop was late. The run stays valid: an unsaturated
+/// generator is late when the machine stalls, and leaving out these slow trials would bias the
+/// results upwards.
 fn delay_warning(line: &RunLine) -> Option<String> {
-    // A system may answer hundreds of clients at once. A thread then needs a part of their usual response time for them,
-    // although it is idle most of the time.
-    let LatencyUs::Known(usual) = line.response_p50_us else {
+    // A system may answer hundreds of clients at once. A thread then needs a part of their usual
+    // response time for them, although it is idle most of the time.
+    let LatencyUs::Known(median_us) = line.response_p50_us else {
         return None;
     };
     let delay = line
         .generator_delay_p99_us
-        .filter(|us| *us > MAX_DELAY_US.max(usual))?;
+        .filter(|us| *us > MAX_DELAY_US.max(median_us))?;
     let because = why_late(line).map_or(String::new(), |cause| format!("; {cause}"));
-    let (id, ms) = (&line.run_id, delay as f64 / 1e3);
+    let id = &line.run_id;
+    let ms = delay as f64 / 1e3;
     Some(format!(
         "warning: {id} is valid, but the load generator was {ms:.1} ms late at p99{because}."
     ))
 }
 
-fn numbers(measured: &Measured) -> String {
+fn metrics_text(measured: &Measured) -> String {
     let counts = all(&measured.collected.total);
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(

@@ -12,19 +12,23 @@ use telegraft_generator::plan::{Scenario, ScenarioError};
 use super::{Loaded, Run, RunError};
 use crate::jobs::{RunDurations, SCRATCH};
 
-/// Returns a closed loop with the operations and the first connections of `workload`. It keeps a system busy, and leaves no backlog.
+/// Returns a closed loop with the operations and the first connections of `workload`. It keeps a
+/// system busy, and leaves no backlog.
 pub(crate) fn as_closed_loop(workload: &Workload) -> Workload {
-    let (clients, think) = (workload.connections(), Think::None);
     Workload {
-        arrival: Arrival::Closed { clients, think },
+        arrival: Arrival::Closed {
+            clients: workload.connections(),
+            think: Think::None,
+        },
         polling: None,
         ..workload.clone()
     }
 }
 
 impl Run {
-    /// Warms a program up with a closed loop for `length`, and returns the clients, whose ledgers the audit needs. An open loop near
-    /// the warm program's capacity cannot do that: it would take minutes to work off the backlog of the cold seconds.
+    /// Warms a program up with a closed loop for `length`, and returns the clients, whose ledgers
+    /// the audit needs. An open loop near the warm program's capacity cannot do that: it would take
+    /// minutes to work off the backlog of the cold seconds.
     pub(super) async fn preheat(
         &self,
         workload: Workload,
@@ -36,8 +40,8 @@ impl Run {
         Ok(loading.await?.clients)
     }
 
-    /// Returns the same run with another workload. Without listeners, its load does not fix the window in which deliveries are
-    /// measured.
+    /// Returns the same run with another workload. Without listeners, its load does not fix the
+    /// window in which deliveries are measured.
     pub(crate) fn without_listeners(&self, mut workload: Workload) -> Result<Run, ScenarioError> {
         workload.listening = None;
         Ok(Run {
@@ -46,7 +50,7 @@ impl Run {
         })
     }
 
-    /// Loads the cluster for `duration`, or until `is_enough` accepts a second.
+    /// Loads the cluster for `duration`, or until `is_enough` is true for a second's measurements.
     pub(crate) async fn load_unrecorded(
         &self,
         clients: Vec<Client>,
@@ -64,15 +68,16 @@ impl Run {
         };
         // The measured load must not repeat these operations, or its joins would change nothing.
         run.planned.seed = !self.planned.seed;
-        (run.options.scrapes, run.options.record) = (false, None);
-        let look = |tick, _| {
+        run.options.scrapes = false;
+        run.options.record = None;
+        let on_tick = |tick, _| {
             if !run.stop.is_stopped() && is_enough(tick) {
                 run.stop.stop();
             }
         };
         let clients = run.connect(clients, None).await?;
         let start = clients.earliest_start();
-        let loading = run.generate(clients, start, look);
+        let loading = run.generate(clients, start, on_tick);
         run.stop.on(self.stop.stopped(), loading).await
     }
 }

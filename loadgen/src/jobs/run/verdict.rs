@@ -25,25 +25,26 @@ const MAX_LAG_US: u64 = 5_000;
 const LAG_SHARE: f64 = 0.05;
 /// The largest share of the measured time that may pass before a further generator starts.
 const MAX_LATE_START: f64 = 0.01;
-/// In a run of this length, rising response times show an overload that is too slight for [`is_overloaded`]. In a shorter run, they
-/// may be a slow moment of the machine.
+/// In a run of this length, rising response times show an overload that is too slight for
+/// [`is_overloaded`]. In a shorter run, they may be a slow moment of the machine.
 const LONG_RUN: Duration = Duration::from_secs(20);
-/// A closed loop with a count is judged by its whole seconds, and fewer than these show no drift.
-const SHORTEST_COUNTED: Duration = Duration::from_secs(10);
-/// A replica spends its share of a processor at full speed, early in each period of up to 100 ms. A count ends within a period, and
-/// so may overstate the rate of a shorter run by more than 5 %.
-const SHORTEST_WITH_SHARES: Duration = Duration::from_secs(2);
+/// A closed loop with `--operations` is judged by its whole seconds. Fewer cannot show a drift.
+const MIN_LENGTH_FOR_DRIFT: Duration = Duration::from_secs(10);
+/// A replica spends its CPU limit at full speed, early in each period of up to 100 ms. A run with
+/// `--operations` ends within a period, so a shorter one may overstate throughput by more than 5 %.
+const MIN_LENGTH_WITH_CPU_LIMIT: Duration = Duration::from_secs(2);
 
-/// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has them.
+/// Why a run is invalid. The last two variants are only warnings, and [`Judgement::flaw`] never has
+/// them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Flaw {
-    /// The audit found something.
+    /// The audit found a violation.
     AuditFailed,
-    /// The audit failed.
+    /// The audit could not be completed.
     NotAudited,
     /// The run was ended early.
     Interrupted,
-    /// No operation was due in the measured time.
+    /// No operation was scheduled in the measured time.
     NothingDue,
     /// The generator was the bottleneck.
     GeneratorSaturated,
@@ -51,7 +52,7 @@ pub enum Flaw {
     Errors,
     /// Operations started late although connections were free.
     ScheduleMissed,
-    /// The figures changed during the run, or the run was too short.
+    /// Throughput or latency changed during the run, or the run was too short.
     NotSteady,
     /// Response times grew during the run.
     QueueGrew,
@@ -122,10 +123,12 @@ pub(super) fn judge(
     seen: &Counts,
     is_interrupted: bool,
 ) -> Judgement {
-    let (workload, measured) = (run.workload(), &audited.measured);
+    let workload = run.workload();
+    let measured = &audited.measured;
     let total = &measured.collected.total;
     let all = all(total);
     let (steady, _) = steadiness(run, audited);
+    let has_schedule = !workload.is_closed() && !workload.overload;
     let flaw = if matches!(audited.audit, audit::Verdict::Violated(_)) {
         Some((Flaw::AuditFailed, audited.audit.text()))
     } else if is_interrupted {
@@ -137,22 +140,20 @@ pub(super) fn judge(
         Some((Flaw::Errors, reason))
     } else if all.due() == 0 {
         Some((Flaw::NothingDue, nothing_due(run)))
+    } else if let Some(reason) = saturated(&measured.totals.timing) {
+        // A saturated generator causes the flaws below too, so it comes first.
+        Some((Flaw::GeneratorSaturated, reason))
+    } else if let Some(reason) = too_many_errors(workload, &all) {
+        Some((Flaw::Errors, reason))
+    } else if has_schedule && let Some(reason) = late(&measured.totals.timing, &all) {
+        Some((Flaw::ScheduleMissed, reason))
     } else {
-        // A saturated generator causes the other flaws too, so it comes first.
-        saturated(&measured.totals.timing)
-            .map(|reason| (Flaw::GeneratorSaturated, reason))
-            .or_else(|| too_many_errors(workload, &all).map(|reason| (Flaw::Errors, reason)))
-            .or_else(|| {
-                let has_schedule = !workload.is_closed() && !workload.overload;
-                let reason = late(&measured.totals.timing, &all).filter(|_| has_schedule)?;
-                Some((Flaw::ScheduleMissed, reason))
-            })
-            .or_else(|| late_start(measured).map(|reason| (Flaw::ScheduleMissed, reason)))
+        late_start(measured).map(|reason| (Flaw::ScheduleMissed, reason))
     };
     // SLOs are only for whole runs.
-    let whole = !is_interrupted;
+    let is_complete = !is_interrupted;
     let goals = run.with_own_goals();
-    let misses = if whole {
+    let misses = if is_complete {
         misses(&goals, total, seen, measured.window.length())
     } else {
         Vec::new()
@@ -161,21 +162,21 @@ pub(super) fn judge(
         flaw: flaw.as_ref().map(|(flaw, _)| *flaw),
         reason: flaw.map_or_else(String::new, |(_, reason)| reason),
         steady: steady.into(),
-        slo: match (goals.slo.is_empty() || !whole, misses.is_empty()) {
-            (true, _) => SloResult::NotJudged.into(),
-            (false, true) => SloResult::Met.into(),
-            (false, false) => {
-                let texts: Vec<String> = misses.iter().map(Miss::to_string).collect();
-                SloResult::missed(&texts)
-            }
+        slo: if goals.slo.is_empty() || !is_complete {
+            SloResult::NotJudged.into()
+        } else if misses.is_empty() {
+            SloResult::Met.into()
+        } else {
+            let texts: Vec<String> = misses.iter().map(Miss::to_string).collect();
+            SloResult::missed(&texts)
         },
         misses,
     }
 }
 
 impl Run {
-    /// Returns the workload with the goals that this run's results can be judged by. A shard has only a part of the rate, so the
-    /// report judges that goal once it has all shards.
+    /// Returns the workload with the SLOs that this run can evaluate. A shard has only a part of
+    /// the throughput, so the report evaluates that SLO once it has all shards.
     pub(crate) fn with_own_goals(&self) -> Workload {
         let mut workload = self.workload().clone();
         if self.options.share != Share::WHOLE {
@@ -190,9 +191,9 @@ impl Run {
 
 /// Says that a further generator missed the beginning of the measured time.
 fn late_start(measured: &Measured) -> Option<String> {
-    let most = measured.window.length().mul_f64(MAX_LATE_START);
+    let limit = measured.window.length().mul_f64(MAX_LATE_START);
     let mut parts = measured.totals.parts.iter();
-    let part = parts.find(|part| part.late > most)?;
+    let part = parts.find(|part| part.late > limit)?;
     let name = part.name.as_ref()?;
     Some(format!(
         "generator {name} missed the first {:.1?} of the measured time, which a longer --warmup prevents",
@@ -200,7 +201,7 @@ fn late_start(measured: &Measured) -> Option<String> {
     ))
 }
 
-/// Says why no operation was due.
+/// Says why no operation was scheduled.
 fn nothing_due(run: &Run) -> String {
     let settings = run.settings();
     // Rounded to a millisecond, because a recording can end at any nanosecond.
@@ -257,9 +258,12 @@ pub(crate) fn misses(
     misses
 }
 
-/// Whether an open loop kept completing less than it offered. What follows a planned fault is the fault's effect.
+/// Whether an open loop kept completing less than it offered. What follows a planned fault is the
+/// fault's effect.
 pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
-    let (measured, facts) = (&audited.measured, &audited.facts);
+    let Audited {
+        measured, facts, ..
+    } = audited;
     let first_fault = facts.faults().first().map(|(at, _)| *at);
     let mut window = measured.window;
     window.to = window.to.min(first_fault.unwrap_or(window.to));
@@ -277,15 +281,17 @@ pub(super) fn is_overloaded(run: &Run, audited: &Audited) -> bool {
 
 /// Returns the text for the column `steady`, and how the run was not steady.
 pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>) {
-    let (measured, facts) = (&audited.measured, &audited.facts);
+    let Audited {
+        measured, facts, ..
+    } = audited;
     if let Some(why) = why_not_judged(run.workload(), facts) {
         return (format!("not judged: {why}"), None);
     }
     let is_overloaded = is_overloaded(run, audited);
     let p50_us = &measured.collected.p50_us;
     let length = measured.window.length();
-    let has_shares = facts.cpus_exceeded.is_some();
-    let least = measured.totals.clients as u64 * u64::from(steady::LEAST_RESPONSE_TIMES);
+    let has_cpu_limit = facts.cpus_exceeded.is_some();
+    let min_operations = measured.totals.clients as u64 * u64::from(steady::LEAST_RESPONSE_TIMES);
     let too_few = |why| {
         (
             format!("the operation count is too low for {why}"),
@@ -294,23 +300,22 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
     };
     let found = match run.quota() {
         None => steady::judge(&measured.backlog, measured.window, p50_us, is_overloaded),
-        Some(quota) if quota < least => return too_few("the number of clients"),
-        Some(_) if has_shares && length < SHORTEST_WITH_SHARES => return too_few("--cpus"),
-        Some(_) if length < SHORTEST_COUNTED => {
+        Some(quota) if quota < min_operations => return too_few("the number of clients"),
+        Some(_) if has_cpu_limit && length < MIN_LENGTH_WITH_CPU_LIMIT => return too_few("--cpus"),
+        Some(_) if length < MIN_LENGTH_FOR_DRIFT => {
             return ("not judged: the run was too short".to_owned(), None);
         }
-        // The steps of the backlog divide the limit of the run, so they are too coarse.
+        // The backlog's time steps are sized for the run's time limit, so they are too coarse.
         Some(_) => {
             let seconds = measured
                 .collected
                 .rows
                 .chunk_by(|a, b| a.second == b.second);
-            let rates = seconds.map(|rows| rows.iter().map(|it| it.ok as f64).sum());
-            steady::drift(
-                &Vec::from_iter(rates.take(length.as_secs() as usize)),
-                length,
-            )
-            .map(Unsteady::Rate)
+            let rates: Vec<f64> = seconds
+                .take(length.as_secs() as usize)
+                .map(|rows| rows.iter().map(|row| row.ok as f64).sum())
+                .collect();
+            steady::drift(&rates, length).map(Unsteady::Rate)
         }
     };
     let unsteady = match found {
@@ -331,7 +336,7 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
     let changes = |stages: &[Stage]| {
         let mut rates = stages
             .iter()
-            .flat_map(|it| [it.rate, it.to.unwrap_or(it.rate)]);
+            .flat_map(|stage| [stage.rate, stage.to.unwrap_or(stage.rate)]);
         rates.any(|rate| rate != stages[0].rate)
     };
     match &workload.arrival {
@@ -342,7 +347,8 @@ fn why_not_judged(workload: &Workload, facts: &ClusterFacts) -> Option<&'static 
     }
 }
 
-/// Says how many operations did not succeed, if these are more than the workload allows. Some must have been due.
+/// Says how many operations did not succeed, if these are more than the workload allows. Some must
+/// have been due.
 pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<String> {
     if all.ok == 0 {
         return Some("nothing succeeded".to_owned());
@@ -353,15 +359,15 @@ pub(crate) fn too_many_errors(workload: &Workload, all: &Counts) -> Option<Strin
     } else {
         1.0
     };
-    let most = workload.max_errors.unwrap_or(default);
+    let limit = workload.max_errors.unwrap_or(default);
     let share = all.missed() as f64 / all.due() as f64;
-    (share > most).then(|| {
+    (share > limit).then(|| {
         format!(
             "{} of {} operations ({:.2} %) failed, did not finish or have an unknown outcome: the limit is {:.2} %",
             all.missed(),
             all.due(),
             share * 100.0,
-            most * 100.0
+            limit * 100.0
         )
     })
 }
@@ -373,8 +379,8 @@ fn saturated(timing: &Timing) -> Option<String> {
     (timing.busy > MAX_BUSY).then(|| Cause::Generator(timing.busy).to_string())
 }
 
-/// Says that an open loop missed its schedule by a noticeable part of its response times. Operations that did not succeed
-/// count with their deadline.
+/// Says that an open loop missed its schedule by a noticeable part of its response times.
+/// Operations that did not succeed count with their deadline.
 fn late(timing: &Timing, all: &Counts) -> Option<String> {
     let lag = timing.lag.value_at_quantile(0.99);
     let response = match LatencyUs::at(&all.response, 990, all.missed()) {
@@ -382,8 +388,8 @@ fn late(timing: &Timing, all: &Counts) -> Option<String> {
         LatencyUs::BeyondTimeout => OPERATION_DEADLINE.as_secs() * 1_000_000,
         LatencyUs::None => return None,
     };
-    let much = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
-    much.then(|| {
+    let is_noticeable = lag > MAX_LAG_US && lag as f64 > LAG_SHARE * response as f64;
+    is_noticeable.then(|| {
         format!(
             "operations started {:.1} ms late at p99, although connections were free",
             lag as f64 / 1e3
@@ -409,13 +415,11 @@ mod tests {
 
     #[test]
     fn lateness_is_compared_with_failed_operations_too() {
-        let (mut timing, mut all) = (
-            Timing::default(),
-            Counts {
-                ok: 20,
-                ..Counts::default()
-            },
-        );
+        let mut timing = Timing::default();
+        let mut all = Counts {
+            ok: 20,
+            ..Counts::default()
+        };
         timing.lag.record(15_000).unwrap();
         all.response.record_n(2_000, all.ok).unwrap();
         assert!(late(&timing, &all).is_some());

@@ -9,8 +9,12 @@ use super::derive::Derived;
 use super::{Audited, Run};
 
 pub(super) fn write(run: &Run, audited: &Audited, derived: &Derived) -> Result<(), ResultsError> {
-    let (results, measured, facts) = (&run.results, &audited.measured, &audited.facts);
-    let (total, length) = (&measured.collected.total, measured.window.length());
+    let results = &run.results;
+    let Audited {
+        measured, facts, ..
+    } = audited;
+    let total = &measured.collected.total;
+    let length = measured.window.length();
     let mut log = results.create_total_hlog(&run.planned.id, measured.began)?;
     for &kind in run.scenario.kinds() {
         collect::write(&mut log, kind, Duration::ZERO, length, &total[kind.index()])?;

@@ -8,10 +8,10 @@ use super::RemoteGenerator;
 use super::orders::Order;
 use crate::hosts::HostError;
 
-/// The number of readings. The one with the shortest round trip counts.
+/// The number of readings. The one with the shortest round trip is used.
 const PINGS: usize = 5;
-/// The time for a stall of a machine, while the order to start is on its way.
-const STALL: Duration = Duration::from_millis(200);
+/// Allows for a machine that stalls while the order to start is in transit.
+const STALL_MARGIN: Duration = Duration::from_millis(200);
 
 /// A reading of a further generator's clock.
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +33,7 @@ impl Clock {
                 reading,
             });
         }
-        let best = readings.into_iter().min_by_key(|it| it.round_trip);
+        let best = readings.into_iter().min_by_key(|clock| clock.round_trip);
         Ok(best.expect("there are pings"))
     }
 
@@ -47,9 +47,9 @@ impl Clock {
         self.reading + (moment - (self.asked + self.uncertainty()))
     }
 
-    /// Returns how long before the start its order must leave.
+    /// Returns how long before the start the order to start must be sent.
     pub(in crate::jobs::run) fn notice(&self) -> Duration {
-        self.round_trip * 2 + STALL
+        self.round_trip * 2 + STALL_MARGIN
     }
 }
 

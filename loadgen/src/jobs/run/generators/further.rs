@@ -1,4 +1,5 @@
-//! A further generator, in its host's agent. It takes the steps of a [`Run`] for its share of the clients, and writes no file.
+//! A further generator, in its host's agent. It takes the steps of a [`Run`] for its share of the
+//! clients, and writes no file.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -21,12 +22,13 @@ use super::orders::{Order, Outcome, RunPart};
 use crate::hosts::protocol::json;
 use crate::hosts::survey::note_distances;
 use crate::hosts::{Hosts, lock};
-use crate::jobs::run::send::processors_in;
+use crate::jobs::run::send::cpu_use_in;
 use crate::jobs::run::{ClientRecord, Cluster, Connected, PlannedRun, Run, RunError, RunOptions};
 use crate::launch::pauses::Pauses;
 
-/// The most seconds in one answer. Several wait only if the way to the first generator and back takes more than a second.
-const SECONDS_IN_ANSWER: usize = 8;
+/// The limit for per-second measurements in one response. They queue up only if the RTT to the
+/// first generator exceeds a second.
+const MAX_SECONDS_PER_RESPONSE: usize = 8;
 
 /// Carries out the orders of the first generator.
 pub(crate) struct FurtherGenerator {
@@ -38,7 +40,8 @@ pub(crate) struct FurtherGenerator {
     stop: Mutex<Stop>,
 }
 
-/// The first `Run` of each stage is the one that was set up. A pilot run or a preheat has another workload or seed.
+/// The first `Run` of each stage is the one that was set up. A pilot run or a preheat has another
+/// workload or seed.
 #[derive(Default)]
 enum Stage {
     #[default]
@@ -59,7 +62,7 @@ impl FurtherGenerator {
         }
     }
 
-    /// Carries out an [`Order`], and returns its answer. `directory` is the agent's.
+    /// Carries out an [`Order`], and returns its response. `directory` is the agent's.
     pub(crate) fn obey(
         &self,
         hosts: &Hosts,
@@ -82,7 +85,7 @@ impl FurtherGenerator {
         Ok(Value::Null)
     }
 
-    /// Returns the next stage, and the order's answer.
+    /// Returns the next stage, and the order's response.
     async fn step(
         &self,
         stage: Stage,
@@ -93,7 +96,7 @@ impl FurtherGenerator {
         Ok(match (stage, order) {
             (_, Order::SetUp(part)) => {
                 lock(&self.stop).stop();
-                let run = Box::new(run_of(&part, hosts, directory)?);
+                let run = Box::new(build_run(&part, hosts, directory)?);
                 let clients = run.set_up_own(part.ids).await?;
                 (Stage::SetUp(run, clients), Value::Null)
             }
@@ -102,7 +105,8 @@ impl FurtherGenerator {
                 if *workload != *run.workload() {
                     load.scenario = Scenario::of(*workload, run.planned.seed, None)?;
                 }
-                (load.planned.seed, load.stop) = (seed, Stop::default());
+                load.planned.seed = seed;
+                load.stop = Stop::default();
                 *lock(&self.stop) = load.stop.clone();
                 let clients = load.connect_own(clients, None).await?;
                 (Stage::Connected(run, load, clients), Value::Null)
@@ -116,7 +120,9 @@ impl FurtherGenerator {
             }
             (Stage::Loading(run, mut waiting, loading), Order::Seconds) => {
                 let mut seconds = Vec::new();
-                waiting.recv_many(&mut seconds, SECONDS_IN_ANSWER).await;
+                waiting
+                    .recv_many(&mut seconds, MAX_SECONDS_PER_RESPONSE)
+                    .await;
                 (Stage::Loading(run, waiting, loading), json(seconds))
             }
             (Stage::Loading(run, _, loading), Order::Finish) => {
@@ -128,7 +134,7 @@ impl FurtherGenerator {
     }
 }
 
-fn run_of(part: &RunPart, hosts: &Hosts, directory: &Path) -> Result<Run, RunError> {
+fn build_run(part: &RunPart, hosts: &Hosts, directory: &Path) -> Result<Run, RunError> {
     let mut settings = part.settings.clone();
     settings.system = hosts.system(&part.system)?;
     let planned = PlannedRun {
@@ -156,12 +162,14 @@ fn run_of(part: &RunPart, hosts: &Hosts, directory: &Path) -> Result<Run, RunErr
     })
 }
 
-/// Reads this host's copy of the recording that a workload replays. Each agent has it in `recordings/<number>/<name>`.
+/// Reads this host's copy of the recording that a workload replays. Each agent has it in
+/// `recordings/<number>/<name>`.
 fn read_recording(workload: &Workload, directory: &Path) -> Result<Option<Replay>, ScenarioError> {
     let mut workload = workload.clone();
     if let Arrival::Trace { file, .. } = &mut workload.arrival {
         let depth = file.components().count();
-        *file = directory.join(PathBuf::from_iter(file.components().skip(depth - 3)));
+        let relative: PathBuf = file.components().skip(depth - 3).collect();
+        *file = directory.join(relative);
     }
     Ok(Scenario::read_and_describe(&workload)?.map(|(replay, _)| replay))
 }
@@ -173,21 +181,21 @@ async fn send(
     start: Instant,
     seconds: mpsc::Sender<Second>,
 ) -> Result<(Vec<Client>, Outcome), RunError> {
-    let (window, pauses) = (
-        run.window(start),
-        Pauses::watch().map_err(LoadError::Thread)?,
-    );
+    let window = run.window(start);
+    let pauses = Pauses::watch().map_err(LoadError::Thread)?;
     let late = window.from.elapsed();
     let (sent, (cpu_s, machine)) = tokio::join!(
         run.send(clients, start, Vec::new(), seconds),
-        processors_in(window, &run.stop)
+        cpu_use_in(window, &run.stop)
     );
     let mut sent = sent?;
-    (sent.totals.cpu_s, sent.totals.paused) = (cpu_s, pauses.since(start));
+    sent.totals.cpu_s = cpu_s;
+    sent.totals.paused = pauses.since(start);
     let part = &mut sent.totals.parts[0];
-    (part.machine, part.late) = (machine, late);
+    part.machine = machine;
+    part.late = late;
     let outcome = Outcome {
-        clients: sent.clients.iter().map(ClientRecord::of).collect(),
+        clients: sent.clients.iter().map(ClientRecord::new).collect(),
         backlog: sent.backlog.into_part(),
         totals: sent.totals,
     };

@@ -1,10 +1,13 @@
-//! A load from several generators. The first one makes the run, and the further ones work like more of its threads.
+//! Distributed load generation. The first generator executes the run, and the further ones act like
+//! additional threads of it.
 //!
-//! Each generator has a share of the clients. The further ones send their seconds during the load, and their totals and ledgers
-//! after it. The first one adds all that up, so the audit and every later step see one run.
+//! Each generator has a share of the clients. The further ones send per-second measurements during
+//! the load, and their totals and ledgers after it. The first one merges them, so the audit and
+//! every later step see one run.
 //!
-//! This file has the first generator's side, and `further.rs` the other. `orders.rs` has their messages, which the user's command
-//! relays. `clock.rs` lets them start together, and `refusals.rs` names what they cannot measure.
+//! This file has the first generator's side, and `further.rs` the other. `orders.rs` has their
+//! messages, which the user's command relays. `clock.rs` lets them start together, and
+//! `refusals.rs` names what they cannot measure.
 
 mod clock;
 mod further;
@@ -33,9 +36,9 @@ use super::Run;
 use crate::hosts::protocol::{Request, json};
 use crate::hosts::{HostError, HostIndex, Hosts, blocking};
 
-/// How long a second may take to reach the first generator, beyond the time for open operations. This bounds the seconds that the
-/// collector holds while it waits for one generator.
-const MOST_BEHIND: Duration = Duration::from_secs(20);
+/// How long a second's measurements may take to reach the first generator, beyond the drain time.
+/// This bounds what the collector buffers while it waits for one generator.
+const MAX_REPORT_DELAY: Duration = Duration::from_secs(20);
 
 /// The generators of a job. The default is this process alone.
 #[derive(Clone, Debug, Default)]
@@ -53,18 +56,18 @@ pub(super) struct RemoteGenerator {
 }
 
 impl Generators {
-    pub(crate) fn of(hosts: Option<&Arc<Hosts>>) -> Generators {
-        let Some(hosts) = hosts.filter(|it| !it.roster.further_generators.is_empty()) else {
+    pub(crate) fn on_hosts(hosts: Option<&Arc<Hosts>>) -> Generators {
+        let Some(hosts) = hosts.filter(|hosts| !hosts.roster.further_generators.is_empty()) else {
             return Generators::default();
         };
         let roster = &hosts.roster;
-        let way = |&host| RemoteGenerator {
+        let remote = |&host| RemoteGenerator {
             hosts: Arc::clone(hosts),
             host,
         };
         Generators {
             first: roster.generator.map(|host| roster.names[host].clone()),
-            further: roster.further_generators.iter().map(way).collect(),
+            further: roster.further_generators.iter().map(remote).collect(),
         }
     }
 }
@@ -79,7 +82,8 @@ impl RemoteGenerator {
     }
 }
 
-/// Gives the further generators their round trips, and the `recordings` with their paths. The user's command does this.
+/// Gives the further generators their round trips, and the `recordings` with their paths. The
+/// user's command does this.
 pub(crate) fn brief_further(
     hosts: &Hosts,
     testbed: Option<&Testbed>,
@@ -97,25 +101,28 @@ pub(crate) fn brief_further(
     Ok(())
 }
 
-/// Waits for all steps even if one fails, so that no order is still at work when the next run begins.
-async fn on_all<T>(
+/// Waits for all steps even if one fails, so that no order is still at work when the next run
+/// begins.
+async fn finish_all<T>(
     steps: Vec<impl Future<Output = Result<T, HostError>>>,
 ) -> Result<Vec<T>, HostError> {
     join_all(steps).await.into_iter().collect()
 }
 
 impl Run {
-    /// Returns the further generators that take part in this run. Each generator needs a client and a user.
+    /// Returns the further generators that take part in this run. Each generator needs a client and
+    /// a user.
     pub(super) fn further_generators(&self) -> &[RemoteGenerator] {
         let all = &self.options.generators.further;
-        let most = self
+        let max_generators = self
             .workload()
             .connections()
             .min(self.scenario.people().users());
-        &all[..all.len().min(most.saturating_sub(1))]
+        &all[..all.len().min(max_generators.saturating_sub(1))]
     }
 
-    /// Returns the share of the clients that this process has. `options.share` is the share that its results cover.
+    /// Returns the share of the clients that this process has. `options.share` is the share that
+    /// its results cover.
     pub(super) fn own_share(&self) -> Share {
         match self.further_generators().len() as u32 {
             0 => self.options.share,
@@ -147,10 +154,11 @@ impl Run {
                 ids: ids.clone(),
             }))));
         }
-        on_all(steps).await.map(drop)
+        finish_all(steps).await.map(drop)
     }
 
-    /// Lets the further generators open their connections, and returns their clocks when all are ready.
+    /// Lets the further generators open their connections, and returns their clocks when all are
+    /// ready.
     pub(super) async fn connect_further(&self) -> Result<Vec<Clock>, HostError> {
         let mut steps = Vec::new();
         for generator in self.further_generators() {
@@ -160,17 +168,20 @@ impl Run {
                 Clock::read(generator).await
             });
         }
-        on_all(steps).await
+        finish_all(steps).await
     }
 
-    /// Lets the further generators send from `start` on, and passes their `seconds` on. The first failure stops the whole load.
+    /// Lets the further generators send from `start` on, and passes their `seconds` on. The first
+    /// failure stops the whole load.
     pub(super) async fn load_further(
         &self,
         clocks: &[Clock],
-        (start, most_due): (Instant, Option<u64>),
+        start: Instant,
+        most_due: Option<u64>,
         seconds: mpsc::Sender<Second>,
     ) -> Result<Vec<Outcome>, HostError> {
-        let (mut steps, seconds) = (Vec::new(), &seconds);
+        let seconds = &seconds;
+        let mut steps = Vec::new();
         for (generator, clock) in self.further_generators().iter().zip(clocks) {
             let order = Order::Start(Start {
                 at: clock.at(start),
@@ -187,17 +198,17 @@ impl Run {
             };
             steps.push(async move { loading.await.inspect_err(|_| self.stop.stop()) });
         }
-        on_all(steps).await
+        finish_all(steps).await
     }
 
-    /// Fetches a generator's seconds and then its outcome. Passes a stop on to it.
+    /// Fetches a generator's per-second measurements and then its outcome. Forwards a stop to it.
     async fn follow(
         &self,
         generator: &RemoteGenerator,
         start: Instant,
         seconds: &mpsc::Sender<Second>,
     ) -> Result<Outcome, HostError> {
-        let limit = self.options.drain + MOST_BEHIND;
+        let limit = self.options.drain + MAX_REPORT_DELAY;
         let too_late = |_| {
             let why = format!("its measurements are over {} s late", limit.as_secs());
             generator.hosts.failed(generator.host, why)
@@ -218,7 +229,8 @@ impl Run {
             }
         });
         let ended = self.stop.unless_stopped(&mut fetching).await;
-        // ⚠ A generator that has failed must stop too, or its sends could reach the next run's cluster.
+        // ⚠ A generator that has failed must stop too, or its sends could reach the next run's
+        // cluster.
         if !matches!(ended, Some(Ok(_))) {
             generator.ask::<()>(Order::Stop).await?;
         }

@@ -1,4 +1,4 @@
-//! What the first generator tells the further ones, and what they answer.
+//! The messages between the first generator and the further ones.
 
 use std::time::Duration;
 
@@ -12,26 +12,26 @@ use telegraft_generator::engine::backlog::BacklogPart;
 use crate::jobs::RunDurations;
 use crate::jobs::run::{ClientRecord, GeneratorTotals};
 
-/// An order to a further generator. Its answer is empty unless the variant's comment names one.
+/// An order to a further generator. Its response is empty unless the variant's comment names one.
 ///
 /// A run begins with `SetUp`. Each of its loads then takes the orders from `Connect` to `Finish`.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Order {
     /// From the user's command: fits the time limits to the round trips of this testbed.
     NoteDistances(Box<Testbed>),
-    /// Gives up the run before, and opens the sessions of a new one.
+    /// Abandons the previous run, and opens the sessions of a new one.
     SetUp(Box<RunPart>),
     /// Opens the connections for a load with this workload and seed.
     Connect(Box<Workload>, u64),
-    /// Reads the generator's monotonic clock. The answer is a [`Duration`].
+    /// Reads the generator's monotonic clock. The response is a [`Duration`].
     ReadClock,
     /// Starts the load.
     Start(Start),
-    /// Waits until a second is over. The answer is a list of seconds, which is empty when the load has ended.
+    /// Waits for per-second measurements. The response lists them, and is empty after the load.
     Seconds,
     /// Ends the load early.
     Stop,
-    /// Follows the last second. The answer is the [`Outcome`].
+    /// Follows the last second. The response is the [`Outcome`].
     Finish,
 }
 
@@ -60,7 +60,7 @@ pub(super) struct Start {
     pub(super) most_due: Option<u64>,
 }
 
-/// What a further generator has measured, apart from its seconds.
+/// A further generator's measurements over the whole load.
 #[derive(Debug, Serialize, Deserialize)]
 pub(in crate::jobs::run) struct Outcome {
     /// The records cover all loads since the set-up.

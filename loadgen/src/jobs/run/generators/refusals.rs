@@ -4,17 +4,19 @@ use telegraft_formats::suite::{HostList, RunSettings, SuiteError};
 use telegraft_formats::systems::Promise;
 use telegraft_formats::workload::Kind;
 
-/// Checks the runs of a job on these `hosts`. `one_file` names an option of the job that writes each operation into a file.
+/// Checks the runs of a job on these `hosts`. `per_operation_option` names an option of the job
+/// that writes each operation into a file.
 pub(crate) fn check<'a>(
     hosts: Option<&HostList>,
     runs: impl IntoIterator<Item = &'a RunSettings>,
-    one_file: Option<&str>,
+    per_operation_option: Option<&str>,
 ) -> Result<(), SuiteError> {
     if hosts.is_none_or(|list| list.generators() < 2) {
         return Ok(());
     }
-    let of_job = one_file.map(|it| format!("{it} would miss the operations of all but the first"));
-    match of_job.or_else(|| runs.into_iter().find_map(obstacle)) {
+    let job_obstacle = per_operation_option
+        .map(|option| format!("{option} would miss the operations of all but the first"));
+    match job_obstacle.or_else(|| runs.into_iter().find_map(obstacle)) {
         None => Ok(()),
         Some(why) => Err(SuiteError::Override(format!(
             "the hosts have several generators, and {why}. Omit that, or use one generator"
@@ -23,8 +25,10 @@ pub(crate) fn check<'a>(
 }
 
 fn obstacle(settings: &RunSettings) -> Option<String> {
-    let (system, workload) = (settings.system, &settings.workload);
-    let (name, promises) = (&workload.name, system.promises());
+    let system = settings.system;
+    let promises = system.promises();
+    let workload = &settings.workload;
+    let name = &workload.name;
     let has_gaps = promises.has(Promise::Stores) && !promises.has(Promise::Numbers);
     if workload.is_closed() && settings.added.operations().is_some() {
         Some(format!(
