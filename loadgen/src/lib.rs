@@ -1,5 +1,5 @@
-//! The load generator of Telegraft. It runs chat workloads against a cluster, measures every operation,
-//! checks the answers, and writes the results.
+//! The load generator of Telegraft. It runs chat workloads against a cluster, measures every
+//! operation, checks the responses, and writes the results.
 //!
 //! # Entry points for other programs
 //!
@@ -13,14 +13,15 @@
 //!
 //! The examples are in `loadgen/examples/`.
 //!
-//! Every item in the API docs keeps its path and its signature, and so does every type that such an item exposes.
-//! Other hidden items may change.
+//! Every item in the API docs keeps its path and its signature, and so does every type that such an
+//! item exposes. Other hidden items may change.
 //!
 //! # Modules
 //!
-//! The crate `telegraft-formats` reads and writes the files, and `telegraft-generator` makes and times the load. The modules here
-//! decide what to run, and start the clusters. Each uses only those above it in this table. `released.rs` has the paths for other
-//! programs, which this workspace does not use. `ARCHITECTURE.md` follows a run through all three crates.
+//! The crate `telegraft-formats` reads and writes the files, and `telegraft-generator` makes and
+//! times the load. The modules here decide what to run, and start the clusters. Each uses only
+//! those above it in this table. `released.rs` has the paths for other programs, which this
+//! workspace does not use. `ARCHITECTURE.md` follows a run through all three crates.
 //!
 //! | module | subject |
 //! |---|---|

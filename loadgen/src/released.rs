@@ -37,7 +37,8 @@ pub mod plan {
     pub use telegraft_generator::plan::Timeline;
 }
 
-/// The files of a result directory, which `docs/files.md` describes. [`ResultDir`](results::ResultDir) reads and writes them.
+/// The files of a result directory, which `docs/files.md` describes.
+/// [`ResultDir`](results::ResultDir) reads and writes them.
 pub mod results {
     pub use telegraft_formats::results::{
         ArrivalModel, AuditResult, BadValue, Buckets, BuildInfo, ClusterRow, DelayBy, Environment,
@@ -63,9 +64,11 @@ pub mod run {
     pub use crate::jobs::run::{Flaw, Judgement, RunError};
 }
 
-/// Suites and workloads: TOML files that say what to run. `workloads/README.md` documents both formats.
+/// Suites and workloads: TOML files that say what to run. `workloads/README.md` documents both
+/// formats.
 ///
-/// [`load`](suite::load()) reads a suite with its workloads and applies the [`Overrides`](suite::Overrides) of the command line.
+/// [`load`](suite::load()) reads a suite with its workloads and applies the
+/// [`Overrides`](suite::Overrides) of the command line.
 pub mod suite {
     pub use telegraft_formats::suite::{
         Assignment as Setting, BuiltIn, ConditionOverrides, Conditions, Configuration, Distance,

@@ -86,11 +86,19 @@ impl JobError {
     /// Whether the job ended because the cluster broke a consistency guarantee.
     #[doc(hidden)]
     pub fn is_violation(&self) -> bool {
-        matches!(self, JobError::Run { reason, .. } if matches!(**reason, RunError::WrongInPilot(_) | RunError::WrongInPreheat(_) | RunError::WrongBeforeFailure(..)))
+        let JobError::Run { reason, .. } = self else {
+            return false;
+        };
+        matches!(
+            **reason,
+            RunError::WrongInPilot(_)
+                | RunError::WrongInPreheat(_)
+                | RunError::WrongBeforeFailure(..)
+        )
     }
 
-    /// Returns a function that adds the run's id to an error. An error of the result files is not attributed to the run,
-    /// because the next run would fail too.
+    /// Returns a function that adds the run's id to an error. An error of the result files is not
+    /// attributed to the run, because the next run would fail too.
     pub(crate) fn in_run<E: Into<RunError>>(run_id: &str) -> impl Fn(E) -> JobError + '_ {
         move |error| match error.into() {
             RunError::Results(error) => JobError::Results(error),

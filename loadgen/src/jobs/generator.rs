@@ -1,7 +1,8 @@
 //! Moves a job's runs to the first generator's host.
 //!
-//! The user's command checks the job, and prepares the result directory. The agent makes the runs, and hands their files over
-//! after each one. So the load, the audit and the history have one clock, and a lost host costs one run.
+//! The user's command checks the job, and prepares the result directory. The agent makes the runs,
+//! and hands their files over after each one. So the load, the audit and the history have one
+//! clock, and a lost host costs one run.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -54,11 +55,12 @@ struct Task {
 #[derive(Debug, Serialize, Deserialize)]
 enum Outcome<T> {
     Done(T),
-    /// The pilot run with this id got wrong answers.
+    /// The pilot run with this id got wrong responses.
     WrongInPilot(String, Findings),
 }
 
-/// Serves as the agent of a host, until the user's command is gone or `interrupt` completes. `binary` is this program.
+/// Serves as the agent of a host, until the user's command is gone or `interrupt` completes.
+/// `binary` is this program.
 ///
 /// # Errors
 /// No directory can be made in `directory`.
@@ -98,7 +100,7 @@ impl JobContext {
         let systems = suite.iter().flat_map(|suite| &suite.systems);
         let task = Task {
             work,
-            systems: systems.map(|it| it.name().to_owned()).collect(),
+            systems: systems.map(|system| system.name().to_owned()).collect(),
             suite: suite.map(|suite| self.suite_text(&suite)),
             testbed: self.machines.testbed().cloned(),
             nonce: self.nonce.clone(),
@@ -106,18 +108,19 @@ impl JobContext {
             quiet: self.quiet,
             results: self.results.path().display().to_string(),
         };
-        let (asking, interrupting) = (Arc::clone(hosts), Arc::clone(hosts));
+        let task_hosts = Arc::clone(hosts);
+        let interrupt_hosts = Arc::clone(hosts);
         let mut working = Box::pin(blocking(move || {
-            brief_further(&asking, task.testbed.as_ref(), &recordings)?;
+            brief_further(&task_hosts, task.testbed.as_ref(), &recordings)?;
             for (file, path) in recordings {
-                asking.upload(generator, &file, &path)?;
+                task_hosts.upload(generator, &file, &path)?;
             }
-            asking.ask(generator, Request::Generate(json(task)))
+            task_hosts.ask(generator, Request::Generate(json(task)))
         }));
         let outcome = match self.stop.unless_stopped(&mut working).await {
             Some(outcome) => outcome,
             None => {
-                blocking(move || interrupting.ask::<()>(generator, Request::Interrupt)).await?;
+                blocking(move || interrupt_hosts.ask::<()>(generator, Request::Interrupt)).await?;
                 working.await
             }
         };
@@ -140,18 +143,22 @@ impl JobContext {
     }
 }
 
-/// Gives the suite's recordings their paths on the generator's host. Returns the files with these paths.
+/// Points the suite's recordings to their paths on the generator's host. Returns the local and the
+/// remote path of each file.
 fn move_recordings(suite: &mut Suite) -> Vec<(PathBuf, PathBuf)> {
     let mut moved: Vec<(PathBuf, PathBuf)> = Vec::new();
-    let of_parts = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
-    for workload in suite.workloads.iter_mut().chain(of_parts) {
+    let part_workloads = suite.also.iter_mut().flat_map(|part| &mut part.workloads);
+    for workload in suite.workloads.iter_mut().chain(part_workloads) {
         if let Arrival::Trace { file, .. } = &mut workload.arrival {
-            let nth = moved.iter().take_while(|(known, _)| known != file).count();
+            let known = moved.iter().position(|(local, _)| local == file);
+            let nth = known.unwrap_or(moved.len());
             let path = Path::new("recordings")
                 .join(nth.to_string())
                 .join(file.file_name().unwrap_or_default());
             let file = std::mem::replace(file, path.clone());
-            moved.extend((nth == moved.len()).then_some((file, path)));
+            if known.is_none() {
+                moved.push((file, path));
+            }
         }
     }
     moved
@@ -168,9 +175,11 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
     };
     let work = || -> Result<Value, Box<dyn std::error::Error>> {
         fs::create_dir_all(path.join("latency"))?;
-        let (machines, results) = (Machines::with(Some(hosts)), ResultDir::open(&path)?);
-        let mut place = JobContext::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
-        place.is_in_memory = task.is_in_memory;
+        let machines = Machines::new(Some(hosts));
+        let results = ResultDir::open(&path)?;
+        let mut context =
+            JobContext::new(Arc::new(machines), results, task.nonce, stop, task.quiet);
+        context.is_in_memory = task.is_in_memory;
         let suite = || -> Result<Suite, JobError> {
             let file = directory.join("suite.toml");
             let text = task.suite.as_deref().unwrap_or_default();
@@ -180,27 +189,27 @@ fn execute(hosts: Arc<Hosts>, stop: Stop, directory: &Path, task: Value) -> Resu
         let outcome = Handle::current().block_on(async {
             Ok::<_, Box<dyn std::error::Error>>(match task.work {
                 Delegation::Pilots(work) => {
-                    json(work.execute_on_generator(&suite()?, &place).await?)
+                    json(work.execute_on_generator(&suite()?, &context).await?)
                 }
                 Delegation::Bench(work) => {
-                    json(work.execute_on_generator(&suite()?, &place).await?)
+                    json(work.execute_on_generator(&suite()?, &context).await?)
                 }
                 Delegation::FindMax(work) => {
-                    json(work.execute_on_generator(suite()?, &place).await?)
+                    json(work.execute_on_generator(suite()?, &context).await?)
                 }
-                Delegation::Stress(work) => json(work.execute(&place).await?),
+                Delegation::Stress(work) => json(work.execute(&context).await?),
             })
         });
-        place.hand_over()?;
+        context.hand_over()?;
         outcome
     };
-    // The user knows the files by their place on the other machine.
-    let renamed = |text: &str| text.replace(&path.display().to_string(), &task.results);
+    // Messages must name the result files by their paths on the user's machine.
+    let with_user_paths = |text: &str| text.replace(&path.display().to_string(), &task.results);
     let mut outcome = json(match work() {
         Ok(done) => Outcome::Done(done),
-        Err(error) => wrong_in_pilot(&*error).ok_or_else(|| renamed(&error.to_string()))?,
+        Err(error) => wrong_in_pilot(&*error).ok_or_else(|| with_user_paths(&error.to_string()))?,
     });
-    rewrite(&mut outcome, &renamed);
+    rewrite(&mut outcome, &with_user_paths);
     Ok(outcome)
 }
 

@@ -1,7 +1,7 @@
-//! Judges the runs in a result directory by their goals (SLOs).
+//! Evaluates the SLOs of the runs in a result directory, for the exit code of a job.
 //!
-//! The trials of a configuration that count are judged together. A trial that does not count never misses a goal, but a check
-//! must not pass because such a trial was left out.
+//! The valid trials of a configuration are pooled. An invalid trial never misses an SLO, but a
+//! check must not pass because such a trial was left out.
 //!
 //! An SLO cannot be evaluated if a histogram is unreadable. Nor can it if the valid trials meet it,
 //! all trials together miss it, and the invalid ones are the majority or had failed operations.
@@ -19,15 +19,16 @@ use telegraft_generator::engine::recorder::{ByKind, Counts};
 
 use super::run::{all, misses, too_many_errors};
 
-/// Whether runs meet their goals. The variants are ordered from best to worst.
+/// Whether runs meet their SLOs. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum GoalOutcome {
-    /// All goals are met, or there are none.
+    /// All SLOs are met, or there are none.
     #[default]
     Passed,
-    /// A goal would be missed if the invalid runs were included, and the valid runs cannot replace them.
+    /// An SLO would be missed if the invalid runs were included, and the valid runs cannot replace
+    /// them.
     Unjudged,
-    /// The valid runs miss a goal.
+    /// The valid runs miss an SLO.
     Missed,
     /// A system has no valid run.
     NothingCounts,
@@ -39,15 +40,17 @@ pub(crate) struct Configuration<'a> {
     pub(crate) workload: &'a Workload,
     /// The ids of its runs. Some may have no results.
     pub(crate) runs: Vec<&'a str>,
-    /// Whether a bound on a percentile decides only if the median exceeds it too. The default suite must pass on a noisy machine,
-    /// and one stall of the disk is more than 1 % of its few seconds.
+    /// Whether a bound on a percentile decides only if the median exceeds it too. The default suite
+    /// must pass on a noisy machine, and one stall of the disk is more than 1 % of its few seconds.
     pub(crate) tolerates_stalls: bool,
 }
 
 /// Judges the configurations, and adds the reasons to `notes`. Interrupted runs are ignored.
 ///
-/// A system without a run that counts fails if its operations failed. In a suite it fails for any reason, because the report
-/// then has no result for it. `null` beside other systems is only their ceiling, and may well saturate the generator.
+/// A system without a valid run fails if too many of its operations failed. In a suite it fails
+/// whatever made its runs invalid, because the report then has no result for it. That does not hold
+/// for `null` compared with other systems: it is only their ceiling, and may well saturate the
+/// generator.
 pub(crate) fn judge(
     results: &ResultDir,
     configurations: &[Configuration<'_>],
@@ -64,7 +67,8 @@ pub(crate) fn judge(
     let mut systems: BTreeMap<&str, SystemRuns<'_>> = BTreeMap::new();
     for configuration in configurations {
         let workload = configuration.workload;
-        let (mut counted, mut left_out) = (Pool::default(), Pool::default());
+        let mut valid = Pool::default();
+        let mut invalid = Pool::default();
         for rows in configuration.runs.iter().filter_map(|id| rows.get(*id)) {
             let trial = match Pool::read(results, rows, workload) {
                 Ok(trial) => trial,
@@ -76,24 +80,25 @@ pub(crate) fn judge(
             };
             let system = systems.entry(rows[0].system.as_str()).or_default();
             if rows[0].counts() {
-                system.counted += 1;
-                counted.add(&trial);
+                system.valid += 1;
+                valid.add(&trial);
             } else {
-                // The verdict may name a saturated generator instead.
-                let all = all(&trial.total);
-                system.failed +=
-                    usize::from(all.due() > 0 && too_many_errors(workload, &all).is_some());
+                // Check the errors here, because the verdict may name only a saturated generator.
+                let counts = all(&trial.total);
+                if counts.due() > 0 && too_many_errors(workload, &counts).is_some() {
+                    system.failed += 1;
+                }
                 system.verdicts.insert(rows[0].verdict.as_str());
-                left_out.add(&trial);
+                invalid.add(&trial);
             }
         }
-        goal_outcome = goal_outcome.max(configuration.judge(&counted, &left_out, notes));
+        goal_outcome = goal_outcome.max(configuration.judge(&valid, &invalid, notes));
     }
-    for (system, runs) in systems.iter().filter(|(_, runs)| runs.counted == 0) {
+    for (system, runs) in systems.iter().filter(|(_, runs)| runs.valid == 0) {
         let is_measured = *system != System::Null.name() || systems.len() == 1;
         let why = match runs.failed {
             0 if is_suite && is_measured => {
-                Vec::from_iter(runs.verdicts.iter().copied()).join(", ")
+                runs.verdicts.iter().copied().collect::<Vec<_>>().join(", ")
             }
             0 => continue,
             _ => "too many operations failed".to_owned(),
@@ -104,10 +109,11 @@ pub(crate) fn judge(
     Ok(goal_outcome)
 }
 
-/// The number of a system's valid runs, and of its invalid runs in which too many operations failed.
+/// The number of a system's valid runs, and of its invalid runs in which too many operations
+/// failed.
 #[derive(Default)]
 struct SystemRuns<'a> {
-    counted: usize,
+    valid: usize,
     failed: usize,
     /// The verdicts of the invalid runs.
     verdicts: BTreeSet<&'a str>,
@@ -123,14 +129,18 @@ struct Pool {
 }
 
 impl Pool {
-    /// Reads the trial that has these rows. Its response times are read only if the workload has goals.
+    /// Reads the trial that has these rows. Its response times are read only if the workload has
+    /// SLOs.
     fn read(
         results: &ResultDir,
         rows: &[RunRow],
         workload: &Workload,
     ) -> Result<Pool, ResultsError> {
-        let hlog = (!workload.slo.is_empty()).then(|| results.read_total_hlog(&rows[0].run_id));
-        let hlog = hlog.transpose()?;
+        let hlog = if workload.slo.is_empty() {
+            None
+        } else {
+            Some(results.read_total_hlog(&rows[0].run_id)?)
+        };
         let mut pool = Pool {
             trials: 1,
             length: Duration::try_from_secs_f64(rows[0].duration_s).unwrap_or_default(),
@@ -142,8 +152,10 @@ impl Pool {
                 None if row.op.as_str() == SEEN => &mut pool.seen,
                 _ => continue,
             };
-            (counts.ok, counts.failed) = (row.ok, row.failed);
-            (counts.unknown, counts.unfinished) = (row.unknown, row.unfinished);
+            counts.ok = row.ok;
+            counts.failed = row.failed;
+            counts.unknown = row.unknown;
+            counts.unfinished = row.unfinished;
             counts.completed = row.completed();
             if let Some(response) = hlog.as_ref().and_then(|hlog| hlog.merged(row.op.as_str())) {
                 counts.response = response;
@@ -168,18 +180,18 @@ impl Pool {
 }
 
 impl Configuration<'_> {
-    fn judge(&self, counted: &Pool, left_out: &Pool, notes: &mut Vec<String>) -> GoalOutcome {
+    fn judge(&self, valid: &Pool, invalid: &Pool, notes: &mut Vec<String>) -> GoalOutcome {
         let name = self.name;
-        let together = match counted.trials {
+        let pooled_note = match valid.trials {
             1 => String::new(),
             count => format!(" ({count} trials pooled)"),
         };
-        let misses = counted.misses(self.workload);
+        let misses = valid.misses(self.workload);
         for miss in &misses {
-            notes.push(format!("{name}: SLO missed: {miss}{together}"));
+            notes.push(format!("{name}: SLO missed: {miss}{pooled_note}"));
         }
         let deciding = self.deciding_goals();
-        if !counted.misses(&deciding).is_empty() {
+        if !valid.misses(&deciding).is_empty() {
             return GoalOutcome::Missed;
         }
         if !misses.is_empty() {
@@ -189,15 +201,16 @@ impl Configuration<'_> {
                 self.workload.name
             ));
         }
-        // A trial that is invalid because the generator was late says nothing about the cluster, so as many valid trials can
-        // replace it. Failed operations do say something about the cluster.
-        let has_failed = all(&left_out.total).missed() > 0 || left_out.seen.missed() > 0;
-        if counted.trials >= left_out.trials && !has_failed {
+        // A trial that is invalid because the generator was late says nothing about the cluster, so
+        // as many valid trials can replace it. Failed operations do say something about the
+        // cluster.
+        let has_failed = all(&invalid.total).missed() > 0 || invalid.seen.missed() > 0;
+        if valid.trials >= invalid.trials && !has_failed {
             return GoalOutcome::Passed;
         }
-        let mut every = counted.clone();
-        every.add(left_out);
-        let misses = every.misses(&deciding);
+        let mut all_trials = valid.clone();
+        all_trials.add(invalid);
+        let misses = all_trials.misses(&deciding);
         let note = |miss| {
             format!(
                 "{name}: SLO not evaluated, because some runs are invalid. With them it would be missed: {miss}"
@@ -211,10 +224,13 @@ impl Configuration<'_> {
         }
     }
 
-    /// Returns the workload with the goals that decide the outcome.
+    /// Returns the workload with the SLOs that decide the outcome.
     fn deciding_goals(&self) -> Workload {
         let mut workload = self.workload.clone();
-        for slo in workload.slo.values_mut().filter(|_| self.tolerates_stalls) {
+        if !self.tolerates_stalls {
+            return workload;
+        }
+        for slo in workload.slo.values_mut() {
             let bounds = slo.responses().map(|(_, bound)| bound);
             *slo = Slo {
                 response_p50: bounds.into_iter().flatten().min(),
@@ -239,10 +255,12 @@ mod tests {
 
     use super::*;
 
-    /// A verdict, and how many of 1,000 sends take a second and how many fail. The others take a millisecond.
+    /// A verdict, and how many of 1,000 sends take a second and how many fail. The others take a
+    /// millisecond.
     type Trial = (RunVerdict, u64, u64);
 
-    /// Writes the trials and judges them. `chat` allows a p99 of 100 ms, and `send-only` has no goals.
+    /// Writes the trials and judges them. `chat` allows a p99 of 100 ms, and `send-only` has no
+    /// SLOs.
     fn judged(workload: &str, tolerates_stalls: bool, trials: &[Trial]) -> (GoalOutcome, String) {
         let mut workload = load_workload(workload, &Overrides::default()).unwrap();
         workload.slo.remove("inbox");
@@ -292,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn all_trials_that_count_are_judged_together() {
+    fn valid_trials_are_pooled() {
         assert_eq!(
             goal_outcome(&[(Valid, 15, 0), (Valid, 0, 0)]),
             GoalOutcome::Passed
@@ -307,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_trial_that_does_not_count_misses_no_goal() {
+    fn an_invalid_trial_misses_no_slo() {
         assert_eq!(
             goal_outcome(&[(GeneratorSaturated, 500, 0), (Valid, 0, 0)]),
             GoalOutcome::Passed
@@ -336,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_system_fails_if_no_run_counts() {
+    fn a_system_without_a_valid_run_fails() {
         let goal_outcome = |trials: &[Trial]| judged("send-only", false, trials).0;
         assert_eq!(
             goal_outcome(&[(Errors, 0, 500)]),

@@ -80,20 +80,21 @@ impl JobContext {
         stop: Stop,
         quiet: bool,
     ) -> Result<Self, JobError> {
-        let place = JobContext::new(machines, result_dir(out, name)?, new_nonce()?, stop, quiet);
-        fs::create_dir(&place.data_dir).map_err(ResultsError::io("make", &place.data_dir))?;
-        Ok(place)
+        let context = JobContext::new(machines, result_dir(out, name)?, new_nonce()?, stop, quiet);
+        fs::create_dir(&context.data_dir).map_err(ResultsError::io("make", &context.data_dir))?;
+        Ok(context)
     }
 
-    /// Describes the machine that generates the load, and finds out whether the replicas' data is in memory. If this machine generates
-    /// the load, it flushes and measures the disk under the data directory.
+    /// Describes the machine that generates the load, and finds out whether the replicas' data is
+    /// in memory. If this machine generates the load, it flushes and measures the disk under the
+    /// data directory.
     pub(crate) async fn probe(
         &mut self,
         build: &BuildInfo,
         job_length: Duration,
     ) -> Result<Probed, ResultsError> {
         let survey = self.machines.survey.as_ref();
-        let probed = match survey.and_then(|it| it.generator.clone()) {
+        let probed = match survey.and_then(|survey| survey.generator.clone()) {
             Some(environment) => Probed {
                 environment,
                 fdatasync_stalls: None,
@@ -102,7 +103,10 @@ impl JobContext {
         };
         let is_in_memory = |environment: &Environment| environment.file_system == "tmpfs";
         self.is_in_memory = match self.machines.testbed() {
-            Some(testbed) => testbed.hosts.iter().any(|it| is_in_memory(&it.environment)),
+            Some(testbed) => testbed
+                .hosts
+                .iter()
+                .any(|host| is_in_memory(&host.environment)),
             None => is_in_memory(&probed.environment),
         };
         Ok(probed)
@@ -121,8 +125,8 @@ impl JobContext {
 }
 
 impl Machines {
-    /// Prepares the machines for clusters of at most `replicas` replicas, and brings the `uploads` to the hosts. Makes
-    /// certificates if any cluster uses `tls`.
+    /// Prepares the machines for clusters of at most `replicas` replicas, and brings the `uploads`
+    /// to the hosts. Makes certificates if any cluster uses `tls`.
     pub(crate) async fn prepare(
         binary: &Path,
         list: Option<&HostList>,
@@ -131,7 +135,7 @@ impl Machines {
         stop: &Stop,
         quiet: bool,
     ) -> Result<Arc<Machines>, JobError> {
-        let mut machines = Machines::with(list.map(|list| Hosts::of(list, stop.clone())));
+        let mut machines = Machines::new(list.map(|list| Hosts::of(list, stop.clone())));
         binary.clone_into(&mut machines.binary);
         let files = tls.then(|| machines.make_certs()).transpose();
         let files = files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;
@@ -139,24 +143,25 @@ impl Machines {
             return Ok(Arc::new(machines));
         };
         machines.certs = None;
-        let serving = hosts.roster.for_replicas().len();
+        let replica_hosts = hosts.roster.for_replicas().len();
         if !quiet {
             say!("Checking {}.", counted(list.hosts.len(), "host"));
         }
         let program = fs::read(binary).map_err(ResultsError::io("read", binary))?;
-        let (surveying, programs) = (Arc::clone(&hosts), uploads.to_vec());
+        let survey_hosts = Arc::clone(&hosts);
+        let programs = uploads.to_vec();
         let checking = blocking(move || {
-            surveying.connect(&list, program, quiet)?;
-            surveying.survey(&list, replicas, files.as_ref(), &programs)
+            survey_hosts.connect(&list, program, quiet)?;
+            survey_hosts.survey(&list, replicas, files.as_ref(), &programs)
         });
         let survey = machines.unless_ended(stop, checking).await??;
         note_distances(&survey.testbed);
         overview::show(&survey, replicas, quiet);
         machines.survey = Some(survey);
-        if replicas > serving {
+        if replicas > replica_hosts {
             say!(
                 "warning: {replicas} replicas run on {}, so some share CPUs and a disk",
-                counted(serving, "host")
+                counted(replica_hosts, "host")
             );
         }
         if !uploads.is_empty() {
@@ -179,8 +184,8 @@ impl Machines {
         }
     }
 
-    /// Uploads the programs, and starts a cluster of each with the job's most `replicas`. Otherwise a program that cannot run
-    /// on a host would fail in every run of a suite, one after the other.
+    /// Uploads the programs, and starts a cluster of each with the job's most `replicas`. Otherwise
+    /// a program that cannot run on a host would fail in every run of a suite, one after the other.
     async fn install(
         &self,
         hosts: Arc<Hosts>,
@@ -208,7 +213,7 @@ impl Machines {
     }
 
     /// Returns machines that need no further preparation.
-    pub(super) fn with(hosts: Option<Arc<Hosts>>) -> Machines {
+    pub(super) fn new(hosts: Option<Arc<Hosts>>) -> Machines {
         Machines {
             binary: PathBuf::new(),
             certs: None,
@@ -227,8 +232,10 @@ impl Machines {
 
     /// Writes `hosts.json`, if there are hosts.
     pub(crate) fn record(&self, results: &ResultDir) -> Result<(), ResultsError> {
-        self.testbed()
-            .map_or(Ok(()), |it| results.write_testbed(it))
+        match self.testbed() {
+            Some(testbed) => results.write_testbed(testbed),
+            None => Ok(()),
+        }
     }
 
     /// The hosts and their network. Only the user's command knows them.
@@ -262,7 +269,8 @@ impl Machines {
         Some(found.and_then(same_version).map_err(NotInstalled::OnHost))
     }
 
-    /// Starts a cluster, and waits until it serves. `program` and `data_dir` are used only for a cluster on this machine.
+    /// Starts a cluster, and waits until it serves. `program` and `data_dir` are used only for a
+    /// cluster on this machine.
     pub(crate) async fn start(
         &self,
         spec: Spec,
@@ -275,7 +283,10 @@ impl Machines {
                 new_nonce().map_err(|error| LocalError::Unavailable(error.to_string()))?;
             return cluster::start(Arc::clone(hosts), spec, cluster_id).await;
         }
-        let certs = self.certs.as_ref().map(|it| it.path().to_owned());
+        let certs = self
+            .certs
+            .as_ref()
+            .map(|directory| directory.path().to_owned());
         let options = spec.options(&self.binary, program, data_dir);
         Ok(local::start(options, spec.extras(certs), spec.delay).await?)
     }

@@ -1,6 +1,9 @@
-//! The jobs `bench`, `load`, `find-max` and `stress`. `run/` has the steps of one run, `machines.rs` the machines that it
-//! runs on, and `generator.rs` its way to the generator's host. `goals.rs` judges the results, and `recordings.rs` guards the replayed files.
-//! `pilot/` finds the times of the runs. This file has the result directory, and the nonce in all names.
+//! The jobs `bench`, `load`, `find-max` and `stress`, and what they share.
+//!
+//! - `run/` has the steps of one run, and `pilot/` calibrates its warm-up and duration.
+//! - `machines.rs` starts clusters, and `generator.rs` delegates runs to the generator's host.
+//! - `goals.rs` evaluates SLOs, and `recordings.rs` protects the replayed files.
+//! - This file creates the result directory, and the nonce that makes a job's names unique.
 
 pub mod bench;
 mod descriptors;
@@ -36,10 +39,10 @@ use telegraft_generator::plan::Scenario;
 
 /// The parent of all result directories that the user did not name.
 const RESULTS: &str = "results";
-/// The directory for the replicas' data, inside the result directory. That one is on a real file
-/// system more often than the directory for temporary files is.
+/// The directory for the replicas' data. It is inside the result directory, because the temporary
+/// directory is more often a tmpfs.
 pub(crate) const DATA: &str = "data";
-/// How the directory of a load without results begins its name, inside the result directory.
+/// The prefix of an unrecorded load's scratch directory, inside the result directory.
 const SCRATCH: &str = ".unrecorded-";
 
 /// Creates the result directory of a job: `out`, or `results/<UTC yyyymmddThhmmssZ>-<name>`.
@@ -85,8 +88,8 @@ pub struct RunDurations {
     pub duration: Duration,
 }
 
-/// Returns how long a run of `scenario` takes: what the user asked for, or a recording's own length. Warns if
-/// that cuts the workload off.
+/// Returns how long a run of `scenario` takes: what the user asked for, or a recording's own
+/// length. Warns if that cuts the workload off.
 ///
 /// # Errors
 /// When a recording is longer than a run may be.
@@ -95,7 +98,8 @@ pub fn lengths(
     overrides: &Overrides,
     suite: &Suite,
 ) -> Result<RunDurations, JobError> {
-    let (mut warmup, mut duration) = (suite.warmup, suite.duration);
+    let mut warmup = suite.warmup;
+    let mut duration = suite.duration;
     if let Some(length) = scenario.length() {
         warmup = overrides.warmup.unwrap_or_default();
         let left = length.saturating_sub(warmup).max(Duration::from_millis(1));
@@ -109,7 +113,8 @@ pub fn lengths(
     Ok(lengths)
 }
 
-/// Warns if a run ends before the stages of its workload, or before its recording of the length `recorded`.
+/// Warns if a run ends before the stages of its workload, or before its recording of the length
+/// `recorded`.
 fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: RunDurations) {
     let (what, needed) = match recorded {
         Some(length) => ("recording", Some(length.saturating_sub(lengths.warmup))),
@@ -134,20 +139,20 @@ fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Run
 /// When the recording is wrong or too long, or the operations cannot be drawn.
 pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
     let workload = &suite.workloads[0];
-    let (replay, understood) = Scenario::read_and_describe(workload)?.unzip();
+    let (replay, description) = Scenario::read_and_describe(workload)?.unzip();
     let scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
-    let understood = understood.unwrap_or_default();
-    let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&understood))?;
+    let description = description.unwrap_or_default();
+    let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&description))?;
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);
     if let Some(count) = suite.sweep.added().operations() {
         let count = counted(count as usize, "operation");
         text += &format!("\nThe duration is an upper limit: the run ends after {count}.\n");
     }
-    Ok(text + &understood)
+    Ok(text + &description)
 }
 
-/// Prints how a recording was understood before it is refused as too long. Its span helps to choose a
-/// stretch or a speed.
-pub(crate) fn show_span(understood: &str) {
-    say!("{}", understood.trim_start());
+/// Prints how a recording was understood before it is refused as too long. Its span helps to choose
+/// a stretch or a speed.
+pub(crate) fn show_span(description: &str) {
+    say!("{}", description.trim_start());
 }

@@ -1,4 +1,5 @@
-//! Guards the recordings of a job: `--record` must destroy nothing, and a resumed suite must replay the same files.
+//! Guards the recordings of a job: `--record` must destroy nothing, and a resumed suite must replay
+//! the same files.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -24,21 +25,29 @@ fn replayed_file(workload: &Workload) -> Option<&Path> {
     }
 }
 
-/// Refuses to record over a file that one of the workloads replays, over a workload, suite or system file, and over anything but a regular file.
+/// Refuses to record over a file that one of the workloads replays, over a workload, suite or
+/// system file, and over anything but a regular file.
 pub(super) fn check_record<'a>(
     record: Option<&Path>,
     workloads: impl IntoIterator<Item = &'a Workload>,
 ) -> Result<(), SuiteError> {
-    let Some((record, Ok(existing))) = record.map(|path| (path, fs::metadata(path))) else {
+    let Some(record) = record else {
+        return Ok(());
+    };
+    let Ok(existing) = fs::metadata(record) else {
         return Ok(());
     };
     let is_same = |file: &&Path| {
-        fs::metadata(file).is_ok_and(|it| (it.dev(), it.ino()) == (existing.dev(), existing.ino()))
+        fs::metadata(file)
+            .is_ok_and(|other| (other.dev(), other.ino()) == (existing.dev(), existing.ino()))
     };
     let mut replayed = workloads.into_iter().filter_map(replayed_file);
     let why = match replayed.find(is_same) {
         Some(file) => format!("{}, which this run replays", file.display()),
-        None if record.extension().is_some_and(|it| it == "toml") => {
+        None if record
+            .extension()
+            .is_some_and(|extension| extension == "toml") =>
+        {
             "a configuration file".to_owned()
         }
         None if existing.is_file() => return Ok(()),
@@ -61,7 +70,9 @@ struct HashedFile {
 }
 
 impl Replayed {
-    pub(super) fn of<'a>(runs: impl Iterator<Item = (&'a Workload, Option<&'a Replay>)>) -> Self {
+    pub(super) fn from_runs<'a>(
+        runs: impl Iterator<Item = (&'a Workload, Option<&'a Replay>)>,
+    ) -> Self {
         let mut files = Vec::new();
         for (file, replay) in
             runs.filter_map(|(workload, replay)| replayed_file(workload).zip(replay))
@@ -85,7 +96,8 @@ impl Replayed {
         results.write_json(FILE, self)
     }
 
-    /// Checks that the suite in `directory` was begun with the same contents. The files may have moved.
+    /// Checks that the suite in `directory` was begun with the same contents. The files may have
+    /// moved.
     pub(super) fn check(&self, directory: &Path) -> Result<(), ResumeError> {
         if fs::metadata(directory.join(FILE))
             .is_err_and(|error| error.kind() == ErrorKind::NotFound)
@@ -98,7 +110,7 @@ impl Replayed {
             return Ok(());
         }
         let Replayed(before) = ResultDir::open(directory)?.read_json(FILE)?;
-        let is_new = |now: &&HashedFile| before.iter().all(|it| it.xxh3 != now.xxh3);
+        let is_new = |now: &&HashedFile| before.iter().all(|earlier| earlier.xxh3 != now.xxh3);
         match self.0.iter().find(is_new) {
             Some(changed) => Err(ResumeError::RecordingChanged(PathBuf::from(&changed.file))),
             None => Ok(()),

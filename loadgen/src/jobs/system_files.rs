@@ -1,4 +1,5 @@
-//! What the jobs do with system files: they check the program before any load, and keep a copy of the file.
+//! What the jobs do with system files: they check the program before any load, and keep a copy of
+//! the file.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +16,8 @@ use super::{JobError, ResumeError};
 use crate::check::interface::{self, PeerLinks};
 use crate::hosts::programs::file_newer_than;
 
-/// Checks the answers of a cluster of this size, if the system has a file. Returns a warning on the time of its answers.
+/// Checks the responses of a cluster of this size, if the system has a file. Returns a warning if
+/// they wait for a delayed ACK.
 pub(super) async fn check(
     system: System,
     replicas: usize,
@@ -42,7 +44,9 @@ pub(super) async fn check(
 /// Copies the files of these systems into the result directory.
 pub(super) fn copy(systems: &[System], results: &ResultDir) -> Result<(), ResultsError> {
     let mut files = systems.iter().filter_map(|system| system.file());
-    files.try_for_each(|it| results.write(&SystemFile::copy_name(&it.name), it.text.as_bytes()))
+    files.try_for_each(|file| {
+        results.write(&SystemFile::copy_name(&file.name), file.text.as_bytes())
+    })
 }
 
 /// Warns of each program that was modified after the suite in `directory` began.
@@ -58,14 +62,14 @@ pub(super) fn warn_of_changes(directory: &Path, systems: &[System]) {
     }
 }
 
-/// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built in must be among the
-/// `given` ones, with the same file as then.
+/// Returns the systems with the `names` that the suite in `directory` lists. Each that is not built
+/// in must be among the `given` ones, with the same file as then.
 pub(super) fn resumed(
     directory: &Path,
     names: &[&str],
     given: &[System],
 ) -> Result<Vec<System>, ResumeError> {
-    if let Some(other) = given.iter().find(|it| !names.contains(&it.name())) {
+    if let Some(other) = given.iter().find(|system| !names.contains(&system.name())) {
         return Err(ResumeError::OtherSystem(other.name().to_owned()));
     }
     let system = |name: &&str| {

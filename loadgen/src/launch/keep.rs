@@ -1,5 +1,5 @@
-//! Keeps the replicas' data after a failed run. Disks in memory vanish with the cluster, so their content
-//! is copied first.
+//! Keeps the replicas' data after a failed run. Disks in memory vanish with the cluster, so their
+//! content is copied first.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -19,12 +19,14 @@ pub(super) fn keep(data_dir: &Path, replicas: usize) -> io::Result<PathBuf> {
     Ok(data_dir.join(KEPT))
 }
 
-/// Copies a directory with its files and directories. Skips everything else, such as symbolic links.
+/// Copies a directory with its files and directories. Skips everything else, such as symbolic
+/// links.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let (kind, to) = (entry.file_type()?, to.join(entry.file_name()));
+        let kind = entry.file_type()?;
+        let to = to.join(entry.file_name());
         if kind.is_dir() {
             copy(&entry.path(), &to)?;
         } else if kind.is_file() {

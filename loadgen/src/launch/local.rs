@@ -37,7 +37,7 @@ pub(crate) struct Local {
     delay: LinkFault,
     /// The directory of the replicas' data, if their disks vanish with the cluster.
     vanishing_data: Option<PathBuf>,
-    /// The processor time of each process when it was last read, in seconds, by process id.
+    /// The CPU time of each process when it was last read, in seconds, by process id.
     cpu_s: BTreeMap<u32, f64>,
 }
 
@@ -62,6 +62,7 @@ impl Launcher for Local {
     }
 
     fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a> {
+        // Record the CPU time while the processes still exist.
         self.cpu_s();
         Box::pin(self.cluster.kill_together(ids))
     }
@@ -121,7 +122,7 @@ impl Launcher for Local {
 
     fn cpu_s(&mut self) -> f64 {
         for (pid, seconds) in self.cluster.cpu_seconds() {
-            // A group loses the time of an orphan that ends.
+            // A process group's total drops when an orphan exits, so keep the maximum.
             let known = self.cpu_s.entry(pid).or_default();
             *known = known.max(seconds);
         }

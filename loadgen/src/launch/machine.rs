@@ -1,4 +1,4 @@
-//! How the processors that a run may use spent its time.
+//! Measures the utilisation and steal of the CPUs that a run may use, from `/proc` and cgroups.
 
 mod quota;
 
@@ -8,16 +8,17 @@ use std::time::Instant;
 
 use quota::Quota;
 
-/// The share of the processors' time that something took, from 0 to 1.
+/// Shares of a machine's CPU time, from 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq, serde::Serialize, serde::Deserialize)]
 pub struct MachineUse {
-    /// The programs on this machine and its kernel. Under a quota, it is the used share of the quota if that is higher.
+    /// CPU utilisation by programs and the kernel, or the used share of a cgroup quota if that is
+    /// higher.
     pub busy: f64,
-    /// The host of this virtual machine, for others.
+    /// CPU steal: the time that the hypervisor gave to other virtual machines.
     pub stolen: f64,
 }
 
-/// The counters of the processors at one moment.
+/// The counters of the CPUs at one moment.
 #[derive(Debug)]
 pub(crate) struct Reading {
     at: Instant,
@@ -38,7 +39,7 @@ impl Reading {
         })
     }
 
-    /// Returns what took the time since `earlier`; none if no tick has passed.
+    /// Returns the CPU use since `earlier`; none if no tick has passed.
     pub(crate) fn since(&self, earlier: &Reading) -> Option<MachineUse> {
         let used = self.ticks.since(earlier.ticks)?;
         let quotas = self.quotas.iter().zip(&earlier.quotas);
@@ -50,7 +51,7 @@ impl Reading {
     }
 }
 
-/// Returns how often a listen queue in this network namespace has had no place for a new connection.
+/// Returns how often a listen queue in this network namespace has overflowed.
 pub(crate) fn listen_overflows() -> Option<u64> {
     let text = fs::read_to_string("/proc/net/netstat").ok()?;
     // A line of names is followed by one of values.
@@ -60,7 +61,8 @@ pub(crate) fn listen_overflows() -> Option<u64> {
     value.parse().ok()
 }
 
-/// Whether a process with this `/proc/PID/status` may run on a processor. It has a line like `Cpus_allowed_list: 0-3,8`.
+/// Whether a process with this `/proc/PID/status` may run on a CPU. It has a line like
+/// `Cpus_allowed_list: 0-3,8`.
 fn is_allowed(status: &str, cpu: u32) -> bool {
     let mut lines = status.lines();
     let Some(list) = lines.find_map(|line| line.strip_prefix("Cpus_allowed_list:")) else {
@@ -72,7 +74,7 @@ fn is_allowed(status: &str, cpu: u32) -> bool {
     })
 }
 
-/// The time of some processors since the machine was started, in ticks of the kernel.
+/// The time of some CPUs since the machine was started, in ticks of the kernel.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Ticks {
     idle: u64,
@@ -81,15 +83,16 @@ struct Ticks {
 }
 
 impl Ticks {
-    /// Adds up the lines of the processors that `counts`: `cpu0 user nice system idle iowait irq softirq steal guest …`.
-    fn parse(stat: &str, counts: impl Fn(u32) -> bool) -> Option<Self> {
+    /// Sums the lines of the included CPUs in `/proc/stat`:
+    /// `cpu0 user nice system idle iowait irq softirq steal guest …`.
+    fn parse(stat: &str, is_included: impl Fn(u32) -> bool) -> Option<Self> {
         let mut sum: Option<Ticks> = None;
         for line in stat.lines() {
             let mut fields = line.split_ascii_whitespace();
             let cpu = fields
                 .next()
                 .and_then(|name| name.strip_prefix("cpu")?.parse().ok());
-            if !cpu.is_some_and(&counts) {
+            if !cpu.is_some_and(&is_included) {
                 continue;
             }
             // `user` and `nice` include the time of guests.
@@ -108,7 +111,7 @@ impl Ticks {
         sum
     }
 
-    /// Returns what took the time since `earlier`; none if no tick has passed.
+    /// Returns the CPU use since `earlier`; none if no tick has passed.
     fn since(self, earlier: Ticks) -> Option<MachineUse> {
         // The kernel may correct a counter downwards.
         let total = self.total.saturating_sub(earlier.total);
@@ -142,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_no_times() {
+    fn text_without_a_complete_cpu_line_is_rejected() {
         for text in [
             "",
             "cpu",
@@ -155,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_listed_processors_are_allowed() {
+    fn only_the_listed_cpus_are_allowed() {
         let status = "Name:\ttelegraft\nCpus_allowed_list:\t1-2,5\n";
         let allowed: Vec<u32> = (0..8).filter(|cpu| is_allowed(status, *cpu)).collect();
         assert_eq!(allowed, [1, 2, 5]);

@@ -1,4 +1,5 @@
-//! The processes of a cluster, and their links. Nothing outside this module knows where a replica runs, or its process id.
+//! The processes of a cluster, and their links. Nothing outside this module knows where a replica
+//! runs, or its process id.
 
 mod keep;
 pub(crate) mod local;
@@ -17,13 +18,13 @@ use telegraft_cluster::local::{CpuLimiter, LinkCounts, LinkFault, LocalError, Re
 use telegraft_cluster::raft::NodeId;
 use tokio::time::Instant;
 
-/// A step that takes time.
+/// An asynchronous operation of a [`Launcher`].
 pub(crate) type Launching<'a> = BoxFuture<'a, Result<(), LocalError>>;
 
 /// A cluster's resource usage over a period.
 #[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ResourceUsage {
-    /// The processor time of its processes, in seconds.
+    /// The CPU time of its processes, in seconds.
     pub(crate) cpu_s: f64,
     /// How busy each of its hosts was.
     pub(crate) hosts: Vec<(String, MachineUse)>,
@@ -36,7 +37,10 @@ pub(crate) trait Launcher: Send + Sync {
 
     /// Returns the addresses of all replicas.
     fn urls(&self) -> Vec<String> {
-        self.replicas().into_iter().map(|each| each.url).collect()
+        self.replicas()
+            .into_iter()
+            .map(|replica| replica.url)
+            .collect()
     }
 
     /// Returns the host of each replica; nothing if they run on this machine.
@@ -44,8 +48,8 @@ pub(crate) trait Launcher: Send + Sync {
         Vec::new()
     }
 
-    /// Lets the hosts measure what the cluster uses between two moments, if it runs on hosts. A question at each moment would
-    /// come too late.
+    /// Lets the hosts measure the cluster's resource usage between two moments, if it runs on
+    /// hosts. They are told in advance, because a request at each moment would arrive late.
     fn measure_hosts(
         &self,
         _from: Instant,
@@ -59,15 +63,18 @@ pub(crate) trait Launcher: Send + Sync {
         false
     }
 
-    /// Gives each replica at most so many processors, until the result is dropped. Only this machine can.
+    /// Applies a CPU limit to each replica until the result is dropped. Only local clusters support
+    /// it.
     fn limit_cpus(&self, _cpus: f64, _measured: Duration) -> io::Result<CpuLimiter> {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    /// Sends SIGKILL to these replicas in the same moment, and waits until their processes are gone.
+    /// Sends SIGKILL to these replicas in the same moment, and waits until their processes are
+    /// gone.
     fn kill<'a>(&'a mut self, ids: &'a [NodeId]) -> Launching<'a>;
 
-    /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end cleanly.
+    /// Sends SIGTERM, and waits until the process is gone. It fails if the process does not end
+    /// cleanly.
     fn terminate(&mut self, id: NodeId) -> Launching<'_>;
 
     /// Starts a replica again. It does not serve yet.
@@ -82,13 +89,13 @@ pub(crate) trait Launcher: Send + Sync {
     /// Starts a new replica, which is not a member yet.
     fn add(&mut self) -> Result<Replica, LocalError>;
 
-    /// Sets the faults of links. They add to the delay that all links of the cluster have. If one fails, it sets the rest and
-    /// returns the first error.
+    /// Sets the faults of links. They add to the delay that all links of the cluster have. If one
+    /// fails, it sets the rest and returns the first error.
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError>;
 
     /// Gives all links the same fault.
     fn set_all_links(&mut self, fault: LinkFault) -> Result<(), LocalError> {
-        let ids = Vec::from_iter(self.replicas().iter().map(|it| it.id));
+        let ids: Vec<_> = self.replicas().iter().map(|replica| replica.id).collect();
         let mut links = Vec::new();
         for &from in &ids {
             let others = ids.iter().filter(|to| **to != from);
@@ -109,14 +116,16 @@ pub(crate) trait Launcher: Send + Sync {
     /// Fills a replica's disk, or frees it.
     fn set_disk_full(&mut self, id: NodeId, is_full: bool) -> Result<(), LocalError>;
 
-    /// Returns the replicas that have ended by themselves, each with its exit status and the end of its log.
+    /// Returns the replicas that have ended by themselves, each with its exit status and the end of
+    /// its log.
     fn ended(&self) -> Vec<(NodeId, String)>;
 
-    /// Returns the processor time of all processes so far, in seconds. One that has ended by itself counts until the
-    /// last call before that.
+    /// Returns the CPU time of all processes so far, in seconds. For a process that exited by
+    /// itself, the last reading is used.
     fn cpu_s(&mut self) -> f64;
 
-    /// Makes the replicas' data outlive the cluster. Returns its place, unless that is the cluster's directory on this machine.
+    /// Makes the replicas' data outlive the cluster. Returns its place, unless that is the
+    /// cluster's directory on this machine.
     fn keep_data(&mut self) -> io::Result<Option<PathBuf>>;
 
     /// Ends all replicas with SIGTERM. It fails if one does not end cleanly.
@@ -129,6 +138,7 @@ pub(crate) trait Launcher: Send + Sync {
 /// Gives all links the delay that the cluster was started with.
 pub(crate) fn delay_links(cluster: &mut dyn Launcher, delay: LinkFault) -> Result<(), LocalError> {
     if delay != LinkFault::default() {
+        // The launcher adds its delay to every fault, so an empty fault leaves only the delay.
         cluster.set_all_links(LinkFault::default())?;
     }
     Ok(())

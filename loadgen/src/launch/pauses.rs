@@ -1,5 +1,5 @@
-//! Notices when this process stands still: after Ctrl-Z, or in a virtual machine that is paused. Its clock goes on meanwhile, so
-//! all that it times seems slow.
+//! Detects when this process is suspended: after Ctrl-Z, or in a paused virtual machine. The clock
+//! keeps running meanwhile, which inflates all measured times.
 
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,7 +9,7 @@ use std::{io, thread};
 /// How often the watching thread reads the clock.
 const TICK: Duration = Duration::from_millis(50);
 /// The shortest pause. A busy machine delays a thread that mostly sleeps by far less.
-const SHORTEST: Duration = Duration::from_millis(500);
+const MIN_PAUSE: Duration = Duration::from_millis(500);
 
 /// Watches this process until it is dropped.
 #[derive(Debug)]
@@ -19,49 +19,51 @@ pub(crate) struct Pauses(Arc<Mutex<Watched>>);
 struct Watched {
     /// When the process was last seen running.
     last: Instant,
-    /// There is at most one for each [`SHORTEST`] of a run, whose length is bounded.
+    /// There is at most one for each [`MIN_PAUSE`] of a run, whose length is bounded.
     pauses: Vec<Range<Instant>>,
 }
 
 impl Pauses {
     /// # Errors
-    /// The system gives no thread.
+    /// The watching thread cannot be started.
     pub(crate) fn watch() -> io::Result<Self> {
-        let (last, pauses) = (Instant::now(), Vec::new());
-        let shared = Arc::new(Mutex::new(Watched { last, pauses }));
+        let shared = Arc::new(Mutex::new(Watched {
+            last: Instant::now(),
+            pauses: Vec::new(),
+        }));
         let weak = Arc::downgrade(&shared);
         thread::Builder::new()
             .name("pauses".into())
             .spawn(move || {
                 while let Some(shared) = weak.upgrade() {
-                    drop(up_to_date(&shared));
+                    drop(lock_and_tick(&shared));
                     thread::sleep(TICK);
                 }
             })?;
         Ok(Pauses(shared))
     }
 
-    /// Returns for how long the process has stood still from `from` until now.
+    /// Returns how long the process has been suspended since `from`.
     pub(crate) fn since(&self, from: tokio::time::Instant) -> Duration {
         self.between(from, tokio::time::Instant::now())
     }
 
-    /// Returns for how long the process stood still between two moments.
+    /// Returns how long the process was suspended between two moments.
     pub(crate) fn between(&self, from: tokio::time::Instant, to: tokio::time::Instant) -> Duration {
         // After a pause, the caller may run before the watching thread does.
-        up_to_date(&self.0).within(from.into_std()..to.into_std())
+        lock_and_tick(&self.0).within(from.into_std()..to.into_std())
     }
 }
 
-fn up_to_date(shared: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
+fn lock_and_tick(shared: &Mutex<Watched>) -> MutexGuard<'_, Watched> {
     let mut watched = shared.lock().unwrap_or_else(PoisonError::into_inner);
-    watched.runs_at(Instant::now());
+    watched.tick(Instant::now());
     watched
 }
 
 impl Watched {
-    fn runs_at(&mut self, now: Instant) {
-        if now - self.last >= SHORTEST {
+    fn tick(&mut self, now: Instant) {
+        if now - self.last >= MIN_PAUSE {
             self.pauses.push(self.last..now);
         }
         self.last = now;
@@ -84,11 +86,14 @@ mod tests {
 
     #[test]
     fn only_long_gaps_count_and_only_within_the_time_that_is_asked_for() {
-        let (last, pauses) = (Instant::now(), Vec::new());
+        let last = Instant::now();
         let at = |ms| last + Duration::from_millis(ms);
-        let mut watched = Watched { last, pauses };
+        let mut watched = Watched {
+            last,
+            pauses: Vec::new(),
+        };
         for ms in [50, 400, 3_400, 3_450, 4_450] {
-            watched.runs_at(at(ms));
+            watched.tick(at(ms));
         }
         let within = |from, to| watched.within(at(from)..at(to)).as_millis();
         assert_eq!(

@@ -1,4 +1,4 @@
-//! A cluster that a job wants, wherever it will run.
+//! The specification from which a job starts a cluster, locally or on hosts.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,7 +17,8 @@ use telegraft_generator::driver;
 /// How long a fresh cluster may take to start and elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The HTTP threads that take requests faster than the consensus actor handles them. With one, they wait in the sockets.
+/// Enough HTTP threads to accept requests faster than the consensus actor handles them. With one
+/// thread, requests queue in the sockets instead.
 const OVERLOAD_THREADS: usize = 4;
 
 /// The settings of a cluster. [`LocalOptions`] and [`Extras`] describe most of them.
@@ -27,7 +28,8 @@ pub(crate) struct Spec {
     #[serde(skip)]
     pub(crate) system: System,
     pub(crate) replicas: usize,
-    /// The replicas get the HTTP threads that suit so many of them on one machine. Without it, the cluster's own size decides.
+    /// The number of replicas per machine for which HTTP threads are sized; by default the
+    /// cluster's size.
     pub(crate) threads_for: Option<usize>,
     pub(crate) durability: Durability,
     pub(crate) mailbox: Mailbox,
@@ -49,20 +51,24 @@ pub(crate) struct Spec {
 }
 
 impl Spec {
-    /// Returns the options of its replicas on one machine. `program` is that of another system than Telegraft.
+    /// Returns the options of its replicas on one machine. `program` is that of another system than
+    /// Telegraft.
     pub(crate) fn options(
         &self,
         binary: &Path,
         program: Option<&Path>,
         data_dir: &Path,
     ) -> LocalOptions {
-        let least_threads = if self.is_overloaded {
+        let min_threads = if self.is_overloaded {
             OVERLOAD_THREADS
         } else {
             0
         };
-        // A replica with less than two processors gains nothing from further threads.
-        let most_threads = (self.added.cpus()).map_or(usize::MAX, |it| it.max(1.0) as usize - 1);
+        // A replica with less than two CPUs gains nothing from further threads.
+        let max_threads = match self.added.cpus() {
+            Some(cpus) => cpus.max(1.0) as usize - 1,
+            None => usize::MAX,
+        };
         let mut options = LocalOptions {
             replicas: self.replicas,
             durability: self.durability,
@@ -75,7 +81,7 @@ impl Spec {
             retention: self.retention,
             http_threads: self
                 .threads_for
-                .map(|replicas| http_threads(replicas).min(most_threads).max(least_threads)),
+                .map(|replicas| http_threads(replicas).min(max_threads).max(min_threads)),
             ..LocalOptions::new(binary, data_dir)
         };
         driver::of(self.system).configure(&mut options, program, &self.added);
@@ -97,7 +103,7 @@ impl Spec {
             elects_early: self.elects_early,
             byte_proxies: self.byte_proxies,
             uneven: places.map(|places| places.uneven()).unwrap_or_default(),
-            certs: certs.filter(|_| self.tls == Tls::On),
+            certs: if self.tls == Tls::On { certs } else { None },
             arguments,
             ..Extras::default()
         }
@@ -110,7 +116,7 @@ mod tests {
 
     #[test]
     fn the_http_threads_need_not_follow_the_size_of_the_cluster() {
-        for (is_overloaded, least) in [(false, 0), (true, OVERLOAD_THREADS)] {
+        for (is_overloaded, min_threads) in [(false, 0), (true, OVERLOAD_THREADS)] {
             for replicas in [1, 3, 5] {
                 let spec = Spec {
                     replicas,
@@ -119,7 +125,7 @@ mod tests {
                     ..Spec::default()
                 };
                 let options = spec.options(Path::new(""), None, Path::new(""));
-                assert_eq!(options.http_threads, Some(http_threads(5).max(least)));
+                assert_eq!(options.http_threads, Some(http_threads(5).max(min_threads)));
             }
         }
     }

@@ -13,18 +13,18 @@ pub(super) struct Histogram {
 impl Histogram {
     /// Returns the histogram with these buckets, which may be in any order. None if they are
     /// inconsistent or have a negative bound.
-    pub(super) fn of(mut buckets: Vec<(f64, f64)>) -> Option<Histogram> {
+    pub(super) fn from_buckets(mut buckets: Vec<(f64, f64)>) -> Option<Histogram> {
         buckets.sort_by(|(a, _), (b, _)| a.total_cmp(b));
         let ascend = buckets
             .windows(2)
             .all(|pair| pair[0].0 < pair[1].0 && pair[0].1 <= pair[1].1);
         let (first_bound, first) = buckets.first()?;
         let (last_bound, last) = buckets.last()?;
-        let whole = *first_bound >= 0.0
+        let is_complete = *first_bound >= 0.0
             && *first >= 0.0
             && *last_bound == f64::INFINITY
             && last.is_finite();
-        (ascend && whole).then_some(Histogram { buckets, sum: None })
+        (ascend && is_complete).then_some(Histogram { buckets, sum: None })
     }
 
     /// Sets the sum of the observations.
@@ -37,7 +37,8 @@ impl Histogram {
         self.buckets.last().map_or(0.0, |(_, count)| *count)
     }
 
-    /// Returns the difference from an earlier state of this histogram; none if `earlier` cannot be one.
+    /// Returns the difference from an earlier state of this histogram; none if `earlier` cannot be
+    /// one.
     pub(super) fn since(&self, earlier: &Histogram) -> Option<Histogram> {
         let mut added = self.combined(earlier, |now, before| now - before)?;
         added.sum = added.sum.filter(|sum| *sum >= 0.0);
@@ -49,23 +50,28 @@ impl Histogram {
         self.combined(more, |count, more| count + more)
     }
 
-    /// Combines the counts of each bucket, and the sums. Returns `None` if the bounds differ, or the counts are not a histogram.
+    /// Combines the counts of each bucket, and the sums. Returns `None` if the bounds differ, or
+    /// the counts are not a histogram.
     fn combined(&self, other: &Histogram, combine: fn(f64, f64) -> f64) -> Option<Histogram> {
         if self.buckets.len() != other.buckets.len() {
             return None;
         }
         let pairs = self.buckets.iter().zip(&other.buckets);
-        let buckets = pairs.map(|((bound, own), (same, other))| {
-            (bound == same).then_some((*bound, combine(*own, *other)))
+        let buckets = pairs.map(|((bound, own), (other_bound, other))| {
+            (bound == other_bound).then_some((*bound, combine(*own, *other)))
         });
         let sum = self.sum.zip(other.sum).map(|(own, sum)| combine(own, sum));
-        Some(Histogram::of(buckets.collect::<Option<_>>()?)?.with_sum(sum))
+        Some(Histogram::from_buckets(buckets.collect::<Option<_>>()?)?.with_sum(sum))
     }
 
     /// Returns the mean; none if there are no observations or their sum is unknown.
     pub(super) fn mean(&self) -> Option<f64> {
         let count = self.count();
-        self.sum.filter(|_| count > 0.0).map(|sum| sum / count)
+        if count > 0.0 {
+            Some(self.sum? / count)
+        } else {
+            None
+        }
     }
 
     /// Returns the quantile `q` between 0 and 1, interpolated within its bucket like
@@ -77,7 +83,8 @@ impl Histogram {
         if rank <= 0.0 {
             return None;
         }
-        let (mut lower, mut below) = (0.0, 0.0);
+        let mut lower = 0.0;
+        let mut below = 0.0;
         for (bound, count) in &self.buckets {
             if *count >= rank {
                 return if bound.is_finite() {
@@ -86,7 +93,8 @@ impl Histogram {
                     (lower > 0.0).then_some(lower)
                 };
             }
-            (lower, below) = (*bound, *count);
+            lower = *bound;
+            below = *count;
         }
         None
     }
@@ -99,7 +107,7 @@ mod tests {
     const INF: f64 = f64::INFINITY;
 
     fn histogram(buckets: &[(f64, f64)]) -> Histogram {
-        Histogram::of(buckets.to_vec()).expect("it is one")
+        Histogram::from_buckets(buckets.to_vec()).expect("it is one")
     }
 
     #[test]
@@ -139,16 +147,25 @@ mod tests {
 
     #[test]
     fn differences_and_sums_include_the_sum_of_observations() {
-        let of = |one: f64, two: f64, sum| {
+        let with_counts = |one: f64, two: f64, sum| {
             histogram(&[(1.0, one), (2.0, one + two), (INF, one + two)]).with_sum(sum)
         };
-        let (before, after) = (of(10.0, 0.0, Some(5.0)), of(13.0, 1.0, Some(8.0)));
+        let before = with_counts(10.0, 0.0, Some(5.0));
+        let after = with_counts(13.0, 1.0, Some(8.0));
         let added = after.since(&before).expect("it was added to");
         assert_eq!((added.count(), added.mean()), (4.0, Some(0.75)));
-        let both = added.plus(&of(0.0, 2.0, Some(3.0))).expect("same buckets");
+        let both = added
+            .plus(&with_counts(0.0, 2.0, Some(3.0)))
+            .expect("same buckets");
         assert_eq!((both.count(), both.mean()), (6.0, Some(1.0)));
         assert_eq!(both.quantile(0.5), Some(1.0));
-        assert_eq!(added.plus(&of(1.0, 1.0, None)).expect("same").mean(), None);
+        assert_eq!(
+            added
+                .plus(&with_counts(1.0, 1.0, None))
+                .expect("same")
+                .mean(),
+            None
+        );
         assert_eq!(before.since(&before).expect("same").mean(), None);
         assert_eq!(added.plus(&histogram(&[(1.0, 1.0), (INF, 1.0)])), None);
         let other = histogram(&[(1.0, 1.0), (3.0, 1.0), (INF, 1.0)]);
@@ -157,7 +174,7 @@ mod tests {
 
     #[test]
     fn inconsistent_buckets_are_no_histogram() {
-        assert!(Histogram::of(vec![(INF, 2.0), (1.0, 1.0)]).is_some());
+        assert!(Histogram::from_buckets(vec![(INF, 2.0), (1.0, 1.0)]).is_some());
         for buckets in [
             vec![],
             vec![(1.0, 1.0)],
@@ -171,7 +188,11 @@ mod tests {
             vec![(f64::NAN, 1.0), (INF, 1.0)],
             vec![(f64::NAN, 1.0)],
         ] {
-            assert_eq!(Histogram::of(buckets.clone()), None, "{buckets:?}");
+            assert_eq!(
+                Histogram::from_buckets(buckets.clone()),
+                None,
+                "{buckets:?}"
+            );
         }
     }
 }

@@ -17,8 +17,8 @@ struct Leader {
 
 impl Leader {
     /// Returns the leader that the replica with the highest term names. If several replicas have
-    /// that term, the answer of the leader itself counts.
-    fn of(round: &Round) -> Option<Leader> {
+    /// that term, the leader's own response is preferred.
+    fn in_round(round: &Round) -> Option<Leader> {
         let known = round.iter().flatten().filter_map(|scrape| {
             let status = &scrape.status;
             let id = status.leader.as_ref()?.id;
@@ -27,7 +27,9 @@ impl Leader {
                 id,
                 at: scrape.at,
             };
-            Some(((status.term, id == status.id, id), leader))
+            let is_own_claim = id == status.id;
+            let rank = (status.term, is_own_claim, id);
+            Some((rank, leader))
         });
         let last = known.max_by_key(|(rank, _)| *rank);
         last.map(|(_, leader)| leader)
@@ -36,7 +38,7 @@ impl Leader {
 
 /// Returns the leader's id; none if no replica knows a leader.
 pub(super) fn leader(round: &Round) -> Option<u64> {
-    Leader::of(round).map(|leader| leader.id)
+    Leader::in_round(round).map(|leader| leader.id)
 }
 
 /// The changes of leader and the new checkpoints in a run.
@@ -64,9 +66,9 @@ impl Changes {
     }
 
     /// Adds a round of scrapes. A term has at most one leader, so only a higher term is a change.
-    pub(super) fn see(&mut self, round: &Round) {
+    pub(super) fn observe(&mut self, round: &Round) {
         self.rounds += 1;
-        let Some(Leader { term, id, at }) = Leader::of(round) else {
+        let Some(Leader { term, id, at }) = Leader::in_round(round) else {
             return;
         };
         if self.term.is_some_and(|known| term <= known) {
@@ -79,7 +81,7 @@ impl Changes {
     }
 
     /// Notes each replica that has written a checkpoint since the round `before`.
-    pub(super) fn see_checkpoints(&mut self, before: Option<&Round>, round: &Round) {
+    pub(super) fn observe_checkpoints(&mut self, before: Option<&Round>, round: &Round) {
         let Some(before) = before else {
             return;
         };
@@ -88,7 +90,7 @@ impl Changes {
                 continue;
             };
             let is_new = before.metrics.checkpoint < now.metrics.checkpoint;
-            if let Some(seconds) = now.metrics.checkpoint_s.filter(|_| is_new) {
+            if is_new && let Some(seconds) = now.metrics.checkpoint_s {
                 let detail = format!("{seconds:.3} s");
                 self.note(now.at, EventKind::Checkpoint, now.status.id, detail);
             }

@@ -14,7 +14,7 @@ const LABELS: [&str; 4] = ["queue", "log_write", "replication", "apply"];
 const LOG_SYNC: usize = 4;
 
 /// The histograms of the consensus actor.
-const OF_ACTOR: [&str; 3] = [
+const ACTOR_HISTOGRAMS: [&str; 3] = [
     "telegraft_mailbox_depth",
     "telegraft_mailbox_batch",
     "telegraft_heartbeat_seconds",
@@ -34,17 +34,18 @@ pub(super) struct Metrics {
     pub(super) checkpoint_s: Option<f64>,
     /// In the order of [`STAGES`], in seconds.
     pub(super) stages: [Option<Histogram>; STAGES.len()],
-    /// In the order of [`OF_ACTOR`].
-    pub(super) actor: [Option<Histogram>; OF_ACTOR.len()],
+    /// In the order of [`ACTOR_HISTOGRAMS`].
+    pub(super) actor: [Option<Histogram>; ACTOR_HISTOGRAMS.len()],
     /// The requests that were refused at a bound, by their reason.
     refusals: BTreeMap<String, u64>,
 }
 
 impl Metrics {
-    pub(super) fn of(text: &str) -> Metrics {
+    pub(super) fn parse(text: &str) -> Metrics {
         let mut found = Metrics::default();
-        let mut buckets: [Vec<(f64, f64)>; STAGES.len() + OF_ACTOR.len()] = Default::default();
-        let mut sums = [None; STAGES.len() + OF_ACTOR.len()];
+        let mut buckets: [Vec<(f64, f64)>; STAGES.len() + ACTOR_HISTOGRAMS.len()] =
+            Default::default();
+        let mut sums = [None; STAGES.len() + ACTOR_HISTOGRAMS.len()];
         for sample in samples(text) {
             let value = Some(sample.value).filter(|value| value.is_finite() && *value >= 0.0);
             match sample.name {
@@ -58,7 +59,7 @@ impl Metrics {
                 "telegraft_checkpoint_index" => found.checkpoint = value,
                 "telegraft_checkpoint_seconds" => found.checkpoint_s = value,
                 "telegraft_overloaded_total" => {
-                    let reason = sample.label("reason").filter(|it| is_reason(it));
+                    let reason = sample.label("reason").filter(|label| is_reason(label));
                     let reason = reason.unwrap_or("other").to_owned();
                     found.refusals.insert(reason, value.unwrap_or(0.0) as u64);
                 }
@@ -73,8 +74,8 @@ impl Metrics {
             }
         }
         let histograms = found.stages.iter_mut().chain(&mut found.actor);
-        for ((place, buckets), sum) in histograms.zip(buckets).zip(sums) {
-            *place = Histogram::of(buckets).map(|histogram| histogram.with_sum(sum));
+        for ((slot, buckets), sum) in histograms.zip(buckets).zip(sums) {
+            *slot = Histogram::from_buckets(buckets).map(|histogram| histogram.with_sum(sum));
         }
         found
     }
@@ -90,14 +91,14 @@ impl Metrics {
     /// Whether these are the metrics of a new process: some counter is lower than `before`. Then
     /// the differences of the other counters are meaningless too.
     pub(super) fn are_of_new_process(&self, before: &Metrics) -> bool {
-        let less = |now: Option<f64>, before: Option<f64>| now < before && now.is_some();
+        let has_decreased = |now: Option<f64>, before: Option<f64>| now < before && now.is_some();
         let count = |stage: &Option<Histogram>| stage.as_ref().map(Histogram::count);
         let mut stages = self.stages.iter().zip(&before.stages);
-        less(self.cpu_s, before.cpu_s)
-            || less(self.log_bytes, before.log_bytes)
-            || less(self.syncs, before.syncs)
-            || less(self.raft_messages, before.raft_messages)
-            || stages.any(|(now, before)| less(count(now), count(before)))
+        has_decreased(self.cpu_s, before.cpu_s)
+            || has_decreased(self.log_bytes, before.log_bytes)
+            || has_decreased(self.syncs, before.syncs)
+            || has_decreased(self.raft_messages, before.raft_messages)
+            || stages.any(|(now, before)| has_decreased(count(now), count(before)))
     }
 }
 
@@ -106,10 +107,11 @@ fn is_reason(label: &str) -> bool {
     (1..=32).contains(&label.len())
         && label
             .bytes()
-            .all(|it| it.is_ascii_lowercase() || it == b'-')
+            .all(|byte| byte.is_ascii_lowercase() || byte == b'-')
 }
 
-/// Returns the position of a sample's histogram. Those of the stages come first, then those of the actor.
+/// Returns the position of a sample's histogram. Those of the stages come first, then those of the
+/// actor.
 fn position(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
     match histogram? {
         "telegraft_stage_seconds" => {
@@ -117,6 +119,6 @@ fn position(histogram: Option<&str>, sample: &Sample<'_>) -> Option<usize> {
             LABELS.iter().position(|known| *known == label)
         }
         "telegraft_log_sync_seconds" => Some(LOG_SYNC),
-        name => Some(STAGES.len() + OF_ACTOR.iter().position(|known| *known == name)?),
+        name => Some(STAGES.len() + ACTOR_HISTOGRAMS.iter().position(|known| *known == name)?),
     }
 }

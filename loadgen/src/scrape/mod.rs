@@ -2,14 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `replica.rs` | the requests to one replica, and the row from two of its answers |
+//! | `replica.rs` | the requests to one replica, and the row from two of its responses |
 //! | `stages.rs` | the times of a replica's stages over the whole window |
 //! | `leaders.rs` | changes of leader, and new checkpoints |
 //! | `metrics.rs` | the values from `/metrics` |
 //! | `histogram.rs` | differences and percentiles of histograms |
 //!
 //! Scraping shares the machine with the load, so it must be cheap. Each replica gets two small
-//! requests a second. For five replicas this took 2 ms of processor time, including the replicas'
+//! requests a second. For five replicas this took 2 ms of CPU time, including the replicas'
 //! answers. The replicas are asked at the same time.
 
 mod histogram;
@@ -38,7 +38,8 @@ use self::stages::Stages;
 
 /// The time between two scrapes.
 const SECOND: Duration = Duration::from_secs(1);
-/// How long a near replica may take to answer. It is less than a second, so that the next scrape is punctual.
+/// How long a near replica may take to answer. It is less than a second, so that the next scrape is
+/// punctual.
 const SCRAPE_TIMEOUT: Duration = Duration::from_millis(800);
 /// If the load ends this shortly before a scrape, that scrape still happens. Timers are not exact,
 /// and the last second of a run needs the scrape at its end.
@@ -53,7 +54,8 @@ pub struct Scraper {
     run_id: String,
     client: ReplicaClient,
     replicas: Vec<String>,
-    /// The members that were there at first, and those that were added to `replicas` since; none before the first answer.
+    /// The members that were there at first, and those that were added to `replicas` since; none
+    /// before the first response.
     members: Option<BTreeSet<u64>>,
     leader: watch::Sender<Option<u64>>,
     /// Whether a load that ends in its first second is scraped at that end.
@@ -73,7 +75,8 @@ pub struct Scraped {
     pub events: Vec<EventRow>,
 }
 
-/// The answers of one round of scrapes, in the replicas' order; none for a replica that did not answer.
+/// The responses of one round of scrapes, in the replicas' order; none for a replica that did not
+/// answer.
 type Round = Vec<Option<Scrape>>;
 
 impl Scraper {
@@ -110,7 +113,8 @@ impl Scraper {
     /// The row of second `s` describes the time from `from` + `s` to `from` + `s` + 1, and needs
     /// the scrapes at both ends. The second in which `until` completes has no row. If the machine
     /// was too busy to scrape at the end of a second, that second has no row, and the next one has
-    /// no rates. Only the first hour is recorded. A replica that joins the cluster meanwhile is scraped too.
+    /// no rates. Only the first hour is recorded. A replica that joins the cluster meanwhile is
+    /// scraped too.
     pub async fn run(mut self, from: Instant, until: impl Future<Output = ()>) -> Scraped {
         let mut until = pin!(until);
         let mut ended = false;
@@ -125,7 +129,7 @@ impl Scraper {
                     () = &mut until => ended = true,
                 }
             }
-            // The replicas' processor clocks are too coarse for a shorter load.
+            // The replicas' CPU clocks are too coarse for a shorter load.
             let lacks_row = self.needs_row && number == 1 && from.elapsed() >= LAST_WAIT;
             if ended && !lacks_row {
                 if due > Instant::now() + LAST_WAIT {
@@ -157,7 +161,8 @@ impl Scraper {
         rows.finish()
     }
 
-    /// Adds the members that have joined since the first round, once their addresses are known. Returns their ids.
+    /// Adds the members that have joined since the first round, once their addresses are known.
+    /// Returns their ids.
     fn add_new_members(&mut self, round: &Round) -> Vec<u64> {
         let statuses = round.iter().flatten().map(|scrape| &scrape.status);
         let Some(newest) = statuses.max_by_key(|status| (status.term, status.last_index)) else {
@@ -183,13 +188,13 @@ impl Scraper {
 /// Asks every replica at once.
 async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
     let mut asking = JoinSet::new();
-    for (place, replica) in replicas.iter().cloned().enumerate() {
+    for (index, replica) in replicas.iter().cloned().enumerate() {
         let client = client.clone();
         asking.spawn(async move {
             let scrape = Scrape::take(&client, &replica);
             let scrape = timeout(limit_at(&replica, SCRAPE_TIMEOUT), scrape).await;
             (
-                place,
+                index,
                 scrape.unwrap_or_else(|_| Err("no response in time".to_owned())),
             )
         });
@@ -197,8 +202,10 @@ async fn ask_all(client: ReplicaClient, replicas: Vec<String>) -> Round {
     let mut round: Round = replicas.iter().map(|_| None).collect();
     while let Some(asked) = asking.join_next().await {
         match asked {
-            Ok((place, Ok(scrape))) => round[place] = Some(scrape),
-            Ok((place, Err(why))) => tracing::debug!(place, why, "a replica did not respond"),
+            Ok((index, Ok(scrape))) => round[index] = Some(scrape),
+            Ok((index, Err(why))) => {
+                tracing::debug!(place = index, why, "a replica did not respond")
+            }
             Err(error) => tracing::error!(%error, "a scrape failed"),
         }
     }
@@ -245,29 +252,29 @@ impl ScrapedRows {
         for ((id, stages), scrape) in self.ids.iter_mut().zip(&mut self.stages).zip(&round) {
             if let Some(scrape) = scrape {
                 *id = scrape.status.id;
-                stages.see(&scrape.metrics);
+                stages.observe(&scrape.metrics);
             }
         }
-        self.changes.see(&round);
+        self.changes.observe(&round);
         let before = self.last.as_ref().map(|(_, round)| round);
-        self.changes.see_checkpoints(before, &round);
+        self.changes.observe_checkpoints(before, &round);
         if let Some(second) = number.checked_sub(1) {
-            let answers = round.iter().flatten();
-            let highest = answers.map(|scrape| scrape.status.last_index).max();
-            let begun = self.last.as_ref().filter(|(last, _)| *last == second);
-            for (place, scrape) in round.iter().enumerate() {
-                let earlier = begun.and_then(|(_, round)| round.get(place)?.as_ref());
+            let scrapes = round.iter().flatten();
+            let highest = scrapes.map(|scrape| scrape.status.last_index).max();
+            let previous = self.last.as_ref().filter(|(last, _)| *last == second);
+            for (index, scrape) in round.iter().enumerate() {
+                let earlier = previous.and_then(|(_, round)| round.get(index)?.as_ref());
                 let row = match scrape {
                     Some(scrape) => scrape.row(&self.run_id, second, highest.unwrap_or(0), earlier),
                     None => ClusterLine::new(unreachable(&self.run_id, second), None),
                 };
                 if let (Some(now), Some(earlier), Some(_)) = (scrape, earlier, row.refusals_per_s) {
                     for (reason, more) in now.metrics.refusals_since(&earlier.metrics) {
-                        let sum = self.refusals.entry((place, reason.to_owned())).or_default();
+                        let sum = self.refusals.entry((index, reason.to_owned())).or_default();
                         *sum = sum.saturating_add(more);
                     }
                 }
-                self.rows.push((place, row));
+                self.rows.push((index, row));
             }
         }
         self.last = Some((number, round));
@@ -275,15 +282,15 @@ impl ScrapedRows {
 
     /// Returns all rows, each with its replica's id.
     fn finish(self) -> Scraped {
-        let rows = self.rows.into_iter().map(|(place, mut row)| {
-            row.replica = self.ids[place];
+        let rows = self.rows.into_iter().map(|(index, mut row)| {
+            row.replica = self.ids[index];
             row
         });
         let cluster = rows.collect();
-        let refusal = |((place, reason), requests): ((usize, String), u64)| RefusalRow {
+        let refusal = |((index, reason), requests): ((usize, String), u64)| RefusalRow {
             schema_version: SCHEMA_VERSION,
             run_id: self.run_id.clone(),
-            replica: self.ids[place],
+            replica: self.ids[index],
             reason,
             requests,
         };

@@ -1,4 +1,4 @@
-//! The requests to one replica, and the row from two of its answers.
+//! The requests to one replica, and the row from two of its responses.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use tokio::time::{Instant, sleep};
 
 use super::metrics::Metrics;
 
-/// The longest accepted answer in bytes. `/metrics` has about ten thousand.
-const MAX_ANSWER_BYTES: usize = 1 << 20;
+/// The longest accepted response in bytes. `/metrics` has about ten thousand.
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 /// The pause before a refused request is sent again.
 const AFTER_REFUSAL: Duration = Duration::from_millis(5);
 
-/// The answers of a replica.
+/// The responses of a replica.
 #[derive(Clone, Debug)]
 pub(super) struct Scrape {
     /// When the metrics arrived.
@@ -29,16 +29,20 @@ impl Scrape {
     /// Asks a replica for its status and then for its metrics.
     ///
     /// # Errors
-    /// A request failed, or an answer is unusable. The text is only logged.
+    /// A request failed, or a response is unusable. The text is only logged.
     pub(super) async fn take(client: &ReplicaClient, url: &str) -> Result<Scrape, String> {
         let failed = |error| format!("{url}: {error}");
         // A replica whose mailbox is full refuses this request too. The caller limits the time.
         let status = loop {
             match client.status(url).await {
-                Err(error) if error.problem().is_some_and(|it| it.name() == "overloaded") => {
+                Err(error)
+                    if error
+                        .problem()
+                        .is_some_and(|problem| problem.name() == "overloaded") =>
+                {
                     sleep(AFTER_REFUSAL).await
                 }
-                answer => break answer.map_err(failed)?,
+                response => break response.map_err(failed)?,
             }
         };
         // `unreachable` is a word of the result files, and no replica reports it.
@@ -46,16 +50,16 @@ impl Scrape {
         let role = role.filter(|role| *role != ReplicaRole::Unreachable);
         let role = role.ok_or_else(|| format!("{url}: {:?} is not a role", status.role))?;
         let metrics = client.get(url, "/metrics").await.map_err(failed)?;
-        if metrics.len() > MAX_ANSWER_BYTES {
+        if metrics.len() > MAX_RESPONSE_BYTES {
             return Err(format!(
-                "{url}: more than {MAX_ANSWER_BYTES} bytes of metrics"
+                "{url}: more than {MAX_RESPONSE_BYTES} bytes of metrics"
             ));
         }
         Ok(Scrape {
             at: Instant::now(),
             role,
             status,
-            metrics: Metrics::of(&String::from_utf8_lossy(&metrics)),
+            metrics: Metrics::parse(&String::from_utf8_lossy(&metrics)),
         })
     }
 
@@ -83,7 +87,8 @@ impl Scrape {
         let Some(earlier) = earlier else {
             return ClusterLine::new(row, None);
         };
-        let (now, before) = (&self.metrics, &earlier.metrics);
+        let now = &self.metrics;
+        let before = &earlier.metrics;
         let seconds = self.at.duration_since(earlier.at).as_secs_f64();
         if seconds <= 0.0 || now.are_of_new_process(before) {
             return ClusterLine::new(row, None);

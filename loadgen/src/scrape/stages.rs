@@ -27,19 +27,19 @@ struct Sum {
     /// Whether the current process started within the window.
     began_within: bool,
     /// Whether two processes had different buckets, so that there is no sum.
-    lost: bool,
+    has_mismatch: bool,
 }
 
 impl Stages {
     /// Adds the metrics of a scrape.
-    pub(super) fn see(&mut self, now: &Metrics) {
+    pub(super) fn observe(&mut self, now: &Metrics) {
         let last = self.last.replace(now.clone());
         if last.is_some_and(|last| now.are_of_new_process(&last)) {
             self.sums.iter_mut().for_each(Sum::end);
         }
         for (sum, stage) in self.sums.iter_mut().zip(&now.stages) {
             if let Some(stage) = stage {
-                sum.see(stage);
+                sum.observe(stage);
             }
         }
     }
@@ -69,7 +69,7 @@ impl Stages {
 }
 
 impl Sum {
-    fn see(&mut self, now: &Histogram) {
+    fn observe(&mut self, now: &Histogram) {
         let before = self.last.as_ref().or(self.first.as_ref());
         if before.is_some_and(|before| now.since(before).is_none()) {
             self.end();
@@ -92,7 +92,7 @@ impl Sum {
         self.ended = match (self.ended.take(), added) {
             (Some(ended), Some(added)) => {
                 let sum = ended.plus(&added);
-                self.lost |= sum.is_none();
+                self.has_mismatch |= sum.is_none();
                 sum
             }
             (ended, added) => ended.or(added),
@@ -102,7 +102,7 @@ impl Sum {
 
     fn total(mut self) -> Option<Histogram> {
         self.end();
-        self.ended.filter(|_| !self.lost)
+        if self.has_mismatch { None } else { self.ended }
     }
 }
 
@@ -110,7 +110,7 @@ impl Sum {
 mod tests {
     use super::*;
 
-    /// The metrics of a process that used `cpu_s` of processor time. In each stage, `fast` entries
+    /// The metrics of a process that used `cpu_s` of CPU time. In each stage, `fast` entries
     /// took 0.5 ms, and `slow` entries took 1.5 ms.
     fn metrics(cpu_s: f64, fast: u64, slow: u64) -> Metrics {
         let sum = fast as f64 * 0.0005 + slow as f64 * 0.0015;
@@ -124,13 +124,13 @@ mod tests {
             }
             text += &format!("telegraft_stage_seconds_sum{{stage=\"{stage}\"}} {sum}\n");
         }
-        Metrics::of(&text)
+        Metrics::parse(&text)
     }
 
     fn rows(scrapes: &[Metrics]) -> Vec<StageRow> {
         let mut stages = Stages::default();
         for scrape in scrapes {
-            stages.see(scrape);
+            stages.observe(scrape);
         }
         stages.rows("a-1", 7).collect()
     }
@@ -173,7 +173,7 @@ mod tests {
         let scrapes = [
             metrics(9.0, 100, 0),
             metrics(9.5, 104, 0),
-            // A restart with lower counts, and later one with higher counts but less processor time.
+            // A restart with lower counts, and later one with higher counts but less CPU time.
             metrics(0.1, 1, 0),
             metrics(0.2, 8, 2),
             metrics(0.1, 500, 0),
@@ -192,7 +192,7 @@ mod tests {
     #[test]
     fn histograms_with_different_buckets_have_no_sum() {
         let mut other = metrics(0.1, 3, 0);
-        other.stages[2] = Histogram::of(vec![(0.5, 1.0), (f64::INFINITY, 1.0)]);
+        other.stages[2] = Histogram::from_buckets(vec![(0.5, 1.0), (f64::INFINITY, 1.0)]);
         let scrapes = [metrics(9.0, 100, 0), metrics(9.5, 104, 0), other];
         assert_eq!(commit(&scrapes), None);
         assert_eq!(rows(&scrapes).len(), 3, "the other stages are known");

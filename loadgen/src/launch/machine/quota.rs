@@ -1,4 +1,4 @@
-//! The limits that cgroups of version 1 and 2 set to a process's processor time.
+//! CPU quotas of cgroup v1 and v2.
 
 use std::fs;
 use std::path::Path;
@@ -7,9 +7,9 @@ use std::time::Duration;
 /// The limit of one cgroup, and its counters at one moment.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Quota {
-    /// How many processors' time the group may use.
-    processors: f64,
-    /// The processor time that it has used, in seconds; 0 if that is not counted.
+    /// The limit, in CPUs.
+    cpus: f64,
+    /// The CPU time that it has used, in seconds; 0 if that is not counted.
     used_s: f64,
     /// The number of periods in which it has run.
     periods: f64,
@@ -18,8 +18,9 @@ pub(super) struct Quota {
 }
 
 impl Quota {
-    /// Reads the limits of a process's cgroups and of those above them. `cgroups` is its `/proc/PID/cgroup`, and the
-    /// hierarchies are mounted at `root`. In a container, some of the named groups are not there.
+    /// Reads the limits of a process's cgroups and of those above them. `cgroups` is its
+    /// `/proc/PID/cgroup`, and the hierarchies are mounted at `root`. In a container, some of the
+    /// named groups are not there.
     pub(super) fn all(root: &Path, cgroups: &str) -> Vec<Quota> {
         let mut quotas = Vec::new();
         for line in cgroups.lines() {
@@ -28,15 +29,15 @@ impl Quota {
             };
             let groups = Path::new(path.trim_start_matches('/')).ancestors();
             if controllers.is_empty() {
-                quotas.extend(groups.filter_map(|group| Quota::of_version_2(&root.join(group))));
+                quotas.extend(groups.filter_map(|group| Quota::read_v2(&root.join(group))));
             } else if controllers.split(',').any(|name| name == "cpu") {
-                quotas.extend(groups.filter_map(|group| Quota::of_version_1(root, group)));
+                quotas.extend(groups.filter_map(|group| Quota::read_v1(root, group)));
             }
         }
         quotas
     }
 
-    fn of_version_1(root: &Path, group: &Path) -> Option<Quota> {
+    fn read_v1(root: &Path, group: &Path) -> Option<Quota> {
         let directory = root.join("cpu").join(group);
         let number = |path: &Path| fs::read_to_string(path).ok()?.trim().parse::<f64>().ok();
         // −1 means no limit.
@@ -49,16 +50,16 @@ impl Quota {
         })
     }
 
-    fn of_version_2(directory: &Path) -> Option<Quota> {
+    fn read_v2(directory: &Path) -> Option<Quota> {
         let max = fs::read_to_string(directory.join("cpu.max")).ok()?;
         // Without a limit, the first word is `max`.
         let (quota_us, period_us) = max.trim().split_once(' ')?;
-        let processors = quota_us.parse::<f64>().ok()? / period_us.parse::<f64>().ok()?;
-        Quota::with_stat(directory, processors)
+        let cpus = quota_us.parse::<f64>().ok()? / period_us.parse::<f64>().ok()?;
+        Quota::with_stat(directory, cpus)
     }
 
     /// Reads the counters in a group's `cpu.stat`.
-    fn with_stat(directory: &Path, processors: f64) -> Option<Quota> {
+    fn with_stat(directory: &Path, cpus: f64) -> Option<Quota> {
         let stat = fs::read_to_string(directory.join("cpu.stat")).ok()?;
         let counter = |name: &str| {
             let mut lines = stat.lines().filter_map(|line| line.split_once(' '));
@@ -68,16 +69,17 @@ impl Quota {
                 .unwrap_or(0.0)
         };
         Some(Quota {
-            processors,
+            cpus,
             used_s: counter("usage_usec") / 1e6,
             periods: counter("nr_periods"),
             throttled: counter("nr_throttled"),
         })
     }
 
-    /// The share of the quota that was used in the time since `earlier`, from 0 to 1. A throttled period was used up.
+    /// The share of the quota that was used in the time since `earlier`, from 0 to 1. A throttled
+    /// period was used up.
     pub(super) fn used_since(&self, earlier: &Quota, time: Duration) -> f64 {
-        let used = (self.used_s - earlier.used_s) / (self.processors * time.as_secs_f64());
+        let used = (self.used_s - earlier.used_s) / (self.cpus * time.as_secs_f64());
         let throttled =
             (self.throttled - earlier.throttled) / (self.periods - earlier.periods).max(1.0);
         used.max(throttled).clamp(0.0, 1.0)
