@@ -96,7 +96,8 @@ pub(crate) struct Args {
     repeat_unaudited: bool,
     #[command(flatten)]
     load: LoadArgs,
-    // Each type `…Options` has the settings of one topic in `loadgen/formats/src/settings/table.rs`. `--cpus` is in this one.
+    // Each type `…Options` has the settings of one topic in
+    // `loadgen/formats/src/settings/table.rs`. `--cpus` is in this one.
     #[command(flatten)]
     cluster: ReplicaOptions,
     #[command(flatten)]
@@ -186,26 +187,23 @@ struct ProgramArgs {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
-    let (report, quiet, explain) = (args.report, args.output.quiet, args.explain);
+    let report = args.report;
+    let quiet = args.output.quiet;
+    let explain = args.explain;
     let job = args.job()?;
     if explain {
         let text = bench::explain(&job)?;
         output::print(&text)?;
         return Ok(Exit::Done);
     }
-    let systems = job.overrides.systems.iter().flatten();
-    let files = systems.filter_map(|system| Some(format!(" {}", system.file()?.option())));
-    let hosts = job.hosts.iter().map(|hosts| format!(" {}", hosts.options));
-    let baseline = job.baseline.iter();
-    let baseline = baseline.map(|path| format!(" --baseline-bin {}", output::shell_word(path)));
-    let files: String = files.chain(hosts).chain(baseline).collect();
+    let resume_options = resume_options(&job);
     let runtime = runtime::launcher()?;
     let outcome = runtime.block_on(async {
         let interrupt = runtime::interrupt()?;
         let ran = bench::run(job, interrupt).await;
-        ran.map_err(|error| with_advice(error, &files))
+        ran.map_err(|error| with_advice(error, &resume_options))
     })?;
-    let notes = notes(&outcome, &files, quiet);
+    let notes = notes(&outcome, &resume_options, quiet);
     publish::finish(
         exit(&outcome),
         &outcome.directory,
@@ -215,16 +213,35 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     )
 }
 
-/// Says how to go on after an interruption: with `--resume` once the suite is stored, and with the same command before that.
-fn with_advice(error: JobError, files: &str) -> Failure {
+/// Returns the options that `--resume` needs again, because they name programs or hosts. Each
+/// begins with a space.
+fn resume_options(job: &Job) -> String {
+    let mut options = String::new();
+    for system in job.overrides.systems.iter().flatten() {
+        if let Some(file) = system.file() {
+            options += &format!(" {}", file.option());
+        }
+    }
+    if let Some(hosts) = &job.hosts {
+        options += &format!(" {}", hosts.options);
+    }
+    if let Some(path) = &job.baseline {
+        options += &format!(" --baseline-bin {}", output::shell_word(path));
+    }
+    options
+}
+
+/// Says how to go on after an interruption: with `--resume` once the suite is stored, and with the
+/// same command before that.
+fn with_advice(error: JobError, resume_options: &str) -> Failure {
     match &error {
         JobError::Results(ResultsError::Io { path, source, .. })
             if source.kind() == ErrorKind::DirectoryNotEmpty
                 && path.join("suite.toml").exists() =>
         {
-            let place = output::shell_word(path);
+            let directory = output::shell_word(path);
             Failure::failed(format!(
-                "{error}. Give another --out, or remove the directory. If an interrupted `bench` left it, continue with: telegraft bench --resume {place}{files}"
+                "{error}. Give another --out, or remove the directory. If an interrupted `bench` left it, continue with: telegraft bench --resume {directory}{resume_options}"
             ))
         }
         JobError::Resume { directory, .. }
@@ -241,8 +258,8 @@ fn with_advice(error: JobError, files: &str) -> Failure {
     }
 }
 
-/// Returns what the user should know beside the report. `files` are the options that name programs and hosts.
-fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
+/// Returns the notes that follow the report.
+fn notes(outcome: &SuiteTotals, resume_options: &str, quiet: bool) -> Vec<String> {
     let mut notes = outcome.notes.clone();
     if let Some(lost) = &outcome.lost_host {
         notes.push(format!("telegraft: {lost}"));
@@ -258,24 +275,25 @@ fn notes(outcome: &SuiteTotals, files: &str, quiet: bool) -> Vec<String> {
             notes.push(format!("Nothing was missing: the results have {kept}."));
         }
         (kept, _) => {
-            let (kept, made) = (counted(kept, "finished run"), outcome.runs);
+            let kept = counted(kept, "finished run");
+            let made = outcome.runs;
             notes.push(format!("The resume kept {kept}, and made {made} more."));
         }
     }
-    let place = output::shell_word(&outcome.directory);
+    let directory = output::shell_word(&outcome.directory);
     for system in &outcome.missing {
         notes.push(format!(
-            "{system} is missing in the results. Once it is installed: telegraft bench --resume {place}{files}"
+            "{system} is missing in the results. Once it is installed: telegraft bench --resume {directory}{resume_options}"
         ));
     }
     if outcome.not_audited > 0 {
         let runs = counted(outcome.not_audited, "run");
         notes.push(format!(
-            "To repeat the {runs} that could not be audited, and run anything that is missing: telegraft bench --resume {place} --repeat-unaudited{files}"
+            "To repeat the {runs} that could not be audited, and run anything that is missing: telegraft bench --resume {directory} --repeat-unaudited{resume_options}"
         ));
     } else if outcome.interrupted || outcome.has_repeatable_failure {
         notes.push(format!(
-            "To run what is missing: telegraft bench --resume {place}{files}"
+            "To run what is missing: telegraft bench --resume {directory}{resume_options}"
         ));
     }
     notes
@@ -304,14 +322,16 @@ impl Args {
         }
         let record = self.load.record.take();
         let mut options = self.load.job_options();
-        options.precision = self.runs.precision.map(|it| it.0);
+        options.precision = self.runs.precision.map(|Percent(fraction)| fraction);
         options.draft = self.runs.quick;
         let mut systems = self.runs.systems;
         for path in &self.programs.system_file {
-            let (system, known) = (args::system_file(path)?, systems.get_or_insert_default());
-            let mut files = known.iter().filter_map(|it| it.file());
+            let system = args::system_file(path)?;
+            let known = systems.get_or_insert_default();
+            let mut files = known.iter().filter_map(|other| other.file());
             // The suite refuses one file that is given twice.
-            if let Some(other) = files.find(|it| it.name == system.name() && it.path != *path) {
+            if let Some(other) = files.find(|file| file.name == system.name() && file.path != *path)
+            {
                 return Err(Failure::usage(format!(
                     "{} and {} both have the name {:?}: change the key `name` in one of them",
                     other.path.display(),

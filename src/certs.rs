@@ -9,7 +9,7 @@ use crate::exit::{Exit, Failure};
 use crate::output;
 
 /// Safari's 825 days, less the week before the certificate is made and the second in which it ends.
-const MOST_DAYS_FOR_SAFARI: u16 = 817;
+const MAX_DAYS_FOR_SAFARI: u16 = 817;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -60,9 +60,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
              longer one, such as *.chat.default.svc, or list each name."
         );
     }
-    if args.days > MOST_DAYS_FOR_SAFARI {
+    if args.days > MAX_DAYS_FOR_SAFARI {
         say!(
-            "warning: Safari rejects this certificate. It accepts up to --days {MOST_DAYS_FOR_SAFARI}."
+            "warning: Safari rejects this certificate. It accepts up to --days {MAX_DAYS_FOR_SAFARI}."
         );
     }
     let lines = paths.iter().map(|path| format!("{}\n", path.display()));
@@ -75,8 +75,8 @@ fn is_short_wildcard(host: &str) -> bool {
     rest.is_some_and(|rest| !rest.contains('.'))
 }
 
-/// Lets this process use the token with this right, if the user has named a `directory`. Returns the addresses of the
-/// replicas, which then all use TLS.
+/// Lets this process use the token with this right, if the user has named a `directory`. Returns
+/// the addresses of the replicas, which then all use TLS.
 pub(crate) fn targets(
     urls: Vec<String>,
     directory: Option<&Path>,
@@ -90,7 +90,8 @@ pub(crate) fn targets(
             None => Ok(urls),
         };
     };
-    // Fall back to the chat's token. That is enough for the status, and otherwise the replica says which token is missing.
+    // Fall back to the chat's token. That is enough for the status, and otherwise the replica says
+    // which token is missing.
     let has_right = directory.join(right.file()).exists();
     ClientCerts::load(directory, if has_right { right } else { Right::Chat })?.use_in_process();
     Ok(urls

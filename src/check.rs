@@ -150,8 +150,8 @@ fn histories(path: &Path) -> Result<Vec<PathBuf>, Failure> {
         return Ok(vec![path.to_owned()]);
     }
     for directory in [path.join("history"), path.to_owned()] {
-        let files =
-            recorded(&directory).map_err(Failure::io(format!("read {}", directory.display())))?;
+        let files = history_files(&directory)
+            .map_err(Failure::io(format!("read {}", directory.display())))?;
         if !files.is_empty() {
             return Ok(files);
         }
@@ -163,7 +163,7 @@ fn histories(path: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Lists the histories in a directory by name, or none if the directory does not exist.
-fn recorded(directory: &Path) -> io::Result<Vec<PathBuf>> {
+fn history_files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
@@ -171,7 +171,9 @@ fn recorded(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for entry in entries {
         let file = entry?.path();
-        let is_history = file.extension().is_some_and(|it| it == "jsonl");
+        let is_history = file
+            .extension()
+            .is_some_and(|extension| extension == "jsonl");
         if is_history && !file.file_name().is_some_and(is_mac_companion) {
             files.push(file);
         }
@@ -246,13 +248,14 @@ fn print_verdicts(args: &Args, verdicts: &[(&Path, Verdict)]) -> Result<(), Fail
             texts.collect()
         }
         Format::Json => {
-            let mut each = verdicts.iter().map(|(_, verdict)| verdict);
-            let consistent = each.all(|verdict| verdict.is_consistent() && verdict.has_checked());
-            let each = verdicts
+            let consistent = verdicts
+                .iter()
+                .all(|(_, verdict)| verdict.is_consistent() && verdict.has_checked());
+            let histories = verdicts
                 .iter()
                 .map(|(path, verdict)| json!({ "history": path.display().to_string(), "verdict": verdict }));
             let document =
-                json!({ "consistent": consistent, "histories": each.collect::<Vec<_>>() });
+                json!({ "consistent": consistent, "histories": histories.collect::<Vec<_>>() });
             format!("{document:#}\n")
         }
     };

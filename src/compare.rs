@@ -100,7 +100,10 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     output::print(&printed)?;
     if let Some(path) = &args.out {
         let written = comparison.write(path)?;
-        let written: Vec<String> = written.iter().map(|p| p.display().to_string()).collect();
+        let written: Vec<String> = written
+            .iter()
+            .map(|path| path.display().to_string())
+            .collect();
         say!("Comparison: {}", written.join(", "));
     }
     if comparison.is_empty() {
@@ -110,7 +113,11 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn compare(args: &Args) -> Result<Comparison, Failure> {
-    let directories: Vec<Vec<PathBuf>> = args.directories.iter().map(|d| split(d)).collect();
+    let directories: Vec<Vec<PathBuf>> = args
+        .directories
+        .iter()
+        .map(|joined| split(joined))
+        .collect();
     let Percent(noise) = args.noise;
     let comparison = match (args.by, args.halves, directories.as_slice()) {
         (Some(setting), _, all) => compare::by(&all.concat(), setting, noise),
@@ -193,17 +200,17 @@ impl std::fmt::Display for Percent {
     }
 }
 
-/// Parses `5%`, `5 %` or `0.05` as 0.05. A number of 1 or more needs its percent sign, because it could
-/// mean either.
+/// Parses `5%`, `5 %` or `0.05` as 0.05. A number of 1 or more needs its percent sign, because it
+/// could mean either.
 pub(crate) fn percent(text: &str) -> Result<Percent, String> {
     let number = |text: &str| text.trim().parse::<f64>().ok();
-    let (value, sign) = match text.trim().strip_suffix('%') {
+    let (value, has_sign) = match text.trim().strip_suffix('%') {
         Some(percentage) => (number(percentage).map(|value| value / 100.0), true),
         None => (number(text), false),
     };
     match value {
         Some(value) if (0.0..1.0).contains(&value) => Ok(Percent(value)),
-        Some(value) if !sign && (1.0..100.0).contains(&value) => Err(format!(
+        Some(value) if !has_sign && (1.0..100.0).contains(&value) => Err(format!(
             "add a percent sign if you mean {value}%, which is the same as {}",
             value / 100.0
         )),

@@ -37,7 +37,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
 fn script(shell: Shell) -> String {
     // The generator would offer hidden commands too.
     let all = Cli::command();
-    let visible = all.get_subcommands().filter(|it| !it.is_hide_set());
+    let visible = all
+        .get_subcommands()
+        .filter(|command| !command.is_hide_set());
     let mut program = clap::Command::new("telegraft")
         .version(env!("CARGO_PKG_VERSION"))
         .subcommands(visible.cloned());

@@ -27,7 +27,7 @@ pub(crate) struct ConditionArgs<const HAS_PLACES: bool> {
 #[derive(Clone, Copy, Debug)]
 enum NamedNetwork {
     /// All links are alike.
-    Even(Distance),
+    Uniform(Distance),
     /// The built-in sites.
     World,
 }
@@ -51,14 +51,17 @@ fn network(has_places: bool) -> impl TypedValueParser<Value = NamedNetwork> {
         "The sites virginia, frankfurt, tokyo, ohio and oregon, with RTTs of 11ms to 244ms: {WORLD_SOURCE}"
     ));
     let names = PossibleValuesParser::new(distances.into_iter().chain(has_places.then_some(world)));
-    names.map(|name| name.parse().map_or(NamedNetwork::World, NamedNetwork::Even))
+    names.map(|name| {
+        name.parse()
+            .map_or(NamedNetwork::World, NamedNetwork::Uniform)
+    })
 }
 
 impl<const HAS_PLACES: bool> ConditionArgs<HAS_PLACES> {
     /// Puts what replaces the conditions of a suite into the overrides.
     pub(crate) fn set_in(&self, overrides: &mut Overrides) {
         match self.network {
-            Some(NamedNetwork::Even(distance)) => overrides.conditions.network = Some(distance),
+            Some(NamedNetwork::Uniform(distance)) => overrides.conditions.network = Some(distance),
             Some(NamedNetwork::World) => overrides.set(Setting::RoundTrips, &[Value::Word(WORLD)]),
             None => {}
         }
@@ -79,7 +82,7 @@ impl From<&ConditionArgs<false>> for Conditions {
     fn from(args: &ConditionArgs<false>) -> Self {
         let mut overrides = Overrides::default();
         args.set_in(&mut overrides);
-        let own = suite::Conditions::default();
-        overrides.conditions.applied_to(own).cluster
+        let defaults = suite::Conditions::default();
+        overrides.conditions.applied_to(defaults).cluster
     }
 }

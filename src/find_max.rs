@@ -141,7 +141,8 @@ struct SearchArgs {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     tracing_setup::init("warn")?;
-    let (report, quiet) = (args.report, args.output.quiet);
+    let report = args.report;
+    let quiet = args.output.quiet;
     let mut sizes = args.replicas.clone();
     sizes.sort_unstable();
     sizes.dedup();
@@ -157,7 +158,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     let text = |draft: &Draft, end: &str| {
         let answer = outcome.text();
         Ok(match report.format {
-            Format::Json => joined(&outcome.json(), &publish::json(draft)?),
+            Format::Json => merge_objects(&outcome.json(), &publish::json(draft)?),
             Format::Text if report.details => {
                 format!("{answer}\n{}", report.text(draft, end)?)
             }
@@ -181,9 +182,9 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
     })?;
     let text = |draft: &Draft, end: &str| match report.format {
         Format::Json => {
-            let each: Vec<String> = sizes.iter().map(SearchResult::json).collect();
-            let searches = format!("{{\"searches\":[{}]}}", each.join(","));
-            Ok(joined(&searches, &publish::json(draft)?))
+            let documents: Vec<String> = sizes.iter().map(SearchResult::json).collect();
+            let searches = format!("{{\"searches\":[{}]}}", documents.join(","));
+            Ok(merge_objects(&searches, &publish::json(draft)?))
         }
         Format::Text => {
             let answer = draft.capacity().unwrap_or_else(|| sizes[0].text());
@@ -223,7 +224,7 @@ fn run_sizes(job: Job, sizes: &[usize], report: ReportArgs) -> Result<Exit, Fail
 }
 
 /// Puts the members of two JSON objects into one object.
-fn joined(first: &str, second: &str) -> String {
+fn merge_objects(first: &str, second: &str) -> String {
     let first = first.trim_end().strip_suffix('}');
     let second = second.strip_prefix('{');
     let (first, second) = first.zip(second).expect("both are JSON objects");

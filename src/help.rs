@@ -78,7 +78,11 @@ pub(crate) fn workload_names() -> String {
 }
 
 fn described(title: &str, all: &[BuiltIn]) -> String {
-    let width = all.iter().map(|one| one.name.len()).max().unwrap_or(0);
+    let width = all
+        .iter()
+        .map(|built_in| built_in.name.len())
+        .max()
+        .unwrap_or(0);
     let mut text = format!("{title}:");
     for BuiltIn { name, description } in all {
         write!(text, "\n  {name:width$}  {description}").expect("a string takes every text");
@@ -87,7 +91,7 @@ fn described(title: &str, all: &[BuiltIn]) -> String {
 }
 
 fn names(title: &str, all: &[BuiltIn]) -> String {
-    let names: Vec<&str> = all.iter().map(|one| one.name).collect();
+    let names: Vec<&str> = all.iter().map(|built_in| built_in.name).collect();
     format!("{title}:\n  {}", names.join(", "))
 }
 

@@ -1,4 +1,5 @@
-//! Improves clap's errors for an unknown command, an option of another command, and a list where one value belongs.
+//! Improves clap's errors for an unknown command, an option of another command, and a list where
+//! one value belongs.
 
 use std::ffi::OsStr;
 
@@ -10,7 +11,7 @@ use crate::cli::Cli;
 
 /// For a word that users try as a command, returns the real command line and what that does.
 fn tip(word: &str) -> Option<String> {
-    let is_among = |all: &[BuiltIn]| all.iter().any(|it| it.name == word);
+    let is_among = |all: &[BuiltIn]| all.iter().any(|built_in| built_in.name == word);
     let bench = format!("bench {word}");
     let (arguments, effect) = match word {
         "paper" => (
@@ -29,13 +30,13 @@ fn tip(word: &str) -> Option<String> {
 
 /// For an option that `command` lacks, says where the user finds it.
 fn tips_for_option(command: &str, option: &str) -> Option<Vec<String>> {
-    let slo = |at: &str| {
+    let slo = |percentile: &str| {
         vec![
             format!(
-                "`telegraft find-max write-heavy --slo-{at} 20ms` finds the highest rate that meets this SLO"
+                "`telegraft find-max write-heavy --slo-{percentile} 20ms` finds the highest rate that meets this SLO"
             ),
             format!(
-                "{command} checks the SLOs in a workload file: put `response_{at} = \"20ms\"` under `[slo.all]`"
+                "{command} checks the SLOs in a workload file: put `response_{percentile} = \"20ms\"` under `[slo.all]`"
             ),
         ]
     };
@@ -109,7 +110,8 @@ fn tips_for_foreign_option(command: &str, option: &str) -> Option<Vec<String>> {
     (!tips.is_empty()).then_some(tips)
 }
 
-/// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or `1,000,000`.
+/// Whether every comma could be a decimal mark or a thousands separator, as in `1,5ms` or
+/// `1,000,000`.
 fn has_only_numeric_commas(value: &str) -> bool {
     let is_digits = |text: &str| text.parse::<u64>().is_ok();
     let numbers = value.split(|c| !matches!(c, '0'..='9' | ',' | '.'));
@@ -130,7 +132,8 @@ fn explain_list(error: &mut clap::Error) {
     else {
         return;
     };
-    // `--columns <MEANING=NAME,…>` and `--where <SETTING=VALUE>` split their own lists. A flag takes no value at all.
+    // `--columns <MEANING=NAME,…>` and `--where <SETTING=VALUE>` split their own lists. A flag
+    // takes no value at all.
     let takes_one = usage.contains(['<', '[']) && !usage.contains(['…', '=']);
     if !takes_one || !value.trim_matches(',').contains(',') {
         return;
@@ -142,17 +145,19 @@ fn explain_list(error: &mut clap::Error) {
         let message = format!("invalid value '{value}' for '{usage}': {rule}\n");
         *error = clap::Error::raw(error.kind(), message).with_cmd(&Cli::command());
     } else {
-        // The error still helps: it gives the syntax or the possible values, or `8,64` was meant as one number.
+        // The error still helps: it gives the syntax or the possible values, or `8,64` was meant as
+        // one number.
         let tips = ContextValue::StyledStrs(vec![rule.into()]);
         error.insert(ContextKind::Suggested, tips);
     }
 }
 
-/// Adds the hints to an error. `first` is the program's first argument. A hidden command is never suggested.
+/// Adds the hints to an error. `first` is the program's first argument. A hidden command is never
+/// suggested.
 pub(crate) fn add(error: &mut clap::Error, first: Option<&OsStr>) {
     explain_list(error);
     if let Some(ContextValue::String(option)) = error.get(ContextKind::InvalidArg)
-        && let Some(tips) = first.and_then(|it| tips_for_option(it.to_str()?, option))
+        && let Some(tips) = first.and_then(|command| tips_for_option(command.to_str()?, option))
     {
         // The usage would show the option with the most similar name.
         error.remove(ContextKind::SuggestedArg);

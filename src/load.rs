@@ -112,7 +112,8 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     let record = args.load.record.take();
     let options = args.load.job_options();
     let overrides = args.load.overrides();
-    // With --replay, the recording replaces the operations of the workload. Any built-in name will do.
+    // With --replay, the recording replaces the operations of the workload. Any built-in name will
+    // do.
     let workload = args.workload.unwrap_or_else(|| "write-heavy".to_owned());
     if args.explain {
         let suite = load::single_run_suite(&workload, &overrides).map_err(Failure::usage)?;
@@ -177,7 +178,8 @@ fn time(text: &str) -> Result<SystemTime, String> {
 /// Parses `2/4`, the second shard of four.
 fn shard(text: &str) -> Result<Share, String> {
     let parsed = text.split_once('/').and_then(|(nth, of)| {
-        let (nth, of): (u32, u32) = (nth.parse().ok()?, of.parse().ok()?);
+        let nth: u32 = nth.parse().ok()?;
+        let of: u32 = of.parse().ok()?;
         (1..=of).contains(&nth).then(|| Share { nth: nth - 1, of })
     });
     match parsed {

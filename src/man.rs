@@ -36,14 +36,17 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Failure> {
     // Gives the subcommands their full names, as in `telegraft-bench`.
     command.build();
     let Some(directory) = &args.directory else {
-        output::print(&page(&command)?.1)?;
+        let (_, text) = page(&command)?;
+        output::print(&text)?;
         return Ok(Exit::Done);
     };
     fs::create_dir_all(directory)
         .map_err(Failure::io(format!("create {}", directory.display())))?;
-    let commands = command.get_subcommands().filter(|one| !one.is_hide_set());
-    for one in commands.chain([&command]) {
-        let (name, text) = page(one)?;
+    let commands = command
+        .get_subcommands()
+        .filter(|subcommand| !subcommand.is_hide_set());
+    for documented in commands.chain([&command]) {
+        let (name, text) = page(documented)?;
         let path = directory.join(name);
         fs::write(&path, text).map_err(Failure::io(format!("write {}", path.display())))?;
     }
@@ -77,8 +80,8 @@ fn render(man: &Man, command: &Command, page: &mut Vec<u8>) -> io::Result<()> {
     more.map_or(Ok(()), |text| sections(&text.to_string()).to_writer(page))
 }
 
-/// Turns the text after a command's options into sections. A line without indentation that ends with
-/// a colon is a heading. The lines below keep their breaks.
+/// Turns the text after a command's options into sections. A line without indentation that ends
+/// with a colon is a heading. The lines below keep their breaks.
 fn sections(text: &str) -> Roff {
     let mut roff = Roff::new();
     for line in text.lines() {
@@ -110,8 +113,10 @@ mod tests {
         };
         run(&args).expect("it writes the pages");
         let command = Cli::command();
-        let visible = command.get_subcommands().filter(|one| !one.is_hide_set());
-        let names = visible.map(|one| format!("telegraft-{}", one.get_name()));
+        let visible = command
+            .get_subcommands()
+            .filter(|subcommand| !subcommand.is_hide_set());
+        let names = visible.map(|subcommand| format!("telegraft-{}", subcommand.get_name()));
         let names: Vec<String> = names.chain(["telegraft".to_owned()]).collect();
         for name in &names {
             let page = fs::read_to_string(pages.join(format!("{name}.1"))).expect("a page");

@@ -197,7 +197,8 @@ pub(crate) fn run(mut args: Args) -> Result<Exit, Failure> {
     } else {
         Some(runtime.block_on(join(&args))?)
     };
-    let (retention, joins) = (args.retention.into(), joined.is_some());
+    let retention = args.retention.into();
+    let joins = joined.is_some();
     let loss = args.conditions.added().loss().unwrap_or(0.0);
     let start = StartOptions::default()
         .loss(loss, args.loss_seed.unwrap_or(env.seed))
@@ -263,9 +264,10 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
     let status = full.answer.status;
     let voters = status.members.into_iter().filter(|member| member.voter);
     let members: BTreeMap<u64, String> = voters.map(|member| (member.id, member.peer)).collect();
-    let (id, votes) = (args.id, members.contains_key(&args.id));
-    if votes || full.details.used_ids.contains(&id) {
-        let has = if votes {
+    let id = args.id;
+    let is_voter = members.contains_key(&id);
+    if is_voter || full.details.used_ids.contains(&id) {
+        let has = if is_voter {
             format!("already has a voter {id}")
         } else {
             format!("knows a replica {id} by another data directory")
@@ -288,11 +290,12 @@ async fn join(args: &Args) -> Result<Joined, Failure> {
 async fn wait_for_cluster(args: &Args) -> Result<FullStatus, RequestError> {
     let remote = Remote::new(args.join.clone());
     let since = Instant::now();
-    let mut is_told = false;
+    let mut has_warned = false;
     loop {
         match remote.full_status().await {
             Err(error @ RequestError::Unreachable(_)) if since.elapsed() < args.join_timeout => {
-                if !std::mem::replace(&mut is_told, true) {
+                if !has_warned {
+                    has_warned = true;
                     let seconds = args.join_timeout.as_secs();
                     tracing::warn!("waiting up to {seconds} s for the cluster, because {error}");
                 }

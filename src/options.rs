@@ -1,4 +1,5 @@
-//! The options that follow from the table of settings, `loadgen/formats/src/settings/table.rs`. Each row there names its topic.
+//! The options that follow from the table of settings, `loadgen/formats/src/settings/table.rs`.
+//! Each row there names its topic.
 
 use std::error::Error;
 use std::ffi::OsStr;
@@ -24,8 +25,8 @@ pub(crate) struct Options<const TOPIC: u8>(Vec<(Setting, Vec<Value>)>);
 impl<const TOPIC: u8> Options<TOPIC> {
     fn settings() -> impl Iterator<Item = Setting> {
         Setting::further().filter(|setting| {
-            let row = setting.definition();
-            row.topic as u8 == TOPIC && !row.help.is_empty()
+            let definition = setting.definition();
+            definition.topic as u8 == TOPIC && !definition.help.is_empty()
         })
     }
 
@@ -55,7 +56,8 @@ pub(crate) type PeerOptions = Options<{ Topic::Peers as u8 }>;
 pub(crate) type ElectionOptions = Options<{ Topic::Elections as u8 }>;
 
 impl TuningOptions {
-    /// Returns the values, for a command without a suite. Warns of an unwise election timeout or heartbeat.
+    /// Returns the values, for a command without a suite. Warns of an unwise election timeout or
+    /// heartbeat.
     pub(crate) fn added(&self) -> Result<Added, Failure> {
         let mut added = Added::default();
         for (setting, values) in &self.0 {
@@ -84,7 +86,12 @@ impl<const TOPIC: u8> clap::Args for Options<TOPIC> {
 
 impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let given = |it: Setting| Some((it, matches.get_one::<Vec<Value>>(it.name())?.clone()));
+        let given = |setting: Setting| {
+            Some((
+                setting,
+                matches.get_one::<Vec<Value>>(setting.name())?.clone(),
+            ))
+        };
         Ok(Options(Self::settings().filter_map(given).collect()))
     }
 
@@ -96,16 +103,16 @@ impl<const TOPIC: u8> clap::FromArgMatches for Options<TOPIC> {
 
 /// Returns the option of a setting, which takes one value.
 fn option(setting: Setting) -> Arg {
-    let row = setting.definition();
-    let (value_name, help) = (row.value_name, row.help);
+    let definition = setting.definition();
+    let help = definition.help;
     let summary = help.split_once(".\n\n").map(|(first, _)| first);
     Arg::new(setting.name())
         .long(setting.name())
         .short((setting == Setting::Operations).then_some('n'))
-        .value_name(value_name)
+        .value_name(definition.value_name)
         .help(summary.unwrap_or(help))
         .long_help(summary.map(|_| help))
-        .help_heading(match row.topic {
+        .help_heading(match definition.topic {
             Topic::Replicas | Topic::Tuning | Topic::Security | Topic::Peers => heading::CLUSTER,
             Topic::Elections => heading::RUNS,
             Topic::Conditions | Topic::Places => heading::CONDITIONS,
@@ -117,17 +124,20 @@ fn option(setting: Setting) -> Arg {
         })
 }
 
-/// Adapts the option of a setting to `bench`, which can sweep it, and does not take it with `--resume`.
+/// Adapts the option of a setting to `bench`, which can sweep it, and does not take it with
+/// `--resume`.
 pub(crate) fn for_bench(arg: Arg) -> Arg {
-    let has_id = |it: &Setting| !it.definition().help.is_empty() && arg.get_id() == it.name();
+    let has_id =
+        |setting: &Setting| !setting.definition().help.is_empty() && arg.get_id() == setting.name();
     let Some(setting) = Setting::further().find(has_id) else {
         return arg;
     };
-    let (row, arg) = (setting.definition(), arg.conflicts_with("resume"));
-    if !row.sweeps {
+    let definition = setting.definition();
+    let arg = arg.conflicts_with("resume");
+    if !definition.sweeps {
         return arg;
     }
-    arg.value_name(match row.kind {
+    arg.value_name(match definition.kind {
         _ if setting.is_share() => "SHARE,…",
         Kind::Count(..) | Kind::Cpus => "N,…",
         Kind::Rate => "RATE,…",
@@ -147,7 +157,8 @@ pub(crate) fn for_bench(arg: Arg) -> Arg {
 /// Parses the name of a setting. Describes the choices in the help.
 pub(crate) fn setting() -> impl TypedValueParser<Value = Setting> {
     let all = Setting::ALL.into_iter().chain([Setting::Part]);
-    let names = all.map(|it| PossibleValue::new(it.name()).help(it.definition().about));
+    let names =
+        all.map(|setting| PossibleValue::new(setting.name()).help(setting.definition().about));
     PossibleValuesParser::new(names).try_map(|name| name.parse::<Setting>())
 }
 
@@ -189,7 +200,12 @@ struct Values {
 }
 
 impl Values {
-    fn one(self, command: &Command, arg: Option<&Arg>, text: &OsStr) -> Result<Value, clap::Error> {
+    fn parse_one(
+        self,
+        command: &Command,
+        arg: Option<&Arg>,
+        text: &OsStr,
+    ) -> Result<Value, clap::Error> {
         let parse = move |text: &str| self.setting.definition().kind.parse(text);
         if let Some(words) = choices(self.setting) {
             // Its error lists the words, and suggests one.
@@ -209,7 +225,7 @@ impl TypedValueParser for Values {
         value: &OsStr,
     ) -> Result<Vec<Value>, clap::Error> {
         if !self.is_list {
-            return Ok(vec![self.one(command, arg, value)?]);
+            return Ok(vec![self.parse_one(command, arg, value)?]);
         }
         let text = value.to_string_lossy();
         let items: Vec<&str> = text.split(',').map(str::trim).collect();
@@ -221,7 +237,7 @@ impl TypedValueParser for Values {
             );
             return Err(command.clone().error(ErrorKind::ValueValidation, message));
         }
-        let parse = |item: &&str| self.one(command, arg, item.as_ref());
+        let parse = |item: &&str| self.parse_one(command, arg, item.as_ref());
         items.iter().map(parse).collect()
     }
 

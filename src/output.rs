@@ -29,7 +29,8 @@ pub(crate) fn print(text: &str) -> Result<(), Failure> {
     }
 }
 
-/// Removes the styles from a text unless stdout is a terminal with colours, and `NO_COLOR` is not set.
+/// Removes the styles from a text unless stdout is a terminal with colours, and `NO_COLOR` is not
+/// set.
 pub(crate) fn for_stdout(styled: String) -> String {
     match anstream::AutoStream::choice(&io::stdout()) {
         anstream::ColorChoice::Never => anstream::adapter::strip_str(&styled).to_string(),

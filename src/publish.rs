@@ -27,12 +27,12 @@ pub(crate) struct ReportArgs {
 }
 
 impl ReportArgs {
-    /// Returns the text to print, which ends with `end` if it is a summary.
-    pub(crate) fn text(self, draft: &Draft, end: &str) -> Result<String, Failure> {
+    /// Returns the text to print, which ends with `footer` if it is a summary.
+    pub(crate) fn text(self, draft: &Draft, footer: &str) -> Result<String, Failure> {
         Ok(match self.format {
             Format::Json => json(draft)?,
             Format::Text if self.details => format!("{}\n", draft.report().terminal.trim_end()),
-            Format::Text => output::for_stdout(draft.styled_summary(end)),
+            Format::Text => output::for_stdout(draft.styled_summary(footer)),
         })
     }
 }
@@ -44,8 +44,8 @@ pub(crate) fn json(draft: &Draft) -> Result<String, Failure> {
     Ok(lines + "\n")
 }
 
-/// Ends a command that has measured something: writes the report, and prints `text`, the notes and the
-/// path of the results. For `text`, see [`publish`].
+/// Ends a command that has measured something: writes the report, and prints `text`, the notes and
+/// the path of the results. For `text`, see [`publish`].
 pub(crate) fn finish(
     exit: Exit,
     directory: &Path,
@@ -55,9 +55,9 @@ pub(crate) fn finish(
 ) -> Result<Exit, Failure> {
     let directories = [directory.to_owned()];
     let details = report_command(&directories, &["--details"]);
-    // A report without a finished run has no figures, so nothing points to it.
+    // A report without a finished run has no results, so no footer points to it.
     let is_empty = !has_finished_run(directory);
-    let text = |draft: &Draft, end: &str| text(draft, if is_empty { "" } else { end });
+    let text = |draft: &Draft, footer: &str| text(draft, if is_empty { "" } else { footer });
     let draft = report::draft(&directories).map_err(Failure::from);
     let published =
         draft.and_then(|draft| publish(&draft, &directories, directory, &details, text));
@@ -72,15 +72,16 @@ pub(crate) fn finish(
 }
 
 fn has_finished_run(directory: &Path) -> bool {
-    let runs = ResultDir::open(directory).and_then(|it| it.read_runs());
-    let mut rows = runs.into_iter().flat_map(|it| it.rows);
+    let runs = ResultDir::open(directory).and_then(|results| results.read_runs());
+    let mut rows = runs.into_iter().flat_map(|runs| runs.rows);
     rows.any(|(_, row)| row.verdict != RunVerdict::Interrupted)
 }
 
-/// Writes the `draft` of `directories` into `out`, and prints `text`, even if the report cannot be written.
+/// Writes the `draft` of `directories` into `out`, and prints `text`, even if the report cannot be
+/// written.
 ///
-/// `text` gets the report, and lines that name `details`, which is the command or option that prints
-/// more, and the report's page.
+/// `text` gets the report and a footer. The footer names the report's page, and `details`: the
+/// command or option that prints more.
 pub(crate) fn publish(
     draft: &Draft,
     directories: &[PathBuf],
@@ -89,11 +90,11 @@ pub(crate) fn publish(
     text: impl FnOnce(&Draft, &str) -> Result<String, Failure>,
 ) -> Result<(), Failure> {
     let written = write(draft, directories, out);
-    let mut end = format!("More: {details}");
+    let mut footer = format!("More: {details}");
     if written.is_ok() {
-        end += &format!("\nPage: {}", out.join("report.html").display());
+        footer += &format!("\nPage: {}", out.join("report.html").display());
     }
-    let printed = text(draft, &end).and_then(|text| output::print(&text));
+    let printed = text(draft, &footer).and_then(|text| output::print(&text));
     written.and(printed)
 }
 

@@ -1,4 +1,4 @@
-//! `telegraft recover`: lets one replica go on alone, after the majority is lost for good.
+//! `telegraft recover`: recovers from a permanent loss of quorum, using one surviving replica.
 
 use std::path::PathBuf;
 
@@ -44,7 +44,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     })?;
     let members = survivor.members.all().into_keys();
     let members: Vec<String> = members.map(|id| id.to_string()).collect();
-    let (id, (index, term)) = (survivor.id, survivor.last);
+    let id = survivor.id;
+    let (index, term) = survivor.last;
     output::print(&format!(
         "Replica {id} of cluster {}, with the members {}. Its log ends with entry {index} of term {term}.\n",
         survivor.cluster_id,

@@ -11,8 +11,9 @@ use crate::exit::{Exit, Failure};
 /// Threads for a launcher, which mostly waits. A benchmark's clients have their own threads.
 const LAUNCHER_THREADS: usize = 1;
 
-/// The runtime of a replica or of the null system: one thread for actors and links, and for HTTP unless
-/// that has a runtime of its own ([`http`]). The log writer and other blocking work have their own threads.
+/// The runtime of a replica or of the null system: one thread for actors and links, and for HTTP
+/// unless that has a runtime of its own ([`http`]). The log writer and other blocking work have
+/// their own threads.
 ///
 /// The actors exchange small messages all the time. Between threads, each message would wake one
 /// up. On a single thread, messages gather until the receiver's turn, which makes its batches
@@ -60,8 +61,9 @@ fn checked(runtime: io::Result<Runtime>) -> Result<Runtime, Failure> {
 pub(crate) struct Interrupts {
     interrupt: Signal,
     terminate: Signal,
-    /// None if it is ignored, as under `nohup`, and after the first signal. A terminal that closes sends it twice, through the
-    /// shell and through the kernel, and a second signal would end a command before it has written its results.
+    /// None if it is ignored, as under `nohup`, and after the first signal. A terminal that closes
+    /// sends it twice, through the shell and through the kernel, and a second signal would end a
+    /// command before it has written its results.
     hangup: Option<Signal>,
 }
 
@@ -90,7 +92,8 @@ impl Interrupts {
     }
 }
 
-/// Whether this process ignores a signal. `sigaction` would need unsafe code, so this reads the mask in `/proc`.
+/// Whether this process ignores a signal. `sigaction` would need unsafe code, so this reads the
+/// mask in `/proc`.
 fn is_ignored(kind: SignalKind) -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));

@@ -183,7 +183,8 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 }
 
 fn run_with(mut args: Args, added: Added) -> Result<Exit, Failure> {
-    let (format, explain) = (args.format, args.explain);
+    let format = args.format;
+    let explain = args.explain;
     let names = args.situations.take();
     let job = args.job(added)?;
     if let Some(names) = names {

@@ -14,7 +14,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(300);
 /// How long an election or another change may take.
 pub(super) const BUSY_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// How long a new replica may refuse the leader. It does so at first if it has not heard of that leader.
+/// How long a new replica may refuse the leader. It does so at first if it has not heard of that
+/// leader.
 const WRONG_PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// These refusals are temporary, like those of [`NO_WAY_TO_LEADER`].
@@ -34,55 +35,64 @@ pub(super) enum Change {
 }
 
 impl Change {
-    /// Makes the change. Tries again while the cluster is busy, until `timeout`. With `for_learner`, it also waits while the
-    /// learner has not caught up, and while no replica answers. `waiting` gets the reasons.
+    /// Makes the change. Tries again while the cluster is busy, until `timeout`. With
+    /// `for_learner`, it also waits while the learner has not caught up, and while no replica
+    /// answers. `on_retry` gets the reasons.
     pub(super) async fn make(
         &self,
         remote: &Remote,
         timeout: Duration,
         for_learner: bool,
-        mut waiting: impl FnMut(&RequestError),
+        mut on_retry: impl FnMut(&RequestError),
     ) -> Result<(), RequestError> {
         let since = Instant::now();
-        let mut may_be_made = false;
-        let mut wrong_since = None;
+        let mut may_have_applied = false;
+        let mut wrong_since: Option<Instant> = None;
         loop {
             let changed = remote.change(async |client, url| self.request(client, url).await);
             let refused = match changed.await {
                 Ok(()) => return Ok(()),
                 Err(error) => error,
             };
-            may_be_made |= refused.is("change-unanswered")
+            may_have_applied |= refused.is("change-unanswered")
                 || refused.is("unanswered")
                 || matches!(refused, RequestError::Unknown { .. });
-            // ⚠ A status also shows members that are not committed. Trust it only if the whole log is committed, or
-            // if the leader says that the replica to remove is gone.
+            // ⚠ A status also shows members that are not committed. Trust it only if the whole log
+            // is committed, or if the leader says that the replica to remove is gone.
             let is_gone = refused.is("no-such-node");
-            if may_be_made
+            if may_have_applied
                 && let Ok(status) = remote.status().await
                 && (is_gone || status.commit_index >= status.last_index)
-                && self.is_made(&status)
+                && self.is_applied(&status)
             {
                 return Ok(());
             }
-            let is_wrong = refused.is("wrong-peer");
-            wrong_since = is_wrong.then(|| wrong_since.unwrap_or_else(Instant::now));
-            let is_temporary = BUSY.iter().chain(&NO_WAY_TO_LEADER).any(|kind| refused.is(kind))
-                || wrong_since.is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT))
-                || matches!(refused, RequestError::Unknown { .. })
-                // The target may lag behind the leader.
-                || may_be_made && is_gone
-                || for_learner
-                    && (refused.is("not-caught-up")
-                        || matches!(refused, RequestError::Unreachable(_)));
+            if refused.is("wrong-peer") {
+                wrong_since.get_or_insert_with(Instant::now);
+            } else {
+                wrong_since = None;
+            }
+            let is_busy = BUSY
+                .iter()
+                .chain(&NO_WAY_TO_LEADER)
+                .any(|kind| refused.is(kind));
+            let may_accept_leader_soon =
+                wrong_since.is_some_and(|since| since.elapsed() < limit_across(WRONG_PEER_TIMEOUT));
+            let is_unknown = matches!(refused, RequestError::Unknown { .. });
+            // The target may lag behind the leader.
+            let may_be_stale = may_have_applied && is_gone;
+            let awaits_learner = for_learner
+                && (refused.is("not-caught-up") || matches!(refused, RequestError::Unreachable(_)));
+            let is_temporary =
+                is_busy || may_accept_leader_soon || is_unknown || may_be_stale || awaits_learner;
             if !is_temporary || since.elapsed() >= timeout {
-                return Err(if may_be_made {
+                return Err(if may_have_applied {
                     RequestError::Unconfirmed(Box::new(refused))
                 } else {
                     refused
                 });
             }
-            waiting(&refused);
+            on_retry(&refused);
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
@@ -96,7 +106,7 @@ impl Change {
     }
 
     /// Whether the status shows that the change is complete.
-    fn is_made(&self, status: &NodeStatus) -> bool {
+    fn is_applied(&self, status: &NodeStatus) -> bool {
         let member = |id| status.members.iter().find(|member| member.id == id);
         match self {
             Change::Put { id, wanted } => {

@@ -38,9 +38,11 @@ struct Applied<'a> {
 }
 
 impl Comparison {
-    /// Compares the digests after the newest entry that all members have applied. It leaves out those that cannot take part.
+    /// Compares the digests after the newest entry that all members have applied. It leaves out
+    /// those that cannot take part.
     pub(super) async fn make(remote: &Remote, members: &Members) -> Result<Self, Failure> {
-        let (mut applied, mut left_out) = (Vec::new(), Vec::new());
+        let mut applied = Vec::new();
+        let mut left_out = Vec::new();
         let mut leave_out = |id, reason: &str| {
             let reason = reason.to_owned();
             left_out.push(LeftOut { id, reason });
@@ -54,16 +56,18 @@ impl Comparison {
             }
         }
         applied.sort_by_key(|member| member.index);
-        for (position, last) in applied.iter().enumerate() {
-            match digests_at(remote, &applied[position..], last.index).await {
+        for (position, slowest) in applied.iter().enumerate() {
+            match digests_at(remote, &applied[position..], slowest.index).await {
                 Err(error) if error.is("digest-forgotten") => {
-                    leave_out(last.id, "it is too far behind the others");
+                    leave_out(slowest.id, "it is too far behind the others");
                 }
                 digests => {
                     let digests = digests?;
                     return Ok(Comparison {
-                        index: last.index,
-                        equal: digests.iter().all(|it| it.digest == digests[0].digest),
+                        index: slowest.index,
+                        equal: digests
+                            .iter()
+                            .all(|member| member.digest == digests[0].digest),
                         digests,
                         left_out,
                     });

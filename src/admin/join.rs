@@ -32,7 +32,8 @@ pub(crate) struct NewReplica {
 }
 
 impl NewReplica {
-    /// The address of the new replica. Without `--peer`, it is a free one on this machine, if the others are there too.
+    /// The address of the new replica. Without `--peer`, it is a free one on this machine, if the
+    /// others are there too.
     fn address(&self, status: &NodeStatus, id: u64) -> Result<String, Failure> {
         if let Some(peer) = &self.peer {
             return Ok(peer.clone());
@@ -44,7 +45,7 @@ impl NewReplica {
         let addresses: Result<Vec<SocketAddr>, _> = addresses.collect();
         let local = addresses
             .ok()
-            .filter(|all| all.iter().all(|it| it.ip().is_loopback()));
+            .filter(|all| all.iter().all(|address| address.ip().is_loopback()));
         let Some(local) = local else {
             return Err(Failure::usage(
                 "--peer is missing: start the new replica with `telegraft node --join`, and give its peer address",
@@ -59,8 +60,8 @@ impl NewReplica {
     }
 }
 
-/// Refuses the number of a member, and the address of one that is not `replaced`. A learner with the same number and address
-/// passes, so that an interrupted command can be repeated.
+/// Refuses the number of a member, and the address of one that is not `replaced`. A learner with
+/// the same number and address passes, so that an interrupted command can be repeated.
 pub(crate) fn check_new(
     status: &NodeStatus,
     id: u64,
@@ -90,7 +91,8 @@ pub(crate) fn check_new(
     Ok(())
 }
 
-/// Adds a member that votes once it has caught up. It takes the place of `replaced`, if there is one. Returns what was done.
+/// Adds a member that votes once it has caught up. It takes the place of `replaced`, if there is
+/// one. Returns what was done.
 pub(crate) async fn add(
     remote: &Remote,
     before: &FullStatus,
@@ -142,11 +144,11 @@ pub(crate) async fn add(
         Some(old) => format!("To continue later: telegraft admin replace {old} --with {id}"),
         None => format!("To promote it later: telegraft admin promote {id}"),
     };
-    let stays =
+    let learner_advice =
         format!("Replica {id} stays a learner. {later}. To remove it: telegraft admin remove {id}");
     let promotion = put(true, replaced);
     let promoted = tokio::select! {
-        () = runtime::interrupt()? => return Err(Failure::Interrupted(stays)),
+        () = runtime::interrupt()? => return Err(Failure::Interrupted(learner_advice)),
         promoted = promote(remote, &promotion, id, new.timeout, explained) => promoted,
     };
     match (promoted, replaced) {
@@ -156,24 +158,26 @@ pub(crate) async fn add(
         )),
         (Err(reason @ RequestError::Unconfirmed(_)), _) => Err(reason.into()),
         (Err(reason), _) => {
-            // This learner will never catch up, and its address would be in the way of the next try.
+            // This learner will never catch up, and its address would be in the way of the next
+            // try.
             let is_undone = is_new
                 && reason.is("wrong-peer")
                 && make(remote, Change::Remove { id }).await.is_ok();
-            let left = if is_undone {
+            let advice = if is_undone {
                 format!(
                     "The membership is unchanged. Check that {peer} is the new replica, and not one of another cluster \
                      with the same id."
                 )
             } else {
-                stays
+                learner_advice
             };
-            Err(Failure::failed(format!("{}\n{left}", explained(&reason))))
+            Err(Failure::failed(format!("{}\n{advice}", explained(&reason))))
         }
     }
 }
 
-/// Lets a learner vote once it has caught up, and shows meanwhile why it has not. A reason that lasts is `explained`.
+/// Promotes a learner once it has caught up, and shows the leader's refusals meanwhile. A
+/// persistent refusal is shown as `explained` words it.
 async fn promote(
     remote: &Remote,
     promotion: &Change,
@@ -186,18 +190,23 @@ async fn promote(
         .with_style(style.expect("the template is valid"))
         .with_finish(ProgressFinish::AndClear);
     progress.enable_steady_tick(Duration::from_millis(100));
-    let (mut last, mut since, mut is_told) = (String::new(), Instant::now(), false);
+    let mut last = String::new();
+    let mut since = Instant::now();
+    let mut is_printed = false;
     let waiting = |reason: &RequestError| {
         let short = reason.to_string();
         // Compare reasons without their numbers, which change all the time.
         let words = short.replace(|char: char| char.is_ascii_digit(), "");
         if words != last {
-            (last, since, is_told) = (words, Instant::now(), false);
+            last = words;
+            since = Instant::now();
+            is_printed = false;
         }
         let lasts = since.elapsed() >= PRINT_AFTER;
         let reason = if lasts { explained(reason) } else { short };
         let message = format!("Waiting for replica {id}: {reason}");
-        if lasts && progress.is_hidden() && !std::mem::replace(&mut is_told, true) {
+        if lasts && progress.is_hidden() && !is_printed {
+            is_printed = true;
             say!("{message}");
         }
         progress.set_message(message);

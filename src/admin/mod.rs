@@ -172,10 +172,12 @@ async fn carry_out(command: Command, remote: &Remote, format: Format) -> Result<
     let done = match command {
         Command::Status => {
             let cluster_id = status.cluster_id.clone();
-            let (members, strangers) =
-                tokio::join!(Members::ask(remote, before), remote.strangers(&cluster_id));
+            let (members, foreign_targets) = tokio::join!(
+                Members::ask(remote, before),
+                remote.foreign_targets(&cluster_id)
+            );
             show(format, &members, &members.text())?;
-            for (url, other) in strangers {
+            for (url, other) in foreign_targets {
                 say!("warning: {url} belongs to cluster {other}, and this is cluster {cluster_id}");
             }
             return Ok(Exit::Done);
@@ -234,7 +236,8 @@ fn member(status: &NodeStatus, id: u64) -> Result<&MemberStatus, Failure> {
     member.ok_or_else(|| Failure::failed(format!("replica {id} is not a member")))
 }
 
-/// Says what is wrong with a replica that has just moved, once its peers have tried the new address.
+/// Says what is wrong with a replica that has just moved, once its peers have tried the new
+/// address.
 async fn warn_of_trouble(remote: &Remote, id: u64) {
     tokio::time::sleep(limit_across(REDIAL_TIME)).await;
     let Ok(status) = remote.full_status().await else {

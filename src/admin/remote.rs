@@ -7,7 +7,7 @@ use telegraft_cluster::http::NodeStatus;
 use telegraft_cluster::http::api::{DigestAnswer, FullStatus, Problem};
 
 /// How long a replica may take to answer. It answers a change after 5 s at the latest.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// After these refusals the replica has done nothing, so the request can go to another replica.
 pub(super) const NO_WAY_TO_LEADER: [&str; 4] =
     ["no-leader", "not-leader", "leader-unreachable", "stopping"];
@@ -21,13 +21,14 @@ pub(crate) enum RequestError {
     /// A replica has refused the request.
     #[error("{}", .0.detail)]
     Refused(Box<Problem>),
-    /// The answer is not that of a replica.
+    /// The response is not that of a replica.
     #[error("{0} responds, but not as a telegraft replica")]
     NotReplica(String),
     /// The connection broke after the request was sent.
     #[error("{url} did not respond ({reason})")]
     Unknown { url: String, reason: String },
-    /// The cluster may have begun a change, and has not confirmed it. This is the error of the last try.
+    /// The cluster may have begun a change, and has not confirmed it. This is the error of the last
+    /// try.
     #[error(
         "the cluster has not confirmed the change: {0}\nIt may still take effect. Repeat the command once a majority is up."
     )]
@@ -35,8 +36,8 @@ pub(crate) enum RequestError {
 }
 
 impl RequestError {
-    /// The error of a request to the replica at `url`, if no change is at stake.
-    fn of(url: &str, error: &AskError) -> Self {
+    /// Classifies a failed request to `url`. It ignores that a change may have taken effect.
+    fn classify(url: &str, error: &AskError) -> Self {
         match error.problem() {
             Some(problem) => RequestError::Refused(Box::new(problem)),
             None if error.was_answered() => RequestError::NotReplica(url.to_owned()),
@@ -64,14 +65,17 @@ pub(crate) struct Remote {
 impl Remote {
     pub(crate) fn new(urls: Vec<String>) -> Self {
         Remote {
-            client: ReplicaClient::new(ANSWER_TIMEOUT),
+            client: ReplicaClient::new(RESPONSE_TIMEOUT),
             urls,
         }
     }
 
-    /// The status of the first member that knows a leader. If none does, that of the replica with the newest log.
+    /// The status of the first member that knows a leader. If none does, that of the replica with
+    /// the newest log.
     pub(crate) async fn full_status(&self) -> Result<FullStatus, RequestError> {
-        let (mut failures, mut refusal, mut answers) = (String::new(), None, Vec::new());
+        let mut failures = String::new();
+        let mut refusal = None;
+        let mut responses = Vec::new();
         for url in &self.urls {
             match self.status_of(url).await {
                 Ok(full)
@@ -79,12 +83,12 @@ impl Remote {
                 {
                     return Ok(full);
                 }
-                Ok(full) => answers.push(full),
+                Ok(full) => responses.push(full),
                 Err(RequestError::Unreachable(why)) => failures.push_str(&why),
                 Err(other) => refusal = refusal.or(Some(other)),
             }
         }
-        let newest = answers.into_iter().max_by_key(|full| {
+        let newest = responses.into_iter().max_by_key(|full| {
             let status = &full.answer.status;
             (is_member(status), status.term, status.last_index)
         });
@@ -92,11 +96,11 @@ impl Remote {
     }
 
     /// Returns the targets that belong to another cluster, each with that cluster's id.
-    pub(super) async fn strangers(&self, cluster_id: &str) -> Vec<(String, String)> {
+    pub(super) async fn foreign_targets(&self, cluster_id: &str) -> Vec<(String, String)> {
         let statuses = self.client.statuses(&self.urls).await;
-        let answers = self.urls.iter().zip(statuses);
+        let responses = self.urls.iter().zip(statuses);
         let found =
-            answers.filter_map(|(url, status)| Some((url.clone(), status.ok()?.cluster_id)));
+            responses.filter_map(|(url, status)| Some((url.clone(), status.ok()?.cluster_id)));
         found.filter(|(_, other)| other != cluster_id).collect()
     }
 
@@ -108,7 +112,7 @@ impl Remote {
     /// The status of the replica at `url`.
     pub(crate) async fn status_of(&self, url: &str) -> Result<FullStatus, RequestError> {
         let status = self.client.full_status(url).await;
-        status.map_err(|error| RequestError::of(url, &error))
+        status.map_err(|error| RequestError::classify(url, &error))
     }
 
     /// The digest of the replica at `url` after an entry.
@@ -118,7 +122,7 @@ impl Remote {
         index: u64,
     ) -> Result<DigestAnswer, RequestError> {
         let digest = self.client.digest(url, index).await;
-        digest.map_err(|error| RequestError::of(url, &error))
+        digest.map_err(|error| RequestError::classify(url, &error))
     }
 
     /// Changes the members, through the first replica that reaches the leader.
@@ -126,13 +130,15 @@ impl Remote {
         &self,
         request: impl AsyncFn(&ReplicaClient, &str) -> Result<(), AskError>,
     ) -> Result<(), RequestError> {
-        let (mut failures, mut last_refusal) = (String::new(), None);
+        let mut failures = String::new();
+        let mut last_refusal = None;
         for url in &self.urls {
             let Err(error) = request(&self.client, url).await else {
                 return Ok(());
             };
-            match RequestError::of(url, &error) {
-                // Do not send the change to another replica, because the first one may have begun it.
+            match RequestError::classify(url, &error) {
+                // Do not send the change to another replica, because the first one may have begun
+                // it.
                 RequestError::Unreachable(_) if error.was_sent() => {
                     return Err(RequestError::Unknown {
                         url: url.clone(),

@@ -39,7 +39,8 @@ pub(crate) struct Member {
     /// With TLS: when its certificate expires, in seconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
     certificate_expiry_unix_s: Option<u64>,
-    /// Says that the certificate expires soon, or why the replica does not use its changed certificates.
+    /// Says that the certificate expires soon, or why the replica does not use its changed
+    /// certificates.
     #[serde(skip_serializing_if = "Option::is_none")]
     certificate_warning: Option<String>,
 }
@@ -98,7 +99,11 @@ impl Members {
         }
         for member in &self.members {
             if let Some(error) = &member.error {
-                let silent = member.role.as_ref().map_or(" does not respond", |_| "");
+                let silent = if member.role.is_none() {
+                    " does not respond"
+                } else {
+                    ""
+                };
                 let _ = writeln!(text, "\nReplica {}{silent}: {error}", member.id);
             }
             if let Some(warning) = &member.certificate_warning {
@@ -121,8 +126,8 @@ impl Members {
 }
 
 impl Member {
-    /// Joins what a member says about itself, and what the replica with the `newest` view says about it. The others speak about
-    /// that replica.
+    /// Combines a member's own status with what the replica with the `newest` view reports about
+    /// it. For that replica itself, the peer errors of all members are used.
     fn new(listed: &MemberStatus, answers: &Answers, newest: &FullStatus) -> Self {
         let id = listed.id;
         let answer = &answers[&id];
@@ -138,13 +143,13 @@ impl Member {
             vec![newest]
         };
         let mut errors = witnesses.iter().flat_map(|full| &full.details.peer_errors);
-        let seen = errors.find(|it| it.id == id);
+        let seen = errors.find(|error| error.id == id);
         let is_cut_off = status.is_none_or(|status| status.leader.is_none());
         let full = answer.as_ref().ok();
         Member {
             id,
-            certificate_expiry_unix_s: full.and_then(|it| it.certificate_expiry_unix_s),
-            certificate_warning: full.and_then(|it| it.certificate_warning.clone()),
+            certificate_expiry_unix_s: full.and_then(|full| full.certificate_expiry_unix_s),
+            certificate_warning: full.and_then(|full| full.certificate_warning.clone()),
             role: status.map(|status| status.role.clone()),
             voter: listed.voter,
             url: listed.url.clone(),
@@ -172,7 +177,8 @@ async fn ask_others(remote: &Remote, source: &FullStatus, answers: &mut Answers)
         if let Some(url) = member.url.clone()
             && answer.as_ref().is_err_and(|why| why == NO_URL)
         {
-            let (remote, cluster_id) = (remote.clone(), source.cluster_id.clone());
+            let remote = remote.clone();
+            let cluster_id = source.cluster_id.clone();
             asked.spawn(async move { (id, ask_member(&remote, &url, id, &cluster_id).await) });
         }
     }

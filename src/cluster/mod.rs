@@ -55,9 +55,10 @@ Examples:
 
 /// With a longer election timeout, a silent start looks like a hang.
 const NOTICEABLE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The time limit for a leader to serve, besides two election timeouts. The time in which replicas read their logs does not count.
+/// The time limit for a leader to serve, besides two election timeouts. The time in which replicas
+/// read their logs does not count.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
-/// The most presses of the page's buttons that wait for their turn.
+/// The capacity of the queue for the dashboard's actions.
 const MAX_ORDERS: usize = 16;
 
 /// Run a local cluster to try out, until Ctrl-C.
@@ -160,7 +161,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         conditions,
         ..LocalOptions::new(args::binary()?, data_dir)
     };
-    // Each replica would print the same error.
+    // Check the certificates here, or each replica would print the same error.
     args.certs.as_deref().map(ReplicaCerts::load).transpose()?;
     let allowed = args.allow_origin.iter().map(Origin::to_string);
     let extras = Extras {
@@ -182,7 +183,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         () = interrupts.next() => return Ok(Exit::Done),
         started = LocalCluster::start_with(options, extras) => started?,
     };
-    let printed = print_head(args.format).and_then(|()| print(&cluster.replicas(), args.format));
+    let printed = print_header(args.format).and_then(|()| print(&cluster.replicas(), args.format));
     printed.map_err(Failure::io("print the replicas"))?;
     if let Some(page) = &page {
         say!("Page: {}", page.address());
@@ -191,12 +192,12 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
         say!("Ctrl-C stops the cluster.");
     }
 
-    let (orders, taken) = mpsc::channel(MAX_ORDERS);
+    let (orders, order_queue) = mpsc::channel(MAX_ORDERS);
     let (published, view) = watch::channel(supervisor::View::default());
     let certs = args
         .certs
         .as_deref()
-        .map(|it| ClientCerts::load(it, Right::Chat));
+        .map(|directory| ClientCerts::load(directory, Right::Chat));
     let supervisor = Supervisor::new(&mut cluster, args, arguments, certs.transpose()?);
     let serving = async {
         match page {
@@ -206,7 +207,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     };
     let watched = tokio::select! {
         () = interrupts.next() => Ok(()),
-        failure = supervisor.run(taken, published) => Err(failure),
+        failure = supervisor.run(order_queue, published) => Err(failure),
         never = serving => match never {},
     };
     if !args.quiet {
@@ -220,7 +221,7 @@ async fn run_until_interrupted(args: &Args, data_dir: PathBuf) -> Result<Exit, F
     watched.map(|()| Exit::Done)
 }
 
-fn print_head(format: Format) -> io::Result<()> {
+fn print_header(format: Format) -> io::Result<()> {
     match format {
         Format::Json => Ok(()),
         Format::Text => writeln!(

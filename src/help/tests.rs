@@ -1,5 +1,5 @@
-//! Tests that every help text fits, lists what is built in, and has examples that are valid. So are the
-//! commands and links of the documentation.
+//! Tests that every help text fits, lists what is built in, and has examples that are valid. So are
+//! the commands and links of the documentation.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -32,14 +32,15 @@ fn help_fits_into_80_columns() {
 fn the_short_help_of_bench_fits_one_screen_and_the_long_one_has_everything() {
     let mut bench = commands()
         .into_iter()
-        .find(|it| it.get_name() == "bench")
+        .find(|command| command.get_name() == "bench")
         .unwrap();
-    let [short, long] = [bench.render_help(), bench.render_long_help()].map(|it| it.to_string());
+    let [short, long] =
+        [bench.render_help(), bench.render_long_help()].map(|help| help.to_string());
     assert!(short.lines().count() <= 50, "{short}");
     assert!(short.contains("-n, --operations"), "{short}");
     let valid = examples(&short).into_iter().flat_map(Cli::try_parse_from);
     assert_eq!(valid.count(), 3, "{short}");
-    for option in bench.get_arguments().filter_map(|it| it.get_long()) {
+    for option in bench.get_arguments().filter_map(|arg| arg.get_long()) {
         assert!(long.contains(&format!(" --{option}")), "{option}");
     }
 }
@@ -56,8 +57,8 @@ fn help_lists_what_is_built_in() {
         if has_workloads {
             listed.extend(built_in_workloads());
         }
-        let (short, long) = (command.render_help(), command.render_long_help());
-        let (short, long) = (short.to_string(), long.to_string());
+        let short = command.render_help().to_string();
+        let long = command.render_long_help().to_string();
         for BuiltIn { name, description } in listed {
             assert!(short.contains(name), "{name} is not in: {short}");
             let row = long.lines().find(|line| {
@@ -75,9 +76,9 @@ fn examples(text: &str) -> Vec<Vec<String>> {
     let lines = text.lines().map(str::trim);
     let calls = lines.filter(|line| line.starts_with("telegraft "));
     let words = calls.map(|line| shlex::split(line).expect("quotation marks are in pairs"));
-    let own = |word: &String| !["|", ">", "&"].contains(&word.as_str());
+    let is_argument = |word: &String| !["|", ">", "&"].contains(&word.as_str());
     words
-        .map(|words| words.into_iter().take_while(own).collect())
+        .map(|words| words.into_iter().take_while(is_argument).collect())
         .collect()
 }
 
@@ -109,7 +110,7 @@ fn pages() -> Vec<(PathBuf, String)> {
     let project = Path::new(env!("CARGO_MANIFEST_DIR"));
     let docs = fs::read_dir(project.join("docs")).expect("there are pages");
     let docs = docs.map(|page| page.expect("the pages can be listed").path());
-    let docs = docs.filter(|page| page.extension().is_some_and(|it| it == "md"));
+    let docs = docs.filter(|page| page.extension().is_some_and(|extension| extension == "md"));
     let others = [
         "README.md",
         "ARCHITECTURE.md",

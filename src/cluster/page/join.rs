@@ -1,5 +1,5 @@
-//! Lets a user join a room, and creates both if necessary. The socket has no such requests, and a browser does not let the
-//! page use the other routes of a replica.
+//! Lets a user join a room, and creates both if necessary. The socket has no such requests, and a
+//! browser does not let the page use the other routes of a replica.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use telegraft_cluster::client::{AskError, ReplicaClient};
 
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The names of a user and a room.
 #[derive(Debug, Deserialize)]
@@ -37,33 +37,34 @@ pub(super) enum Error {
 
 pub(super) async fn join(leader_url: Option<String>, wanted: &Wanted) -> Result<Joined, Error> {
     let url = leader_url.ok_or(Error::NoLeader)?;
-    let client = ReplicaClient::new(ANSWER_TIMEOUT);
-    let (user, room) = (&wanted.user, &wanted.room);
-    let user_id = id_of(&client, &url, "user", user, json!({ "name": user })).await?;
+    let client = ReplicaClient::new(RESPONSE_TIMEOUT);
+    let Wanted { user, room } = wanted;
+    let user_id = create_or_find(&client, &url, "user", user, json!({ "name": user })).await?;
     let new_room = json!({ "name": room, "creator": user_id });
-    let room_id = id_of(&client, &url, "room", room, new_room).await?;
+    let room_id = create_or_find(&client, &url, "room", room, new_room).await?;
     let member = format!("/v1/rooms/{room_id}/members/{user_id}");
     client.send(Method::PUT, &url, &member, None).await?;
     Ok(Joined { user_id, room_id })
 }
 
 /// Creates a `new` user or room, or finds the one that has its name.
-async fn id_of(
+async fn create_or_find(
     client: &ReplicaClient,
     url: &str,
     what: &str,
     name: &str,
     new: Value,
 ) -> Result<u64, Error> {
-    let (path, body) = (format!("/v1/{what}s"), new.to_string().into_bytes());
+    let path = format!("/v1/{what}s");
+    let body = new.to_string().into_bytes();
     let by_name = format!(
         "{path}?name={}",
         utf8_percent_encode(name, NON_ALPHANUMERIC)
     );
-    let answer = match client.send(Method::POST, url, &path, Some(body)).await {
+    let response = match client.send(Method::POST, url, &path, Some(body)).await {
         Err(taken) if taken.status() == Some(409) => client.get(url, &by_name).await?,
         created => created?,
     };
-    let answer: Value = serde_json::from_slice(&answer).unwrap_or_default();
-    answer[format!("{what}_id")].as_u64().ok_or(Error::NoId)
+    let response: Value = serde_json::from_slice(&response).unwrap_or_default();
+    response[format!("{what}_id")].as_u64().ok_or(Error::NoId)
 }

@@ -7,7 +7,8 @@
 //! | `POST /do` | carries out an `Action` of `supervisor/orders.rs` |
 //! | `POST /join` | the ids of a user and a room, see `join.rs` |
 //!
-//! The last three need the token. The page reads it from the fragment of its address, which browsers do not send.
+//! The last three need the token. The page reads it from the fragment of its address, which
+//! browsers do not send.
 
 mod join;
 
@@ -62,7 +63,8 @@ const FILES: [(&str, &str, &str); 16] = [
     ("/sockets.js", SCRIPT, include_str!("sockets.js")),
 ];
 
-/// The page may load its own files and open sockets on this machine. No other page may show it in a frame.
+/// The page may load its own files and open sockets on this machine. No other page may show it in a
+/// frame.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; \
                       connect-src 'self' ws://127.0.0.1:*; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -104,7 +106,7 @@ impl Error {
         }
     }
 
-    /// Names a cause that can pass. The page shows the error only while this cause lasts.
+    /// Names a temporary cause. The page shows the error only while this cause lasts.
     fn obstacle(&self) -> Option<&'static str> {
         match self {
             Error::Refused(Refused::NoLeader) | Error::Join(join::Error::NoLeader) => {
@@ -184,15 +186,16 @@ impl Page {
         }
     }
 
-    /// Refuses the requests of other pages. Those of a name that was rebound to loopback have another `Host`.
+    /// Refuses cross-origin requests. The check of `Host` prevents DNS rebinding.
     fn check_source(&self, headers: &HeaderMap) -> Result<(), Error> {
-        let is_among = |value: &HeaderValue, own: &[String]| own.iter().any(|it| it == value);
+        let is_among =
+            |value: &HeaderValue, own: &[String]| own.iter().any(|allowed| allowed == value);
         let has_host = headers
             .get(header::HOST)
-            .is_some_and(|it| is_among(it, &self.hosts));
+            .is_some_and(|host| is_among(host, &self.hosts));
         let mut origins = headers.get_all(header::ORIGIN).iter();
-        let is_own = has_host && origins.all(|it| is_among(it, &self.origins()));
-        is_own.then_some(()).ok_or(Error::Foreign)
+        let is_own = has_host && origins.all(|origin| is_among(origin, &self.origins()));
+        if is_own { Ok(()) } else { Err(Error::Foreign) }
     }
 
     fn check_token(&self, headers: &HeaderMap) -> Result<(), Error> {
@@ -200,11 +203,13 @@ impl Page {
             .get(header::AUTHORIZATION)
             .map(HeaderValue::as_bytes);
         let given = given
-            .and_then(|it| it.strip_prefix(b"Bearer "))
+            .and_then(|value| value.strip_prefix(b"Bearer "))
             .unwrap_or_default();
-        bool::from(given.ct_eq(self.token.as_bytes()))
-            .then_some(())
-            .ok_or(Error::Token)
+        if bool::from(given.ct_eq(self.token.as_bytes())) {
+            Ok(())
+        } else {
+            Err(Error::Token)
+        }
     }
 }
 
@@ -223,13 +228,10 @@ impl Server {
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
         let json =
             |status, value: Value| (status, "application/json", Bytes::from(value.to_string()));
-        let is_file = |file: &&(&str, _, _)| {
-            file.0 == request.uri().path() && request.method() == Method::GET
-        };
-        let answer = match (
-            self.page.check_source(request.headers()),
-            FILES.iter().find(is_file),
-        ) {
+        let file = FILES
+            .iter()
+            .find(|(path, _, _)| *path == request.uri().path() && request.method() == Method::GET);
+        let answer = match (self.page.check_source(request.headers()), file) {
             (Err(error), _) => Err(error),
             (Ok(()), Some((_, kind, text))) => Ok((StatusCode::OK, *kind, Bytes::from(*text))),
             (Ok(()), None) => self

@@ -1,5 +1,5 @@
-//! Looks after a running cluster: reports ended replicas and new leaders, follows changes of members, and carries out the
-//! orders of the page.
+//! Looks after a running cluster: reports ended replicas and new leaders, follows changes of
+//! members, and carries out the orders of the page.
 
 mod events;
 mod orders;
@@ -30,8 +30,8 @@ use crate::exit::Failure;
 
 /// The pause between two polls of the replicas.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// The time limit for a replica's answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
+/// The time limit for a replica's response.
+const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 
 pub(super) struct Supervisor<'a> {
     cluster: &'a mut LocalCluster,
@@ -61,7 +61,7 @@ impl<'a> Supervisor<'a> {
         Supervisor {
             cluster,
             args,
-            client: ReplicaClient::alone(ANSWER_TIMEOUT, certs),
+            client: ReplicaClient::alone(RESPONSE_TIMEOUT, certs),
             view: View::default(),
             halted: BTreeMap::new(),
             cut_off: BTreeSet::new(),
@@ -114,7 +114,8 @@ impl<'a> Supervisor<'a> {
         self.halted.get(&id).copied().unwrap_or(Process::Running)
     }
 
-    /// Asks the running replicas for their status, and returns the answers in the order of their ids.
+    /// Asks the running replicas for their status, and returns the responses in the order of their
+    /// ids.
     async fn ask_replicas(&self) -> Vec<FullStatus> {
         let mut asked = JoinSet::new();
         for replica in self.cluster.replicas() {
@@ -147,7 +148,7 @@ impl<'a> Supervisor<'a> {
         self.view.replicas = replicas.collect();
         let timeout = self.speed.election_timeout();
         self.view.election_timeout_ms =
-            [timeout.shortest(), timeout.longest()].map(|it| it.as_millis());
+            [timeout.shortest(), timeout.longest()].map(|time| time.as_millis());
         self.view.is_slow = self.speed.is_slow;
 
         for step in self.steps.find(&answers) {
@@ -159,11 +160,19 @@ impl<'a> Supervisor<'a> {
         let statuses = answers.iter().map(|full| &full.answer.status);
         let leaders = statuses.filter(|status| status.role == "leader");
         let leader = leaders.max_by_key(|status| status.term);
-        if let Some(first) = leader.filter(|_| self.args.page && !self.has_had_leader) {
+        if self.args.page
+            && !self.has_had_leader
+            && let Some(first) = leader
+        {
             self.has_had_leader = true;
             // The last run may have ended while a replica was joining.
-            let votes = |id: &u64| first.members.iter().any(|it| it.id == *id && it.voter);
-            let mut ids = self.view.replicas.iter().map(|it| it.id);
+            let votes = |id: &u64| {
+                first
+                    .members
+                    .iter()
+                    .any(|member| member.id == *id && member.voter)
+            };
+            let mut ids = self.view.replicas.iter().map(|replica| replica.id);
             self.view.joining = ids.find(|id| !votes(id));
         }
         self.view.leader = leader.map(|status| status.id);
@@ -171,12 +180,17 @@ impl<'a> Supervisor<'a> {
 
     /// Starts the replicas that the cluster adds, and stops those that it removes.
     async fn follow_members(&mut self) -> Result<(), LocalError> {
-        // Following the members would hang on the answer of a paused replica.
-        if self.halted.values().any(|it| *it == Process::Paused) {
+        // Following the members would hang on the response of a paused replica.
+        if self
+            .halted
+            .values()
+            .any(|process| *process == Process::Paused)
+        {
             return Ok(());
         }
         let followed = self.cluster.follow_members().await?;
-        // The reader of the output may have closed it after the first lines. That must not end the cluster.
+        // The reader of the output may have closed it after the first lines. That must not end the
+        // cluster.
         let _ = print(&followed.started, self.args.format);
         for new in &followed.started {
             self.note(EventKind::Change, format!("Replica {} was added.", new.id));
@@ -200,7 +214,7 @@ impl<'a> Supervisor<'a> {
     /// Takes the next step with the joining replica: it becomes a learner, and then a voter.
     async fn promote(&mut self) {
         let mut replicas = self.cluster.replicas().into_iter();
-        let new = replicas.find(|it| Some(it.id) == self.view.joining);
+        let new = replicas.find(|replica| Some(replica.id) == self.view.joining);
         let (Some(new), Some((url, leader))) = (new, self.view.leader()) else {
             return;
         };

@@ -1,4 +1,4 @@
-//! Carries out the buttons of the page.
+//! Executes the actions that the dashboard's buttons request.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,7 @@ pub(in crate::cluster) enum Action {
     Split {
         replicas: BTreeSet<u64>,
     },
-    /// Mends all links.
+    /// Heals all links.
     Heal,
     /// Starts the replicas again with a long election timeout, or with their usual one.
     SlowMotion {
@@ -71,40 +71,40 @@ impl Supervisor<'_> {
         if self.is_done(&action) {
             return Ok(());
         }
-        let was = |id, what| format!("Replica {id} was {what}.");
+        let event_text = |id, what| format!("Replica {id} was {what}.");
         let (kind, text) = match action {
             Action::Kill { replica } => {
                 self.cluster.kill(replica).await?;
                 self.halted.insert(replica, Process::Down);
-                (EventKind::Fault, was(replica, "killed"))
+                (EventKind::Fault, event_text(replica, "killed"))
             }
             Action::Pause { replica } => {
                 self.cluster.pause(replica).await?;
                 self.halted.insert(replica, Process::Paused);
-                (EventKind::Fault, was(replica, "paused"))
+                (EventKind::Fault, event_text(replica, "paused"))
             }
             Action::Resume { replica } => {
                 self.cluster.resume(replica).await?;
                 self.halted.remove(&replica);
-                (EventKind::Change, was(replica, "resumed"))
+                (EventKind::Change, event_text(replica, "resumed"))
             }
             Action::Restart { replica } => {
                 // The process is gone even if it has not ended cleanly. An unknown id fails below.
                 let _ = self.cluster.terminate(replica).await;
                 match self.start(replica).await? {
-                    Some(Process::Down) => (EventKind::Change, was(replica, "started")),
-                    _ => (EventKind::Fault, was(replica, "restarted")),
+                    Some(Process::Down) => (EventKind::Change, event_text(replica, "started")),
+                    _ => (EventKind::Fault, event_text(replica, "restarted")),
                 }
             }
             Action::CutOff { replica } => {
                 self.check_id(replica)?;
                 self.cut_off.insert(replica);
-                (EventKind::Fault, was(replica, "isolated"))
+                (EventKind::Fault, event_text(replica, "isolated"))
             }
             Action::Reconnect { replica } => {
                 self.check_id(replica)?;
                 self.cut_off.remove(&replica);
-                (EventKind::Change, was(replica, "reconnected"))
+                (EventKind::Change, event_text(replica, "reconnected"))
             }
             Action::Split { replicas } => (EventKind::Fault, self.split(replicas)?),
             Action::Heal => {
@@ -113,7 +113,7 @@ impl Supervisor<'_> {
                 (EventKind::Change, "All links were healed.".to_owned())
             }
             Action::SlowMotion { is_on } => (EventKind::Fault, self.change_speed(is_on).await?),
-            Action::Add => (EventKind::Change, was(self.add()?, "added")),
+            Action::Add => (EventKind::Change, event_text(self.add()?, "added")),
         };
         self.note(kind, text);
         Ok(self.set_links()?)
@@ -132,12 +132,19 @@ impl Supervisor<'_> {
     }
 
     fn ids(&self) -> BTreeSet<u64> {
-        self.cluster.replicas().iter().map(|it| it.id).collect()
+        self.cluster
+            .replicas()
+            .iter()
+            .map(|replica| replica.id)
+            .collect()
     }
 
     fn check_id(&self, id: u64) -> Result<(), LocalError> {
-        let is_known = self.ids().contains(&id);
-        is_known.then_some(()).ok_or(LocalError::UnknownReplica(id))
+        if self.ids().contains(&id) {
+            Ok(())
+        } else {
+            Err(LocalError::UnknownReplica(id))
+        }
     }
 
     /// Starts a replica whose process is gone, and returns how it was halted.
@@ -158,7 +165,8 @@ impl Supervisor<'_> {
         Ok(text)
     }
 
-    /// All replicas end first, so that no old timeout decides the next election. This also ends all pauses.
+    /// All replicas end first, so that no old timeout decides the next election. This also ends all
+    /// pauses.
     async fn change_speed(&mut self, is_slow: bool) -> Result<String, LocalError> {
         self.speed.is_slow = is_slow;
         self.cluster.set_arguments(self.speed.arguments());
@@ -193,12 +201,13 @@ impl Supervisor<'_> {
             return Err(Refused::TooMany);
         }
         let new = self.cluster.add()?;
-        let id = *self.view.joining.insert(new.id);
+        let id = new.id;
+        self.view.joining = Some(id);
         let _ = print(&[new], self.args.format);
         Ok(id)
     }
 
-    /// Cuts the links of the replicas that are cut off and those between the two groups, and mends all others.
+    /// Cuts the links of isolated replicas and those across the partition, and heals all others.
     pub(super) fn set_links(&mut self) -> Result<(), LocalError> {
         let ids = self.ids();
         for from in &ids {

@@ -6,7 +6,8 @@ use telegraft_cluster::node::ElectionTimeout;
 
 const TIMEOUT_OPTION: &str = "--election-timeout=";
 const HEARTBEAT_OPTION: &str = "--heartbeat=";
-/// In slow motion, a leader that is cut off keeps leading for this long, which is enough to send it a message by hand.
+/// In slow motion, a leader that is cut off keeps leading for this long, which is enough to send it
+/// a message by hand.
 const SLOW_SHORTEST: Duration = Duration::from_secs(5);
 const SLOW_LONGEST: Duration = Duration::from_secs(8);
 
@@ -20,7 +21,7 @@ pub(super) struct Speed {
 fn timeout_in(arguments: &[String]) -> ElectionTimeout {
     let given = arguments
         .iter()
-        .find_map(|it| it.strip_prefix(TIMEOUT_OPTION)?.parse().ok());
+        .find_map(|argument| argument.strip_prefix(TIMEOUT_OPTION)?.parse().ok());
     given.unwrap_or_default()
 }
 
@@ -34,12 +35,14 @@ impl Speed {
         Speed { given, is_slow }
     }
 
-    /// The given arguments if they have the wanted speed. Otherwise their timeout and heartbeat are replaced.
+    /// The given arguments if they have the wanted speed. Otherwise their timeout and heartbeat are
+    /// replaced.
     pub(super) fn arguments(&self) -> Vec<String> {
         let mut arguments = self.given.clone();
         if self.is_slow != is_slow(&arguments) {
-            arguments
-                .retain(|it| !it.starts_with(TIMEOUT_OPTION) && !it.starts_with(HEARTBEAT_OPTION));
+            arguments.retain(|argument| {
+                !argument.starts_with(TIMEOUT_OPTION) && !argument.starts_with(HEARTBEAT_OPTION)
+            });
             if self.is_slow {
                 arguments.push(format!(
                     "{TIMEOUT_OPTION}{SLOW_SHORTEST:?}-{SLOW_LONGEST:?}"

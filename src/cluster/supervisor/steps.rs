@@ -1,4 +1,5 @@
-//! Finds the steps of Raft in what the replicas report. A step that is over between two polls may be missed, but none is made up.
+//! Finds the steps of Raft in what the replicas report. A step that is over between two polls may
+//! be missed, but none is made up.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -78,9 +79,10 @@ impl fmt::Display for Step {
 #[derive(Debug, Default)]
 struct Shown {
     /// The term in which it leads.
-    leads: Option<u64>,
-    /// The term in which it has asked for pre-votes since it last knew a leader. It asks again and again.
-    asks: Option<u64>,
+    leader_term: Option<u64>,
+    /// The term in which it has asked for pre-votes since it last knew a leader. It asks again and
+    /// again.
+    pre_vote_term: Option<u64>,
     vote: Option<Vote>,
     discarded: Option<Discarded>,
 }
@@ -90,26 +92,30 @@ struct Shown {
 pub(super) struct Steps(BTreeMap<u64, Shown>);
 
 impl Steps {
-    /// Returns the steps that are new in these answers.
+    /// Returns the steps that are new in these responses.
     pub(super) fn find(&mut self, answers: &[FullStatus]) -> Vec<Step> {
         let mut steps = Vec::new();
         for full in answers {
-            let (status, raft) = (&full.answer.status, &full.details.raft);
-            let (id, term) = (status.id, status.term);
+            let status = &full.answer.status;
+            let raft = &full.details.raft;
+            let id = status.id;
+            let term = status.term;
             let shown = self.0.entry(id).or_default();
-            let leads = (status.role == "leader").then_some(term);
-            if leads != shown.leads {
-                // A re-elected leader has stepped down before its new term.
-                steps.extend(shown.leads.map(|old| Step::StepsDown {
-                    id,
-                    term: if leads.is_some() { old } else { term },
-                }));
-                steps.extend(leads.map(|_| Step::Leads { id, term }));
-                shown.leads = leads;
+            let leader_term = (status.role == "leader").then_some(term);
+            if leader_term != shown.leader_term {
+                if let Some(old) = shown.leader_term {
+                    // A re-elected leader has stepped down before its new term.
+                    let term = if leader_term.is_some() { old } else { term };
+                    steps.push(Step::StepsDown { id, term });
+                }
+                if leader_term.is_some() {
+                    steps.push(Step::Leads { id, term });
+                }
+                shown.leader_term = leader_term;
             }
             if status.leader.is_some() {
-                shown.asks = None;
-            } else if raft.pre_vote && shown.asks.replace(term) != Some(term) {
+                shown.pre_vote_term = None;
+            } else if raft.pre_vote && shown.pre_vote_term.replace(term) != Some(term) {
                 steps.push(Step::AsksForPreVotes { id, term });
             }
             if let Some(vote) = raft.vote
@@ -130,7 +136,8 @@ impl Steps {
     /// Records that a replica's process starts anew. It then has no role, but still its vote.
     pub(super) fn restart(&mut self, id: u64) {
         let shown = self.0.entry(id).or_default();
-        (shown.leads, shown.asks) = (None, None);
+        shown.leader_term = None;
+        shown.pre_vote_term = None;
     }
 }
 
@@ -153,7 +160,7 @@ mod tests {
         serde_json::from_value(fields).unwrap()
     }
 
-    fn tell(steps: &mut Steps, answers: &[FullStatus]) -> Vec<String> {
+    fn describe(steps: &mut Steps, answers: &[FullStatus]) -> Vec<String> {
         steps.find(answers).iter().map(Step::to_string).collect()
     }
 
@@ -170,12 +177,12 @@ mod tests {
             "Replica 2 votes for 3 in term 2.",
             "Replica 3 leads in term 2.",
         ];
-        assert_eq!(tell(&mut steps, &answers), expected);
-        assert_eq!(tell(&mut steps, &answers), [""; 0]);
+        assert_eq!(describe(&mut steps, &answers), expected);
+        assert_eq!(describe(&mut steps, &answers), [""; 0]);
         // A killed leader has not stepped down, and does not vote again.
         steps.restart(3);
         assert_eq!(
-            tell(&mut steps, &[answer(3, "follower", 2, vote())]),
+            describe(&mut steps, &[answer(3, "follower", 2, vote())]),
             [""; 0]
         );
     }
@@ -189,14 +196,14 @@ mod tests {
             "Replica 1 steps down as leader.",
             "Replica 1 hears no leader, and asks for pre-votes.",
         ];
-        assert_eq!(tell(&mut steps, &alone), expected);
-        assert_eq!(tell(&mut steps, &alone), [""; 0]);
+        assert_eq!(describe(&mut steps, &alone), expected);
+        assert_eq!(describe(&mut steps, &alone), [""; 0]);
         let entries = json!({"first_index": 6, "last_index": 65, "first_term": 3, "last_term": 3});
         let back = [answer(1, "follower", 4, json!({"discarded": entries}))];
         assert_eq!(
-            tell(&mut steps, &back),
+            describe(&mut steps, &back),
             ["Replica 1 discards 60 entries of term 3."]
         );
-        assert_eq!(tell(&mut steps, &back), [""; 0]);
+        assert_eq!(describe(&mut steps, &back), [""; 0]);
     }
 }

@@ -41,7 +41,10 @@ pub(super) enum Process {
 impl View {
     /// The leader's address and status.
     pub(super) fn leader(&self) -> Option<(&str, &NodeStatus)> {
-        let leader = self.replicas.iter().find(|it| Some(it.id) == self.leader)?;
+        let leader = self
+            .replicas
+            .iter()
+            .find(|replica| Some(replica.id) == self.leader)?;
         Some((&leader.url, &leader.status.as_ref()?.answer.status))
     }
 
