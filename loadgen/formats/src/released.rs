@@ -1,5 +1,5 @@
-//! What exists only for programs that were written against earlier versions. Each item converts to the product's own types, and
-//! is exported under its old path. The product uses nothing here.
+//! Compatibility items for programs written against earlier versions. Each item converts to the
+//! current types, and is exported under its old path. Telegraft itself uses nothing here.
 
 use std::time::Duration;
 
@@ -20,30 +20,33 @@ pub type Measure = MeasuredColumn;
 #[deprecated(note = "use `SanityCheck`")]
 pub type Ceiling = SanityCheck;
 
-/// A measured column. Its name is that of the variant. [`Measures::cells`] also has the columns of later versions.
+/// A measured column. Its name is that of the variant. [`Measures::cells`] also has the columns of
+/// later versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "snake_case")]
 pub enum MeasuredColumn {
     /// The most connections of an open loop that were busy at a time.
     ConnectionsUsed,
-    /// How many more connections an open loop needed than its fixed number or its upper bound allowed.
+    /// How many more connections an open loop needed than its fixed number or its upper bound
+    /// allowed.
     ConnectionsLacking,
-    /// The share of the processors' time that other programs took, from 0 to 1.
+    /// Background load: the fraction of all CPU time that other programs used, from 0 to 1.
     MachineOthers,
     /// For how many milliseconds the generator's process was suspended.
     PausedMs,
-    /// How often a listen queue of this machine had no place for a new connection.
+    /// How often a listen queue of this machine overflowed.
     ListenOverflows,
-    /// The most connections that an open loop could have: its fixed number, or else its upper bound.
+    /// The most connections that an open loop could have: its fixed number, or else its upper
+    /// bound.
     ConnectionsAllowed,
-    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack this column. So do results
-    /// of earlier versions, whose rate is `ok` divided by `duration_s`.
+    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack this
+    /// column. So do results of earlier versions, whose rate is `ok` divided by `duration_s`.
     Overloaded,
-    /// The fraction by which a replica exceeded its share of a processor.
+    /// The fraction by which a replica exceeded its CPU limit.
     CpusExceeded,
 }
 
-// The first measurements are these columns, in the same order.
+// The first variants of `Measurement` are those of `MeasuredColumn`, in the same order.
 impl Measures {
     /// Returns a value.
     pub fn get(&self, measure: MeasuredColumn) -> Option<f64> {
@@ -58,8 +61,9 @@ impl Measures {
 
 /// Loads a suite with its workloads and applies the overrides.
 ///
-/// `name` is a file or a built-in name. A workload is loaded as a suite of this workload alone. Unless the overrides or
-/// the file give a duration, the runs are long enough for all stages of the workloads.
+/// `name` is a file or a built-in name. A workload is loaded as a suite of this workload alone.
+/// Unless the overrides or the file give a duration, the runs are long enough for all stages of the
+/// workloads.
 ///
 /// # Errors
 /// The error with its file and line.
@@ -67,8 +71,8 @@ pub fn load(name: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
     load_with_note(name, overrides).map(|(suite, _)| suite)
 }
 
-/// Does the same as [`load`]. If the overrides leave out a part of the file, also returns a sentence
-/// about it.
+/// Does the same as [`load`]. If the overrides leave out a part of the file, also returns a
+/// sentence about it.
 ///
 /// # Errors
 /// As for [`load`].
@@ -85,9 +89,11 @@ pub struct Loaded {
     pub suite: Suite,
     /// Says which parts of the file the overrides leave out.
     pub note: Option<String>,
-    /// Whether the user has given the duration, in an option or a file. A built-in suite only suggests one.
+    /// Whether the user has given the duration, in an option or a file. A built-in suite only
+    /// suggests one.
     pub has_duration: bool,
-    /// The target half-width of confidence intervals, as a fraction. `bench` adds trials until they are this narrow.
+    /// The target half-width of confidence intervals, as a fraction. `bench` adds trials until they
+    /// are this narrow.
     pub precision: Option<f64>,
 }
 
@@ -104,8 +110,8 @@ pub fn load_described(name: &str, overrides: &Overrides) -> Result<Loaded, Suite
     })
 }
 
-/// Returns the text of a TOML file with everything needed to run the suite again. The run's `nonce` is included only
-/// for the record.
+/// Returns the text of a TOML file with everything needed to run the suite again. The run's `nonce`
+/// is included only for the record.
 pub fn resolved_text(suite: &Suite, nonce: &str) -> String {
     stored_text(suite, &suite.sweep.carried, nonce)
 }
@@ -149,33 +155,38 @@ impl Suite {
     /// Returns its configurations: first those of the suite, then those of each part.
     ///
     /// # Errors
-    /// There are too many runs, or an error of [`Part::workloads_as_run`](crate::suite::Part::workloads_as_run).
+    /// There are too many runs, or an error of
+    /// [`Part::workloads_as_run`](crate::suite::Part::workloads_as_run).
     pub fn configurations(&self) -> Result<Vec<Configuration>, SuiteError> {
-        let all = self.resolve()?.into_iter().map(|it| Configuration {
-            name: it.name,
-            system: it.system,
-            replicas: it.replicas,
-            workload: it.workload,
-            trials: it.trials,
-            warmup: it.warmup,
-            duration: it.duration,
-            durability: it.durability,
-            mailbox: it.mailbox,
-            conditions: it.conditions,
-            tls: it.tls,
+        let configurations = self.resolve()?.into_iter().map(|resolved| Configuration {
+            name: resolved.name,
+            system: resolved.system,
+            replicas: resolved.replicas,
+            workload: resolved.workload,
+            trials: resolved.trials,
+            warmup: resolved.warmup,
+            duration: resolved.duration,
+            durability: resolved.durability,
+            mailbox: resolved.mailbox,
+            conditions: resolved.conditions,
+            tls: resolved.tls,
         });
-        Ok(all.collect())
+        Ok(configurations.collect())
     }
 }
 
-/// Returns the order of the runs, each as its trial's number and its configuration: first all runs of trial 1, then
-/// those of trial 2, and so on.
+/// Returns the order of the runs, each as its trial's number and its configuration: first all runs
+/// of trial 1, then those of trial 2, and so on.
 ///
-/// The configurations of one workload are compared, so they run next to each other. Every second trial runs them
-/// backwards, which cancels a steady change of the machine's speed. Each pair of trials starts one configuration later,
-/// so that no configuration always runs right after another workload.
+/// The configurations of one workload are compared, so they run next to each other. Every second
+/// trial runs them backwards, which cancels a linear drift in the machine's speed. Each pair of
+/// trials starts one configuration later, so that no configuration always runs right after another
+/// workload.
 pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &Configuration)> {
-    take_turns(configurations, |it| (&it.workload, it.trials)).into_iter()
+    take_turns(configurations, |configuration| {
+        (&configuration.workload, configuration.trials)
+    })
+    .into_iter()
 }
 
 #[cfg(test)]
@@ -187,7 +198,10 @@ mod tests {
         for &column in MeasuredColumn::VARIANTS {
             let mut measures = Measures::default();
             measures.set(column, Some(1.0));
-            let set = Vec::from_iter(measures.cells().filter(|(_, value)| value.is_some()));
+            let set: Vec<_> = measures
+                .cells()
+                .filter(|(_, value)| value.is_some())
+                .collect();
             assert_eq!(set, [(column.into(), measures.get(column))]);
         }
     }

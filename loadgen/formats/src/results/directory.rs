@@ -1,4 +1,4 @@
-//! A result directory.
+//! Creates, writes and reads the files of a result directory, for the jobs and the analysis.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
@@ -24,7 +24,8 @@ const MAX_SAME_SECOND: u32 = 100;
 
 /// A result directory, which holds the results of one suite.
 ///
-/// Every file is synced before the call that writes it returns. A crash loses at most the current run.
+/// Every file is synced before the call that writes it returns. A crash loses at most the current
+/// run.
 #[derive(Clone, Debug)]
 pub struct ResultDir {
     path: PathBuf,
@@ -33,8 +34,8 @@ pub struct ResultDir {
 }
 
 impl ResultDir {
-    /// Creates the directory `<UTC yyyymmddThhmmssZ>-<suite>` in `root`. If that name is taken, a number
-    /// follows it.
+    /// Creates the directory `<UTC yyyymmddThhmmssZ>-<suite>` in `root`. If that name is taken, a
+    /// number follows it.
     ///
     /// # Errors
     /// The directory cannot be created.
@@ -69,9 +70,9 @@ impl ResultDir {
     pub fn create_at(path: &Path) -> Result<Self, ResultsError> {
         fs::create_dir_all(path).map_err(ResultsError::io("make", path))?;
         let mut entries = fs::read_dir(path).map_err(ResultsError::io("read", path))?;
-        if !entries.all(|entry| entry.is_ok_and(|it| is_mac_companion(&it.file_name()))) {
-            let full = io::Error::from(ErrorKind::DirectoryNotEmpty);
-            return Err(ResultsError::io("write results into", path)(full));
+        if !entries.all(|entry| entry.is_ok_and(|entry| is_mac_companion(&entry.file_name()))) {
+            let not_empty = io::Error::from(ErrorKind::DirectoryNotEmpty);
+            return Err(ResultsError::io("write results into", path)(not_empty));
         }
         Self::prepare(path.to_owned())
     }
@@ -100,8 +101,8 @@ impl ResultDir {
         })
     }
 
-    /// Opens an existing directory to read it or to write a report. Another process may write results
-    /// meanwhile.
+    /// Opens an existing directory to read it or to write a report. Another process may write
+    /// results meanwhile.
     ///
     /// # Errors
     /// There is no such directory.
@@ -189,8 +190,8 @@ impl ResultDir {
         table::append(&self.path, std::slice::from_ref(row))
     }
 
-    /// Creates the missing files that runs are recorded in, and checks that rows can be appended. So a
-    /// problem shows before the first run and not after it.
+    /// Creates the missing files that runs are recorded in, and checks that rows can be appended.
+    /// So a problem shows before the first run and not after it.
     ///
     /// # Errors
     /// A file cannot be written.
@@ -204,7 +205,8 @@ impl ResultDir {
         self.append_events(&[])
     }
 
-    /// Creates `latency/<run_id>.total.hlog`, which has one histogram per operation for the whole run.
+    /// Creates `latency/<run_id>.total.hlog`, which has one histogram per operation for the whole
+    /// run.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -234,16 +236,16 @@ impl ResultDir {
     /// The file cannot be written.
     pub fn write(&self, name: &str, bytes: &[u8]) -> Result<(), ResultsError> {
         let path = self.path.join(name);
-        let new = self.path.join(format!("{name}.new"));
-        let put = || {
-            let mut file = File::create(&new)?;
+        let temporary = self.path.join(format!("{name}.new"));
+        let replace_file = || {
+            let mut file = File::create(&temporary)?;
             file.write_all(bytes)?;
             file.sync_all()?;
-            fs::rename(&new, &path)
+            fs::rename(&temporary, &path)
         };
-        if let Err(error) = put() {
+        if let Err(error) = replace_file() {
             // Half a file is useless, and the disk may be full.
-            let _ = fs::remove_file(&new);
+            let _ = fs::remove_file(&temporary);
             return Err(ResultsError::io("write", &path)(error));
         }
         sync_directory(&self.path)
@@ -314,8 +316,8 @@ impl ResultDir {
     }
 
     /// Reads a CSV file in bounded memory, and passes every good row to `each` with the number of
-    /// its first line. Returns the first problems and the number of the others. Unlike the methods
-    /// above, it leaves out rows of a later format version.
+    /// its first line. Returns the first problems, and a last one that counts the rest. Unlike the
+    /// methods above, it leaves out rows of a later format version.
     ///
     /// # Errors
     /// The file cannot be read or lacks a column. `each` may have been called before the error.
@@ -354,14 +356,14 @@ impl ResultDir {
         Hlog::read_named(&path, &hlog_name(&path))
     }
 
-    fn hlog_path(&self, run_id: &str, kind: &str) -> Result<PathBuf, ResultsError> {
+    fn hlog_path(&self, run_id: &str, suffix: &str) -> Result<PathBuf, ResultsError> {
         if !table::is_plain_name(run_id) {
             return Err(ResultsError::Name(run_id.to_owned()));
         }
         Ok(self
             .path
             .join("latency")
-            .join(format!("{run_id}{kind}.hlog")))
+            .join(format!("{run_id}{suffix}.hlog")))
     }
 
     fn read(&self, name: &str) -> Result<String, ResultsError> {
@@ -383,7 +385,8 @@ impl ResultDir {
         self.write(file, text.as_bytes())
     }
 
-    /// Appends rows like [`append_run`](ResultDir::append_run), but also writes the columns that `RunRow` has no fields for.
+    /// Appends rows like [`append_run`](ResultDir::append_run), but also writes the columns that
+    /// `RunRow` has no fields for.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -391,7 +394,8 @@ impl ResultDir {
         table::append(&self.path, lines)
     }
 
-    /// Appends the rows of one run to a file that only some directories have, such as `elections.csv`. The first row creates it.
+    /// Appends the rows of one run to a file that only some directories have, such as
+    /// `elections.csv`. The first row creates it.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -404,19 +408,24 @@ impl ResultDir {
 
     pub fn read_json<T: DeserializeOwned>(&self, file: &str) -> Result<T, ResultsError> {
         let text = self.read(file)?;
-        let wrong = |error: &serde_json::Error| {
+        let unreadable = |error: &serde_json::Error| {
             ResultsError::unreadable(file, Some(error.line() as u64), error.to_string())
         };
-        let json: serde_json::Value = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
-        let version = json.get("schema_version").and_then(|v| v.as_u64());
-        if let Some(version) = version.filter(|v| *v > u64::from(SCHEMA_VERSION)) {
+        let json: serde_json::Value =
+            serde_json::from_str(&text).map_err(|error| unreadable(&error))?;
+        let version = json
+            .get("schema_version")
+            .and_then(serde_json::Value::as_u64);
+        if let Some(version) = version
+            && version > u64::from(SCHEMA_VERSION)
+        {
             return Err(ResultsError::Newer {
                 file: file.to_owned(),
                 line: 1,
                 found: version.to_string(),
             });
         }
-        serde_json::from_str(&text).map_err(|error| wrong(&error))
+        serde_json::from_str(&text).map_err(|error| unreadable(&error))
     }
 }
 

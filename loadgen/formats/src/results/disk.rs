@@ -1,4 +1,5 @@
-//! Flushes the file system of the replicas' data, and measures its syncs.
+//! Flushes the file system of the replicas' data, and measures its fsync latency for
+//! `environment.json`.
 
 use std::fs::{self, File, OpenOptions};
 use std::os::unix::fs::FileExt as _;
@@ -26,35 +27,39 @@ const MAX_SAMPLES: u64 = 200;
 /// The time after which a measurement stops sampling, which only a slow disk reaches.
 const MAX_SAMPLING: Duration = Duration::from_secs(1);
 
-/// The probe watches for stalls for the job's length divided by this, so that short jobs stay short.
+/// The probe watches for stalls during a twentieth of the job's length, so that short jobs stay
+/// short.
 const WATCH_DIVISOR: u32 = 20;
 
 /// The longest time that the probe watches for stalls.
 const MAX_WATCH: Duration = Duration::from_millis(1_500);
 
-/// The most syncs that the probe times while it watches for stalls. Only a file system in memory reaches this number.
+/// The most syncs that the probe times while it watches for stalls. Only a file system in memory
+/// reaches this number.
 const MAX_WATCHED: u64 = 100_000;
 
-/// A sync has stalled if it takes at least this long, and at least [`STALL_FACTOR`] times the median.
+/// A sync has stalled if it takes at least this long, and at least [`STALL_FACTOR`] times the
+/// median.
 const SHORTEST_STALL: Duration = Duration::from_millis(5);
 const STALL_FACTOR: u32 = 10;
 
 /// The longest wait for a flush. If other programs keep writing, it may take much longer.
 const MAX_FLUSH: Duration = Duration::from_secs(20);
 
-/// Writes out what other programs, such as a build, have left in the cache of the file system of `directory`. The kernel would
-/// otherwise do it during the first runs, and their syncs would wait.
+/// Writes out what other programs, such as a build, have left in the cache of the file system of
+/// `directory`. The kernel would otherwise do it during the first runs, and their syncs would wait.
 pub(super) fn flush(directory: &Path) {
     let directory = directory.to_owned();
-    let (done, is_done) = mpsc::sync_channel(1);
-    let flushing = move || done.send(File::open(directory).map(syncfs));
+    let (sender, receiver) = mpsc::sync_channel(1);
+    let flushing = move || sender.send(File::open(directory).map(syncfs));
     // The runs can do without a flush, and the probe reports a directory that cannot be used.
     if thread::Builder::new().spawn(flushing).is_ok() {
-        let _ = is_done.recv_timeout(MAX_FLUSH);
+        let _ = receiver.recv_timeout(MAX_FLUSH);
     }
 }
 
-/// The stalls in a loop that only writes and syncs: syncs that took at least 5 ms, and ten times the median.
+/// The stalls in a loop that only writes and syncs: syncs that took at least 5 ms, and ten times
+/// the median.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SyncStalls {
     seconds: f64,
@@ -64,7 +69,7 @@ pub struct SyncStalls {
 
 impl SyncStalls {
     /// Finds the stalls among sorted times. There must be at least one time.
-    fn among(sorted: &[Duration]) -> SyncStalls {
+    fn from_sorted(sorted: &[Duration]) -> SyncStalls {
         let shortest = SHORTEST_STALL.max(sorted[sorted.len() / 2] * STALL_FACTOR);
         let stalls = &sorted[sorted.partition_point(|time| *time < shortest)..];
         SyncStalls {
@@ -86,7 +91,7 @@ impl SyncStalls {
         self.count
     }
 
-    /// The number of stalls in a second.
+    /// The number of stalls per second.
     pub fn per_s(&self) -> f64 {
         self.count as f64 / self.seconds.max(1e-6)
     }
@@ -122,27 +127,27 @@ impl Syncs {
         new_blocks.sort_unstable();
         old_blocks.sort_unstable();
         Ok(Syncs {
-            new_blocks: SyncTimes::of(&new_blocks),
-            old_blocks: SyncTimes::of(&old_blocks),
-            stalls: SyncStalls::among(&old_blocks),
+            new_blocks: SyncTimes::from_sorted(&new_blocks),
+            old_blocks: SyncTimes::from_sorted(&old_blocks),
+            stalls: SyncStalls::from_sorted(&old_blocks),
         })
     }
 }
 
 impl SyncTimes {
     /// Returns the percentiles of sorted times by nearest rank. There must be at least one time.
-    fn of(times: &[Duration]) -> SyncTimes {
-        let at = |per_cent: usize| {
+    fn from_sorted(times: &[Duration]) -> SyncTimes {
+        let percentile_us = |per_cent: usize| {
             let rank = (times.len() * per_cent).div_ceil(100).max(1);
             // Rounded to a tenth of a microsecond, which is all that a clock can resolve.
             (times[rank - 1].as_secs_f64() * 1e7).round() / 10.0
         };
         SyncTimes {
             samples: times.len() as u64,
-            p50_us: at(50),
-            p90_us: at(90),
-            p99_us: at(99),
-            max_us: at(100),
+            p50_us: percentile_us(50),
+            p90_us: percentile_us(90),
+            p99_us: percentile_us(99),
+            max_us: percentile_us(100),
         }
     }
 }
@@ -174,8 +179,9 @@ impl ProbeFile {
         self.file.sync_all()
     }
 
-    /// Writes and syncs the first `blocks` blocks in turn, and returns the time of each sync. Repeats them until
-    /// `watch` has passed. `byte` fills the blocks, and must not be zero, because a disk may skip a block of zeros.
+    /// Writes and syncs the first `blocks` blocks in turn, and returns the time of each sync.
+    /// Repeats them until `watch` has passed. `byte` fills the blocks, and must not be zero,
+    /// because a disk may skip a block of zeros.
     fn sync_blocks(
         &self,
         blocks: u64,
@@ -184,14 +190,14 @@ impl ProbeFile {
     ) -> std::io::Result<Vec<Duration>> {
         let began = Instant::now();
         let mut times = Vec::new();
-        for nth in 0..MAX_WATCHED {
-            let block = nth % blocks;
-            let one = Instant::now();
+        for index in 0..MAX_WATCHED {
+            let block = index % blocks;
+            let sync_began = Instant::now();
             self.file
                 .write_all_at(&[byte; BLOCK_BYTES], block * BLOCK_BYTES as u64)?;
             fdatasync(&self.file)?;
-            times.push(one.elapsed());
-            let limit = if nth + 1 < blocks {
+            times.push(sync_began.elapsed());
+            let limit = if index + 1 < blocks {
                 MAX_SAMPLING.max(watch)
             } else {
                 watch
@@ -217,18 +223,18 @@ mod tests {
 
     #[test]
     fn a_stall_is_long_and_much_longer_than_the_median() {
-        let among = |usual_us, slow_us| {
+        let find_stalls = |usual_us, slow_us| {
             let times = [
                 vec![Duration::from_micros(usual_us); 900],
                 vec![Duration::from_micros(slow_us); 10],
             ];
-            SyncStalls::among(&times.concat())
+            SyncStalls::from_sorted(&times.concat())
         };
-        let stalls = among(1_000, 10_000);
+        let stalls = find_stalls(1_000, 10_000);
         assert_eq!((stalls.count(), stalls.median_us()), (10, Some(10_000.0)));
         assert!((stalls.per_s() - 10.0).abs() < 1e-9, "{stalls:?}");
-        assert_eq!(among(100, 4_000).count(), 0);
-        assert_eq!(among(8_000, 16_000).median_us(), None);
+        assert_eq!(find_stalls(100, 4_000).count(), 0);
+        assert_eq!(find_stalls(8_000, 16_000).median_us(), None);
     }
 
     #[test]

@@ -67,15 +67,16 @@ pub struct Environment {
     pub started_at: String,
     /// The host name. Each container has its own.
     pub host: String,
-    /// The kernel's random ID for this boot: equal in all containers of one machine, and different on
-    /// every other machine. Earlier versions did not write it.
+    /// The kernel's random ID for this boot: equal in all containers of one machine, and different
+    /// on every other machine. Earlier versions did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub boot_id: Option<String>,
-    /// The processor's model name or its maker, and the program's architecture unless that is `x86_64`.
+    /// The CPU's model name or vendor, and the binary's architecture unless that is `x86_64`.
     pub cpu: String,
-    /// The number of processors that this process may use.
+    /// The number of CPUs that this process may use.
     pub cpus: usize,
-    /// Bytes of memory that this process may use: the machine's memory, or a container's limit if that is lower.
+    /// Bytes of memory that this process may use: the machine's memory, or a container's limit if
+    /// that is lower.
     pub memory_bytes: u64,
     /// The kernel's name and release.
     pub kernel: String,
@@ -83,8 +84,8 @@ pub struct Environment {
     pub file_system: String,
     /// fdatasync of 4 KiB in a preallocated file on that file system, without other load.
     pub fdatasync: SyncTimes,
-    /// The times of fdatasync when overwriting blocks that exist already, as the replicas' logs do. Earlier versions did not
-    /// record them.
+    /// The times of fdatasync when overwriting blocks that exist already, as the replicas' logs do.
+    /// Earlier versions did not record them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fdatasync_overwrite: Option<SyncTimes>,
     /// This program's version.
@@ -102,25 +103,27 @@ pub type OfEnvironment = fn(&Environment) -> String;
 
 /// The host name. It says nothing about speed: containers on one machine have different names, and
 /// so do equal rented machines.
-pub const HOST: (&str, OfEnvironment) = ("host", |e| e.host.clone());
+pub const HOST: (&str, OfEnvironment) = ("host", |environment| environment.host.clone());
 
 /// The properties of a machine that determine its speed.
 pub const MACHINE: [(&str, OfEnvironment); 5] = [
-    ("processor", |e| e.cpu.clone()),
-    ("processors", |e| e.cpus.to_string()),
-    ("memory", |e| format!("{} MiB", e.memory_bytes >> 20)),
-    ("kernel", |e| e.kernel.clone()),
-    ("file system", |e| e.file_system.clone()),
+    ("processor", |environment| environment.cpu.clone()),
+    ("processors", |environment| environment.cpus.to_string()),
+    ("memory", |environment| {
+        format!("{} MiB", environment.memory_bytes >> 20)
+    }),
+    ("kernel", |environment| environment.kernel.clone()),
+    ("file system", |environment| environment.file_system.clone()),
 ];
 
 /// The properties of a build.
 pub const BUILD: [(&str, OfEnvironment); 4] = [
-    ("telegraft", |e| e.version.clone()),
-    ("git revision", |e| {
-        e.git_revision.clone().unwrap_or_else(unknown)
+    ("telegraft", |environment| environment.version.clone()),
+    ("git revision", |environment| {
+        environment.git_revision.clone().unwrap_or_else(unknown)
     }),
-    ("compiler", |e| e.rustc.clone()),
-    ("profile", |e| e.profile.clone()),
+    ("compiler", |environment| environment.rustc.clone()),
+    ("profile", |environment| environment.profile.clone()),
 ];
 
 /// All of `environment.json`.
@@ -142,7 +145,8 @@ impl ResultDir {
         struct Written<'a> {
             #[serde(flatten)]
             probed: &'a Probed,
-            /// The architecture of this program. All hosts have the same one, because they run a copy of the program.
+            /// The architecture of this program. All hosts have the same one, because they run a
+            /// copy of the program.
             architecture: &'a str,
         }
         let written = Written {
@@ -152,7 +156,8 @@ impl ResultDir {
         self.write_json("environment.json", &written)
     }
 
-    /// Reads from `environment.json` how often the disk stalled before the first run; none if the file does not say it.
+    /// Reads from `environment.json` how often the disk stalled before the first run; none if the
+    /// file does not say it.
     ///
     /// # Errors
     /// See [`ResultDir::read_environment`].
@@ -163,8 +168,9 @@ impl ResultDir {
 }
 
 impl Probed {
-    /// Describes this machine and the file system of `directory`. Given a `job_length`, it flushes the file system
-    /// first, and watches the disk for stalls for a share of that time. Otherwise it skips both steps.
+    /// Describes this machine and the file system of `directory`. Given a `job_length`, it flushes
+    /// the file system first, and watches the disk for stalls for a fraction of that time.
+    /// Otherwise it skips both steps.
     pub fn measure(
         directory: &Path,
         build: &BuildInfo,
@@ -176,20 +182,20 @@ impl Probed {
         }
         let syncs = Syncs::measure(directory, job_length.unwrap_or_default())?;
         let file_system = statfs(directory)
-            .map(|found| file_system_name(found.f_type))
+            .map(|stats| file_system_name(stats.f_type))
             .map_err(|error| ResultsError::io("look at", directory)(error.into()))?;
         let environment = Environment {
             schema_version: SCHEMA_VERSION,
             started_at,
             host: host(),
-            boot_id: kernel("random/boot_id"),
+            boot_id: kernel_parameter("random/boot_id"),
             cpu: cpu_name(
                 &fs::read_to_string("/proc/cpuinfo").unwrap_or_default(),
                 ARCH,
             ),
             cpus: thread::available_parallelism().map_or(1, usize::from),
             memory_bytes: memory::usable_bytes(Path::new("/")).unwrap_or(0),
-            kernel: match (kernel("ostype"), kernel("osrelease")) {
+            kernel: match (kernel_parameter("ostype"), kernel_parameter("osrelease")) {
                 (Some(name), Some(release)) => format!("{name} {release}"),
                 _ => unknown(),
             },
@@ -218,36 +224,46 @@ impl Environment {
         Ok(Probed::measure(directory, build, None)?.environment)
     }
 
-    /// Whether the replicas' data was on a shared file system, such as NFS, FUSE or a virtual machine's shared folder.
+    /// Whether the replicas' data was on a shared file system, such as NFS, FUSE or a virtual
+    /// machine's shared folder.
     #[doc(hidden)]
     pub fn has_shared_folder(&self) -> bool {
-        (SHARED_FILE_SYSTEMS.iter()).any(|(_, name)| *name == self.file_system)
+        SHARED_FILE_SYSTEMS
+            .iter()
+            .any(|(_, name)| *name == self.file_system)
     }
 
     /// Lists how the machine and the build of `other` differ: `kernel: Linux 6.1 → Linux 6.12`.
     pub fn differences(&self, other: &Environment) -> Vec<String> {
-        let mib = |environment: &Environment| environment.memory_bytes >> 20;
-        let counts = |what: &str| match what {
-            // Containers of one machine have different host names.
-            "host" => self.boot_id.is_none() || self.boot_id != other.boot_id,
-            // The memory that the kernel leaves changes a little from boot to boot.
-            "memory" => mib(self).abs_diff(mib(other)) > mib(self) / 100,
-            _ => true,
-        };
-        let all = [HOST].into_iter().chain(MACHINE).chain(BUILD);
-        all.filter(|(what, value)| counts(what) && value(self) != value(other))
-            .map(|(what, value)| format!("{what}: {} → {}", value(self), value(other)))
-            .collect()
+        let mut other = other.clone();
+        // Containers of one machine have different host names, so ignore that difference.
+        if self.boot_id.is_some() && self.boot_id == other.boot_id {
+            other.host.clone_from(&self.host);
+        }
+        // The usable memory changes a little from boot to boot, so ignore up to 1 %.
+        let memory_mib = self.memory_bytes >> 20;
+        if memory_mib.abs_diff(other.memory_bytes >> 20) <= memory_mib / 100 {
+            other.memory_bytes = self.memory_bytes;
+        }
+        let mut differences = Vec::new();
+        for (property, value) in [HOST].into_iter().chain(MACHINE).chain(BUILD) {
+            let old = value(self);
+            let new = value(&other);
+            if old != new {
+                differences.push(format!("{property}: {old} → {new}"));
+            }
+        }
+        differences
     }
 }
 
 /// The host name.
 pub(super) fn host() -> String {
-    kernel("hostname").unwrap_or_else(unknown)
+    kernel_parameter("hostname").unwrap_or_else(unknown)
 }
 
 /// Reads a value from `/proc/sys/kernel`.
-fn kernel(name: &str) -> Option<String> {
+fn kernel_parameter(name: &str) -> Option<String> {
     let text = fs::read_to_string(format!("/proc/sys/kernel/{name}")).ok()?;
     text.lines().next().map(|line| line.trim().to_owned())
 }
@@ -256,24 +272,26 @@ fn unknown() -> String {
     "unknown".to_owned()
 }
 
-/// Names the processor that a text of `/proc/cpuinfo` describes, for a program of this architecture.
+/// Returns the CPU's name from the text of `/proc/cpuinfo`. `architecture` is that of this binary.
 fn cpu_name(cpuinfo: &str, architecture: &str) -> String {
     let value = |keys: &[&str]| {
         let mut lines = cpuinfo.lines().filter_map(|line| line.split_once(':'));
         let found = lines.find(|(key, _)| keys.contains(&key.trim()));
         found.map(|(_, value)| value.trim())
     };
-    // ARM and RISC-V kernels use other keys. For most 64-bit ARM processors they have only numbers.
+    // ARM and RISC-V kernels use other keys. For most 64-bit ARM CPUs they give only numeric IDs.
     let model = value(&["model name", "Model", "Hardware", "uarch"]);
-    let name = match (model, value(&["CPU implementer"]).zip(value(&["CPU part"]))) {
+    let vendor_and_part = value(&["CPU implementer"]).zip(value(&["CPU part"]));
+    let name = match (model, vendor_and_part) {
         (Some(model), _) => model.to_owned(),
         (None, Some(("0x41", part))) => format!("Arm, part {part}"),
         (None, Some(("0x51", part))) => format!("Qualcomm, part {part}"),
         (None, Some(("0x61", part))) => format!("Apple, part {part}"),
-        (None, Some((maker, part))) => format!("ARM of maker {maker}, part {part}"),
+        (None, Some((vendor, part))) => format!("ARM of maker {vendor}, part {part}"),
         (None, None) => unknown(),
     };
-    // On x86_64, keep the name that earlier versions wrote, or their results would seem to come from another machine.
+    // On x86_64, keep the name that earlier versions wrote, or their results would seem to come
+    // from another machine.
     if architecture == "x86_64" {
         return name;
     }
@@ -293,7 +311,8 @@ const FILE_SYSTEMS: [(u32, &str); 9] = [
     (0x794c_7630, "overlay"),
 ];
 
-/// File systems that pass a sync on to another machine or program. virtiofs has the same magic number as FUSE.
+/// File systems that pass a sync on to another machine or program. virtiofs has the same magic
+/// number as FUSE.
 const SHARED_FILE_SYSTEMS: [(u32, &str); 7] = [
     (0x786f_4256, "vboxsf"),
     (0x7c7c_6673, "prl_fs"),
@@ -319,9 +338,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_processor_without_a_model_name_is_named_by_its_maker() {
+    fn a_cpu_without_a_model_name_is_named_by_its_vendor() {
         let numbers =
-            |maker| format!("processor\t: 0\nCPU implementer\t: {maker}\nCPU part\t: 0x022\n");
+            |vendor| format!("processor\t: 0\nCPU implementer\t: {vendor}\nCPU part\t: 0x022\n");
         let model = "model\t\t: 1\nmodel name\t: Example CPU\n".to_owned();
         for (cpuinfo, architecture, name) in [
             (numbers("0x61"), "aarch64", "Apple, part 0x022 (aarch64)"),

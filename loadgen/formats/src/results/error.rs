@@ -20,7 +20,7 @@ pub enum ResultsError {
         source: io::Error,
     },
     /// A later version of this program wrote the file.
-    #[error("{file}:{line}: {}", newer(found))]
+    #[error("{file}:{line}: {}", newer_version_message(found))]
     Newer {
         /// The file's name in its directory.
         file: String,
@@ -37,8 +37,8 @@ pub enum ResultsError {
     Name(String),
 }
 
-/// Says that a later version of this program wrote something.
-pub(super) fn newer(found: &str) -> String {
+/// Returns the error message for a format version that is newer than this binary supports.
+pub(super) fn newer_version_message(found: &str) -> String {
     format!(
         "this is format version {found}, but this binary supports versions up \
          to {SCHEMA_VERSION}: a later telegraft wrote it"
@@ -81,7 +81,8 @@ pub struct Problem {
 /// Why a part of a result file was left out.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Reason {
-    /// The writer was interrupted in the middle of this line, as by a crash. No complete row is lost.
+    /// The writer was interrupted in the middle of this line, as by a crash. No complete row is
+    /// lost.
     #[error("{}", Cause::HalfWritten)]
     HalfWrittenLine,
     /// Another reason, as a text for the user.
@@ -102,11 +103,11 @@ impl From<&str> for Reason {
 }
 
 impl From<CsvError> for Reason {
-    fn from(wrong: CsvError) -> Self {
-        if wrong.cause == Cause::HalfWritten {
+    fn from(error: CsvError) -> Self {
+        if error.cause == Cause::HalfWritten {
             Reason::HalfWrittenLine
         } else {
-            Reason::Other(wrong.to_string())
+            Reason::Other(error.to_string())
         }
     }
 }
@@ -142,7 +143,7 @@ impl From<ResultsError> for Problem {
             ResultsError::Newer { file, line, found } => Problem {
                 file,
                 line: Some(line),
-                reason: newer(&found).into(),
+                reason: newer_version_message(&found).into(),
             },
             ResultsError::Io {
                 action,

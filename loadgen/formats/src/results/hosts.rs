@@ -1,4 +1,4 @@
-//! `hosts.json`: the machines of a job that has run on several.
+//! `hosts.json`: the machines of a job that ran on several hosts, and the round trips between them.
 
 use std::collections::BTreeMap;
 use std::iter::once;
@@ -22,7 +22,8 @@ const GENERATOR: &str = "the generator";
 pub struct Testbed {
     /// [`SCHEMA_VERSION`](super::SCHEMA_VERSION).
     pub schema_version: u32,
-    /// The host that generated the load; none for the machine of the command. `environment.json` describes it.
+    /// The host that generated the load; none for the machine of the command. `environment.json`
+    /// describes it.
     pub generator: Option<String>,
     /// The median round trip from the generator to each host, in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
@@ -45,13 +46,14 @@ pub struct TestbedHost {
     pub name: String,
     /// The address at which the other machines reached this host's replicas.
     pub address: IpAddr,
-    /// The median round trip from this host to each other host, and to itself if replicas share it, in microseconds.
+    /// The median round trip from this host to each other host, and to itself if replicas share it,
+    /// in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
-    /// The host's processor and disk.
+    /// The host's CPU and disk.
     pub environment: Environment,
 }
 
-/// A generator's host after the first one.
+/// The host of an additional load generator.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TestbedGenerator {
@@ -59,7 +61,7 @@ pub struct TestbedGenerator {
     pub name: String,
     /// The median round trip from this generator to each host of replicas, in microseconds.
     pub round_trips_us: BTreeMap<String, f64>,
-    /// The host's processor.
+    /// The host's CPU.
     pub environment: Environment,
 }
 
@@ -79,7 +81,8 @@ impl TestbedHost {
         }
     }
 
-    /// Returns the link to this host from a machine with these round trips.
+    /// Returns both ends and the round trip of the link to this host. `round_trips_us` were
+    /// measured on `from`.
     fn link<'a>(
         &'a self,
         from: &'a str,
@@ -116,42 +119,55 @@ impl Testbed {
 
     /// Returns the testbed as if `generator` were its only one.
     pub fn seen_from(&self, generator: &TestbedGenerator) -> Testbed {
-        let (name, round_trips_us) = (generator.name.clone(), generator.round_trips_us.clone());
-        Testbed::new(Some(name), round_trips_us, self.hosts.clone())
+        Testbed::new(
+            Some(generator.name.clone()),
+            generator.round_trips_us.clone(),
+            self.hosts.clone(),
+        )
     }
 
-    /// Lists the hardware, builds and round trips that have changed in `later`. Hosts are paired by their position, because that
-    /// decides their replicas. Their names do not matter.
+    /// Lists the hardware, builds and round trips that have changed in `later`. Hosts are paired by
+    /// their position, because that decides their replicas. Their names do not matter.
     pub fn differences(&self, later: &Testbed) -> Vec<String> {
-        let [old, new] = [self, later].map(|it| it.hosts.len());
-        let mut found = Vec::from_iter((old != new).then(|| format!("hosts: {old} → {new}")));
+        let mut changes = Vec::new();
+        let old_count = self.hosts.len();
+        let new_count = later.hosts.len();
+        if old_count != new_count {
+            changes.push(format!("hosts: {old_count} → {new_count}"));
+        }
         for (old, new) in self.hosts.iter().zip(&later.hosts) {
             let mut renamed = old.environment.clone();
             renamed.host.clone_from(&new.environment.host);
-            let own = renamed.differences(&new.environment).into_iter();
-            found.extend(own.map(|change| format!("{}: {change}", new.name)));
+            let host_changes = renamed.differences(&new.environment).into_iter();
+            changes.extend(host_changes.map(|change| format!("{}: {change}", new.name)));
         }
-        let of_hosts = self.links(old).zip(later.links(new));
-        let of_generators = self.further_links(old).zip(later.further_links(new));
-        for ((_, old), ([from, to], new)) in of_hosts.chain(of_generators) {
+        let host_links = self.links(old_count).zip(later.links(new_count));
+        let generator_links = self
+            .further_links(old_count)
+            .zip(later.further_links(new_count));
+        for ((_, old), ([from, to], new)) in host_links.chain(generator_links) {
             if differ_much(old.max(new), old.min(new)) {
-                found.push(format!("from {from} to {to}: {old:.1?} → {new:.1?}"));
+                changes.push(format!("from {from} to {to}: {old:.1?} → {new:.1?}"));
             }
         }
-        let [old, new] = [self, later].map(|it| it.further_generators.len() + 1);
-        found.extend((old != new).then(|| format!("generators: {old} → {new}")));
-        found
+        let old_generators = self.further_generators.len() + 1;
+        let new_generators = later.further_generators.len() + 1;
+        if old_generators != new_generators {
+            changes.push(format!("generators: {old_generators} → {new_generators}"));
+        }
+        changes
     }
 
-    /// Returns the round trips to each of the first `count` hosts: from the generator, and then from each host before it.
+    /// Returns the round trips to each of the first `count` hosts: from the generator, and then
+    /// from each host before it.
     pub fn links(&self, count: usize) -> impl Iterator<Item = ([&str; 2], Duration)> {
         let hosts = &self.hosts[..count.min(self.hosts.len())];
-        hosts.iter().enumerate().flat_map(move |(nth, to)| {
-            let earlier = hosts[..nth]
+        hosts.iter().enumerate().flat_map(move |(index, to)| {
+            let earlier = hosts[..index]
                 .iter()
-                .map(|it| (&*it.name, &it.round_trips_us));
-            let all = once((GENERATOR, &self.round_trips_us)).chain(earlier);
-            all.map(|(from, round_trips_us)| to.link(from, round_trips_us))
+                .map(|host| (&*host.name, &host.round_trips_us));
+            let sources = once((GENERATOR, &self.round_trips_us)).chain(earlier);
+            sources.map(|(from, round_trips_us)| to.link(from, round_trips_us))
         })
     }
 
@@ -163,18 +179,25 @@ impl Testbed {
         })
     }
 
-    /// Returns the names of the hosts that run on one kernel, for each kernel that has several.
+    /// Groups the names of hosts by the kernel that they share. Hosts with a kernel of their own
+    /// are left out.
     pub fn sharing_kernels(&self, generator: Option<&Environment>) -> Vec<Vec<String>> {
-        let hosts = self.hosts.iter().map(|it| (&*it.name, &it.environment));
-        let further = self.further_generators.iter();
-        let further = further.map(|it| (&*it.name, &it.environment));
-        let generators = generator
-            .map(|it| (GENERATOR, it))
-            .into_iter()
-            .chain(further);
+        let mut machines: Vec<(&str, &Environment)> = Vec::new();
+        for host in &self.hosts {
+            machines.push((host.name.as_str(), &host.environment));
+        }
+        if let Some(environment) = generator {
+            machines.push((GENERATOR, environment));
+        }
+        for host in &self.further_generators {
+            machines.push((host.name.as_str(), &host.environment));
+        }
         let mut by_boot = BTreeMap::<_, Vec<_>>::new();
-        for (name, it) in hosts.chain(generators) {
-            by_boot.entry(&it.boot_id).or_default().push(name.into());
+        for (name, environment) in machines {
+            by_boot
+                .entry(&environment.boot_id)
+                .or_default()
+                .push(name.to_owned());
         }
         by_boot.retain(|boot, names| boot.is_some() && names.len() > 1);
         by_boot.into_values().collect()
@@ -185,9 +208,10 @@ impl ResultDir {
     /// Writes `hosts.json`, or the next `hosts-<n>.json` if the testbed names its runs.
     #[doc(hidden)]
     pub fn write_testbed(&self, testbed: &Testbed) -> Result<(), ResultsError> {
-        match testbed.runs[..] {
-            [] => self.write_json(FILE, testbed),
-            _ => self.add_later("hosts", testbed),
+        if testbed.runs.is_empty() {
+            self.write_json(FILE, testbed)
+        } else {
+            self.add_later("hosts", testbed)
         }
     }
 
@@ -196,7 +220,9 @@ impl ResultDir {
     /// # Errors
     /// The file cannot be read, cannot be parsed, or has a later format version.
     pub fn read_testbed(&self) -> Result<Option<Testbed>, ResultsError> {
-        let exists = self.path().join(FILE).exists();
-        exists.then(|| self.read_json(FILE)).transpose()
+        if !self.path().join(FILE).exists() {
+            return Ok(None);
+        }
+        self.read_json(FILE).map(Some)
     }
 }

@@ -1,4 +1,5 @@
-//! The keywords in columns of the CSV files, such as a run's verdict, on which the program's logic depends.
+//! The keywords in columns of the CSV files, such as a run's verdict, on which the program's logic
+//! depends.
 //!
 //! Each such column has an enum of the words that this version knows. The column's type is
 //! [`OrOther`] of it, which keeps any other text, so that files of other versions stay readable.
@@ -207,10 +208,10 @@ pub enum AuditResult {
     Skipped,
 }
 
-/// The column `verdict`: whether the run counts, or why not. The worst reason comes first.
+/// The column `verdict`: whether the run is valid, or why not. The worst reason comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, EnumString, IntoStaticStr)]
 pub enum RunVerdict {
-    /// The audit found something, or failed.
+    /// The audit found a violation, or failed.
     #[strum(serialize = "invalid:audit")]
     AuditFailed,
     /// The run was ended early.
@@ -219,7 +220,7 @@ pub enum RunVerdict {
     /// Too many operations did not succeed.
     #[strum(serialize = "invalid:errors")]
     Errors,
-    /// No operation was due while the run was measured.
+    /// No operation was scheduled in the measured time.
     #[strum(serialize = "invalid:nothing-due")]
     NothingDue,
     /// The generator was the bottleneck.
@@ -228,10 +229,11 @@ pub enum RunVerdict {
     /// Operations started late although connections were free.
     #[strum(serialize = "invalid:schedule-missed")]
     ScheduleMissed,
-    /// The throughput or the response times changed during the run. Only earlier versions wrote this.
+    /// The throughput or the response times changed during the run. Only earlier versions wrote
+    /// this.
     #[strum(serialize = "invalid:not-steady")]
     NotSteady,
-    /// The run counts.
+    /// The run is valid.
     #[strum(serialize = "valid")]
     Valid,
 }
@@ -279,7 +281,7 @@ pub enum ReplicaRole {
     Candidate,
     /// The replica receives the log and does not vote.
     Learner,
-    /// The replica did not answer.
+    /// The replica did not respond.
     Unreachable,
 }
 
@@ -299,9 +301,10 @@ pub enum EventKind {
     Start,
     /// The process ended by itself and was started again.
     Died,
-    /// Links were cut.
+    /// A network partition began.
     Partition,
-    /// Frames on links are delayed. This kind and the ones up to `join` occur only in stress runs, except for `mend`.
+    /// Frames on links are delayed. This kind and the ones up to `join` occur only in stress runs,
+    /// except for `mend`.
     Delay,
     /// The bandwidth of links is limited.
     Throttle,
@@ -311,7 +314,7 @@ pub enum EventKind {
     Duplicate,
     /// Frames on links overtake others.
     Reorder,
-    /// A fault of links ended.
+    /// A network fault ended.
     Mend,
     /// A replica's disk was filled.
     DiskFull,
@@ -327,18 +330,19 @@ pub enum EventKind {
     Replace,
     /// The new replica has become a voter.
     Vote,
-    /// A replica that was started again serves.
+    /// A restarted replica serves requests again.
     Ready,
     /// A replica has written a checkpoint since the previous scrape.
     Checkpoint,
-    /// The leader or its term changed since the previous scrape. There is one scrape per second: the
-    /// election was up to a second earlier, and a shorter leadership may have no row. The leader in the
-    /// first scrape has none either.
+    /// The leader or its term changed since the previous scrape. There is one scrape per second:
+    /// the election was up to a second earlier, and a shorter leadership may have no row. The
+    /// leader in the first scrape has none either.
     Leader,
 }
 
 impl OrOther<EventKind> {
-    /// Whether the event acted on the cluster. A new leader, a checkpoint and a last write are only observations.
+    /// Whether the event acted on the cluster. A new leader, a checkpoint and a last write are only
+    /// observations.
     pub fn is_fault(&self) -> bool {
         *self != EventKind::Leader
             && *self != EventKind::Checkpoint
@@ -406,7 +410,7 @@ impl RunVerdict {
     /// The prefix of every invalid verdict, before its reason.
     const INVALID: &str = "invalid:";
 
-    /// Returns in a word why the run does not count; none if it counts.
+    /// Returns in a word why the run is invalid; none if it is valid.
     pub fn reason(self) -> Option<&'static str> {
         self.name().strip_prefix(RunVerdict::INVALID)
     }
@@ -418,7 +422,7 @@ impl AuditResult {
 }
 
 impl SloResult {
-    /// The prefix of the column `slo` if goals were missed. The list of these goals follows it.
+    /// The prefix of the column `slo` if SLOs were missed. The list of misses follows it.
     pub const MISSED: &str = "missed: ";
 
     /// Returns the column's value for at least one miss.

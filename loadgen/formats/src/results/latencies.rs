@@ -1,4 +1,4 @@
-//! Latencies in the buckets of a histogram, without the empty buckets.
+//! A compact latency histogram that stores only the non-empty buckets.
 //!
 //! A decoded histogram with three digits needs about 190 KB, mostly zeros, and a report keeps
 //! thousands of them.
@@ -23,7 +23,7 @@ pub struct Latencies {
 impl Latencies {
     /// Returns the latencies of a histogram.
     pub fn of(histogram: &Histogram<u64>) -> Latencies {
-        let mut all = Latencies {
+        let mut latencies = Latencies {
             max_us: histogram.max(),
             ..Latencies::default()
         };
@@ -33,12 +33,12 @@ impl Latencies {
             let count = step.count_at_value();
             let middle = histogram.median_equivalent(value);
             let sum = u128::from(middle) * u128::from(count);
-            all.sum_us = all.sum_us.saturating_add(sum);
-            all.count = all.count.saturating_add(count);
+            latencies.sum_us = latencies.sum_us.saturating_add(sum);
+            latencies.count = latencies.count.saturating_add(count);
             writer.put(histogram.highest_equivalent(value), count);
         }
-        all.buckets = writer.finish();
-        all
+        latencies.buckets = writer.finish();
+        latencies
     }
 
     /// The number of latencies.
@@ -46,7 +46,8 @@ impl Latencies {
         self.count
     }
 
-    /// Returns the mean, in which each latency counts as the middle of its bucket; 0 without latencies.
+    /// Returns the mean, in which each latency counts as the middle of its bucket; 0 without
+    /// latencies.
     pub fn mean_us(&self) -> f64 {
         match self.count {
             0 => 0.0,
@@ -75,17 +76,22 @@ impl Latencies {
             bytes: Vec::with_capacity(self.buckets.len() + more.buckets.len()),
             value: 0,
         };
-        let (mut ours, mut theirs) = (self.buckets().peekable(), more.buckets().peekable());
+        let mut ours = self.buckets().peekable();
+        let mut theirs = more.buckets().peekable();
         loop {
             let (value, count) = match (ours.peek().copied(), theirs.peek().copied()) {
-                (Some(one), Some(other)) if one.0 == other.0 => {
+                (Some((value, count)), Some((their_value, their_count)))
+                    if value == their_value =>
+                {
                     ours.next();
                     theirs.next();
-                    (one.0, one.1.saturating_add(other.1))
+                    (value, count.saturating_add(their_count))
                 }
-                (Some(one), other) if other.is_none_or(|other| one.0 < other.0) => {
+                (Some((value, count)), other)
+                    if other.is_none_or(|(their_value, _)| value < their_value) =>
+                {
                     ours.next();
-                    one
+                    (value, count)
                 }
                 (_, Some(other)) => {
                     theirs.next();
@@ -114,14 +120,16 @@ impl Latencies {
         LatencyUs::in_buckets(self.buckets(), self.count, self.max_us, percentile, missed)
     }
 
-    /// Returns, for each bucket in ascending order, the share of operations with a latency up to
-    /// its value, and that value in microseconds. The `missed` operations count as longer than all.
+    /// Returns the CDF: for each bucket in ascending order, the fraction of operations with a
+    /// latency up to its value, and that value in microseconds. The `missed` operations count as
+    /// longer than all.
     pub fn steps(&self, missed: u64) -> impl Iterator<Item = (f64, u64)> {
-        let due = (u128::from(self.count) + u128::from(missed)) as f64;
-        self.buckets().scan(0_u128, move |counted, (value, count)| {
-            *counted += u128::from(count);
-            Some((*counted as f64 / due, value))
-        })
+        let total = (u128::from(self.count) + u128::from(missed)) as f64;
+        self.buckets()
+            .scan(0_u128, move |cumulative, (value, count)| {
+                *cumulative += u128::from(count);
+                Some((*cumulative as f64 / total, value))
+            })
     }
 }
 
@@ -158,7 +166,7 @@ pub struct Buckets<'a> {
 }
 
 impl Buckets<'_> {
-    fn number(&mut self) -> Option<u64> {
+    fn read_leb128(&mut self) -> Option<u64> {
         let mut number = 0;
         let mut shift = 0;
         loop {
@@ -177,8 +185,8 @@ impl Iterator for Buckets<'_> {
     type Item = (u64, u64);
 
     fn next(&mut self) -> Option<(u64, u64)> {
-        self.value += self.number()?;
-        Some((self.value, self.number()?))
+        self.value += self.read_leb128()?;
+        Some((self.value, self.read_leb128()?))
     }
 }
 

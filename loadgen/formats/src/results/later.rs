@@ -1,4 +1,5 @@
-//! `environment-2.json`, `hosts-2.json` and so on: the machine, the build or the hosts changed when the suite was resumed.
+//! `environment-2.json`, `hosts-2.json` and so on: the machine, the build or the hosts changed when
+//! the suite was resumed.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -13,8 +14,8 @@ pub struct LaterEnvironment {
     /// The same fields as in `environment.json`.
     #[serde(flatten)]
     pub environment: Environment,
-    /// The runs that were missing when the suite was resumed. They were measured in this environment, except those that
-    /// the next `environment-<n>.json` lists too.
+    /// The runs that were missing when the suite was resumed. They were measured in this
+    /// environment, except those that the next `environment-<n>.json` lists too.
     pub runs: Vec<String>,
 }
 
@@ -37,7 +38,7 @@ impl ResultDir {
 
     /// Writes the next `<stem>-<n>.json`.
     pub(super) fn add_later(&self, stem: &str, json: &impl Serialize) -> Result<(), ResultsError> {
-        let file = files(stem).find(|file| !self.path().join(file).exists());
+        let file = numbered_file_names(stem).find(|file| !self.path().join(file).exists());
         let file = file.expect("a directory has fewer files than there are numbers");
         self.write_json(&file, json)
     }
@@ -45,13 +46,13 @@ impl ResultDir {
     /// Reads all `<stem>-<n>.json` in order.
     #[doc(hidden)]
     pub fn read_later<T: DeserializeOwned>(&self, stem: &str) -> Result<Vec<T>, ResultsError> {
-        files(stem)
+        numbered_file_names(stem)
             .take_while(|file| self.path().join(file).exists())
             .map(|file| self.read_json(&file))
             .collect()
     }
 }
 
-fn files(stem: &str) -> impl Iterator<Item = String> {
+fn numbered_file_names(stem: &str) -> impl Iterator<Item = String> {
     (2_u32..).map(move |n| format!("{stem}-{n}.json"))
 }

@@ -12,7 +12,8 @@ use telegraft_cluster::say;
 use super::environment::host;
 use super::error::ResultsError;
 
-/// The name of the lock file. It names the process that holds the lock, and that process removes it afterwards.
+/// The name of the lock file. It names the process that holds the lock, and that process removes it
+/// afterwards.
 const FILE: &str = "in-use";
 
 /// The most characters of [`FILE`] that an error quotes.
@@ -54,7 +55,8 @@ impl DirectoryLock {
             // The last holder may have removed the file after this process opened it. Then another
             // process can lock a new file.
             if is_at(&file, &path).map_err(failed())? {
-                // The holder's name serves only another process's error message, so a failed write is ignored.
+                // The holder's name serves only another process's error message, so a failed write
+                // is ignored.
                 let _ = file.set_len(0);
                 let _ = writeln!(file, "process {} on {}", process::id(), host());
                 return Ok(DirectoryLock { path, _file: file });
@@ -74,19 +76,23 @@ impl Drop for DirectoryLock {
 fn holder(path: &Path) -> String {
     let text = fs::read_to_string(path).unwrap_or_default();
     let line = text.lines().next().unwrap_or_default();
-    let shown = line.chars().filter(|c| !c.is_control()).take(MAX_SHOWN);
-    match shown.collect::<String>() {
+    let name: String = line
+        .chars()
+        .filter(|c| !c.is_control())
+        .take(MAX_SHOWN)
+        .collect();
+    if name.is_empty() {
         // The holder has not written its name yet.
-        none if none.is_empty() => "another process".to_owned(),
-        holder => holder,
+        return "another process".to_owned();
     }
+    name
 }
 
 /// Whether `file` is the file at `path`.
 fn is_at(file: &File, path: &Path) -> io::Result<bool> {
-    let ours = file.metadata()?;
+    let opened = file.metadata()?;
     match fs::metadata(path) {
-        Ok(there) => Ok((there.dev(), there.ino()) == (ours.dev(), ours.ino())),
+        Ok(current) => Ok((current.dev(), current.ino()) == (opened.dev(), opened.ino())),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),
     }
@@ -106,19 +112,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_at_a_time_holds_it_though_the_file_comes_and_goes() {
+    fn the_lock_stays_exclusive_while_its_file_is_removed_and_recreated() {
         let dir = tempfile::tempdir().expect("a directory");
-        let inside = AtomicU32::new(0);
+        let holders = AtomicU32::new(0);
         thread::scope(|scope| {
             for _ in 0..4 {
                 scope.spawn(|| {
                     let mut taken = 0;
                     while taken < 100 {
                         if let Ok(lock) = DirectoryLock::take(dir.path()) {
-                            assert_eq!(inside.fetch_add(1, Ordering::SeqCst), 0);
+                            assert_eq!(holders.fetch_add(1, Ordering::SeqCst), 0);
                             taken += 1;
                             thread::yield_now();
-                            inside.fetch_sub(1, Ordering::SeqCst);
+                            holders.fetch_sub(1, Ordering::SeqCst);
                             drop(lock);
                         }
                     }

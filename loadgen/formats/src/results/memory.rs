@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-/// Returns the smaller of the main memory and the smallest limit of this process's control groups, in
-/// bytes. `root` is `/`, except in tests.
+/// Returns the smaller of the main memory and the smallest limit of this process's control groups,
+/// in bytes. `root` is `/`, except in tests.
 pub(super) fn usable_bytes(root: &Path) -> Option<u64> {
     let total = total_bytes(root)?;
     Some(limits(root).into_iter().fold(total, u64::min))
@@ -18,22 +18,23 @@ fn total_bytes(root: &Path) -> Option<u64> {
 }
 
 /// Returns the memory limits of this process's control group and of all its mounted parents, whose
-/// limits hold for it too. Both versions of control groups count.
+/// limits hold for it too. Reads both cgroup v1 and v2.
 fn limits(root: &Path) -> Vec<u64> {
     let read = |path: &str| fs::read_to_string(root.join(path)).unwrap_or_default();
-    let (groups, mounts) = (read("proc/self/cgroup"), read("proc/self/mountinfo"));
+    let groups = read("proc/self/cgroup");
+    let mounts = read("proc/self/mountinfo");
     let mut limits = Vec::new();
     for mount in mounts.lines().filter_map(Mount::parse) {
         let Some(group) = groups.lines().find_map(|line| mount.group(line)) else {
             continue;
         };
         // A container may see only a part of the tree, whose top is the mounted group.
-        let below = Path::new(group)
+        let relative_path = Path::new(group)
             .strip_prefix(mount.top)
             .unwrap_or(Path::new(""));
-        for group in below.ancestors() {
-            let place = Path::new(mount.point.trim_start_matches('/')).join(group);
-            let limit = fs::read_to_string(root.join(place).join(mount.version.limit_file()));
+        for group in relative_path.ancestors() {
+            let directory = Path::new(mount.point.trim_start_matches('/')).join(group);
+            let limit = fs::read_to_string(root.join(directory).join(mount.version.limit_file()));
             // Without a limit, the file has `max` (version 2) or a number larger than any memory.
             limits.extend(limit.ok().and_then(|text| text.trim().parse::<u64>().ok()));
         }
@@ -43,15 +44,15 @@ fn limits(root: &Path) -> Vec<u64> {
 
 #[derive(Clone, Copy)]
 enum CgroupVersion {
-    One,
-    Two,
+    V1,
+    V2,
 }
 
 impl CgroupVersion {
     fn limit_file(self) -> &'static str {
         match self {
-            CgroupVersion::One => "memory.limit_in_bytes",
-            CgroupVersion::Two => "memory.max",
+            CgroupVersion::V1 => "memory.limit_in_bytes",
+            CgroupVersion::V2 => "memory.max",
         }
     }
 }
@@ -68,14 +69,20 @@ struct Mount<'a> {
 impl<'a> Mount<'a> {
     /// Parses a line of `/proc/self/mountinfo` (proc_pid_mountinfo(5)).
     fn parse(line: &'a str) -> Option<Mount<'a>> {
-        let (place, kind) = line.split_once(" - ")?;
-        let mut place = place.split(' ').skip(3);
-        let (top, point) = (place.next()?, place.next()?);
-        let mut kind = kind.split(' ');
-        let version = match kind.next()? {
-            "cgroup2" => CgroupVersion::Two,
-            "cgroup" if kind.nth(1)?.split(',').any(|option| option == "memory") => {
-                CgroupVersion::One
+        let (mount_fields, file_system_fields) = line.split_once(" - ")?;
+        let mut mount_fields = mount_fields.split(' ').skip(3);
+        let top = mount_fields.next()?;
+        let point = mount_fields.next()?;
+        let mut file_system_fields = file_system_fields.split(' ');
+        let version = match file_system_fields.next()? {
+            "cgroup2" => CgroupVersion::V2,
+            "cgroup"
+                if file_system_fields
+                    .nth(1)?
+                    .split(',')
+                    .any(|option| option == "memory") =>
+            {
+                CgroupVersion::V1
             }
             _ => return None,
         };
@@ -92,8 +99,8 @@ impl<'a> Mount<'a> {
         let (_, line) = line.split_once(':')?;
         let (controllers, group) = line.split_once(':')?;
         let is_memory = match self.version {
-            CgroupVersion::One => controllers.split(',').any(|name| name == "memory"),
-            CgroupVersion::Two => controllers.is_empty(),
+            CgroupVersion::V1 => controllers.split(',').any(|name| name == "memory"),
+            CgroupVersion::V2 => controllers.is_empty(),
         };
         is_memory.then_some(group)
     }
@@ -108,11 +115,11 @@ mod tests {
     /// The usable memory on a machine with 8 GiB and these files.
     fn usable(files: &[(&str, &str)]) -> Option<u64> {
         let root = tempfile::tempdir().expect("a directory");
-        let all = [(
+        let meminfo = [(
             "proc/meminfo",
             "MemTotal:        8388608 kB\nMemFree: 1 kB\n",
         )];
-        for (name, text) in all.iter().chain(files) {
+        for (name, text) in meminfo.iter().chain(files) {
             let path = root.path().join(name);
             fs::create_dir_all(path.parent().expect("it has one")).expect("it is made");
             fs::write(path, text).expect("it is written");
@@ -120,24 +127,24 @@ mod tests {
         usable_bytes(root.path())
     }
 
-    const TWO: &str = "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n";
+    const V2_MOUNT: &str = "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw\n";
 
     #[test]
     fn without_limits_all_memory_is_usable() {
         assert_eq!(usable(&[]), Some(8192 * MIB));
         let unlimited = [
             ("proc/self/cgroup", "0::/user.slice\n"),
-            ("proc/self/mountinfo", TWO),
+            ("proc/self/mountinfo", V2_MOUNT),
             ("sys/fs/cgroup/user.slice/memory.max", "max\n"),
         ];
         assert_eq!(usable(&unlimited), Some(8192 * MIB));
     }
 
     #[test]
-    fn the_smallest_limit_on_the_way_up_counts() {
+    fn the_smallest_limit_of_all_ancestors_applies() {
         let files = [
             ("proc/self/cgroup", "0::/box/inner/own\n"),
-            ("proc/self/mountinfo", TWO),
+            ("proc/self/mountinfo", V2_MOUNT),
             ("sys/fs/cgroup/box/memory.max", "1073741824\n"),
             ("sys/fs/cgroup/box/inner/memory.max", "536870912\n"),
             ("sys/fs/cgroup/box/inner/own/memory.max", "max\n"),
@@ -147,15 +154,15 @@ mod tests {
     }
 
     #[test]
-    fn version_1_limits_count_in_a_container_that_sees_only_its_own_group() {
-        let one = "36 32 0:33 /docker/ab12 /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n\
+    fn v1_limits_apply_in_a_container_that_sees_only_its_own_group() {
+        let v1_mounts = "36 32 0:33 /docker/ab12 /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n\
                    37 32 0:34 /docker/ab12 /sys/fs/cgroup/cpu ro - cgroup cgroup rw,cpu\n";
         let files = [
             (
                 "proc/self/cgroup",
                 "5:cpu:/docker/ab12\n4:memory:/docker/ab12\n0::/\n",
             ),
-            ("proc/self/mountinfo", one),
+            ("proc/self/mountinfo", v1_mounts),
             ("sys/fs/cgroup/memory/memory.limit_in_bytes", "268435456\n"),
             ("sys/fs/cgroup/cpu/memory.limit_in_bytes", "4096\n"),
         ];

@@ -8,13 +8,13 @@
 //! | `rows/`, `keywords.rs` | the rows of the CSV files, and the words in their columns |
 //! | `wording.rs` | the settings of a recorded run, in the words of reports |
 //! | `cause.rs` | what limited or disturbed a recorded run, and what to change |
-//! | `slo.rs` | whether a recorded operation met its goals |
+//! | `slo.rs` | whether a recorded operation met its SLO |
 //! | `searches.rs` | the searches behind the probes of `find-max` |
 //! | `stress/` | the verdict of a stress run |
 //! | `table.rs`, `read.rs` | writing and reading the CSV files |
 //! | `sanity.rs`, `companion.rs` | the damage that spreadsheets do, and the files that Macs add |
 //! | `hlog/` | the histogram logs |
-//! | `latencies.rs` | histograms in little memory |
+//! | `latencies.rs` | compact histograms |
 //! | `environment.rs`, `disk.rs`, `later.rs`, `memory.rs`, `hosts.rs` | the machines and the build |
 //! | `resume.rs` | an interrupted suite's directory |
 //! | `lock.rs` | one writer per directory |

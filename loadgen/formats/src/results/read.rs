@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::ErrorKind;
 use std::path::Path;
 
-use super::error::{Problem, ResultsError, newer};
+use super::error::{Problem, ResultsError, newer_version_message};
 use super::table::{Row, Rows};
 use super::{RunRow, SCHEMA_VERSION, sanity};
 use crate::csv_reader::{self, Cause, CsvError, Failure};
@@ -17,7 +17,7 @@ const MAX_RUNS_BYTES: u64 = 256 << 20;
 const MAX_PROBLEMS: usize = 20;
 
 /// The most listed problems with the same reason.
-const MAX_ALIKE: usize = 3;
+const MAX_SAME_REASON: usize = 3;
 
 /// Why a row is left out.
 enum RowDefect {
@@ -27,15 +27,16 @@ enum RowDefect {
     CsvError(CsvError),
 }
 
-/// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an error.
+/// Reads a whole file. Bad rows are left out and listed; a row of a later format version is an
+/// error.
 pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
-    let mut all = Rows {
+    let mut table = Rows {
         rows: Vec::new(),
         problems: Vec::new(),
     };
-    rows(&directory.join(T::FILE), |line, row| {
+    visit_rows(&directory.join(T::FILE), |line, row| {
         match row {
-            Ok(row) => all.rows.push((line, row)),
+            Ok(row) => table.rows.push((line, row)),
             Err(RowDefect::Newer(version)) => {
                 return Err(ResultsError::Newer {
                     file: T::FILE.to_owned(),
@@ -43,15 +44,15 @@ pub(super) fn read<T: Row>(directory: &Path) -> Result<Rows<T>, ResultsError> {
                     found: version.to_string(),
                 });
             }
-            Err(fault) => all.problems.push(problem::<T>(line, fault)),
+            Err(defect) => table.problems.push(problem::<T>(line, defect)),
         }
         Ok(())
     })?;
-    Ok(all)
+    Ok(table)
 }
 
-/// Passes every good row to `each` with the number of its first line. Returns the first problems and the
-/// number of the others. The file may have any name, but problems give it that of `T`.
+/// Passes every good row to `each` with the number of its first line. Returns the first problems,
+/// and a last one that counts the rest. The file may have any name, but problems call it `T::FILE`.
 ///
 /// # Errors
 /// The file cannot be read, or lacks a column.
@@ -60,55 +61,57 @@ pub fn for_each_row<T: Row>(
     mut each: impl FnMut(u64, T),
 ) -> Result<Vec<Problem>, ResultsError> {
     let mut problems: Vec<Problem> = Vec::new();
-    let mut more = 0_u64;
-    rows(file, |line, row| {
+    let mut unlisted = 0_u64;
+    visit_rows(file, |line, row| {
         match row {
             Ok(row) => each(line, row),
-            Err(fault) => {
-                let problem = problem::<T>(line, fault);
-                let alike = problems.iter().filter(|one| one.reason == problem.reason);
-                if problems.len() < MAX_PROBLEMS && alike.count() < MAX_ALIKE {
+            Err(defect) => {
+                let problem = problem::<T>(line, defect);
+                let same_reason = problems
+                    .iter()
+                    .filter(|listed| listed.reason == problem.reason);
+                if problems.len() < MAX_PROBLEMS && same_reason.count() < MAX_SAME_REASON {
                     problems.push(problem);
                 } else {
-                    more += 1;
+                    unlisted += 1;
                 }
             }
         }
         Ok(())
     })?;
-    if more > 0 {
-        let reason = format!("{more} more lines like these");
+    if unlisted > 0 {
+        let reason = format!("{unlisted} more lines like these");
         problems.push(Problem::of_file(T::FILE, reason));
     }
     Ok(problems)
 }
 
-fn problem<T: Row>(line: u64, fault: RowDefect) -> Problem {
+fn problem<T: Row>(line: u64, defect: RowDefect) -> Problem {
     Problem {
         file: T::FILE.to_owned(),
         line: Some(line),
-        reason: match fault {
-            RowDefect::Newer(version) => newer(&version.to_string()).into(),
-            RowDefect::CsvError(wrong) => wrong.into(),
+        reason: match defect {
+            RowDefect::Newer(version) => newer_version_message(&version.to_string()).into(),
+            RowDefect::CsvError(error) => error.into(),
         },
     }
 }
 
-/// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a line
-/// break is passed on, and then a warning about it.
-fn rows<T: Row>(
+/// Passes every row to `each`, or what is wrong with it, until `each` fails. A last row without a
+/// line break is passed on, and then a warning about it.
+fn visit_rows<T: Row>(
     path: &Path,
     mut each: impl FnMut(u64, Result<T, RowDefect>) -> Result<(), ResultsError>,
 ) -> Result<(), ResultsError> {
     let failed = |error| ResultsError::io("read", path)(error);
     let file = open(T::FILE, path)?;
-    let mut sheet = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
+    let mut reader = csv_reader::open(file, T::columns(), T::optional_columns()).map_err(
         |failure| match failure {
             Failure::Io(error) => failed(error),
-            Failure::Line(line, wrong) => ResultsError::unreadable(T::FILE, Some(line), wrong),
+            Failure::Line(line, error) => ResultsError::unreadable(T::FILE, Some(line), error),
         },
     )?;
-    while let Some((line, row)) = sheet.next().map_err(failed)? {
+    while let Some((line, row)) = reader.next().map_err(failed)? {
         let may_be_cut_off = row.as_ref().is_ok_and(csv_reader::RawRow::may_be_cut_off);
         let row = row.map_err(RowDefect::CsvError).and_then(|row| parse(&row));
         let warn = may_be_cut_off && row.is_ok();
@@ -121,17 +124,18 @@ fn rows<T: Row>(
 }
 
 fn parse<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, RowDefect> {
-    // The version is the first column of every file. The other columns of a later version may differ.
+    // The version is the first column of every file. The other columns of a later version may
+    // differ.
     if let Some(version) = row.first_number()
         && version > u64::from(SCHEMA_VERSION)
     {
         return Err(RowDefect::Newer(version));
     }
-    checked(row).map_err(RowDefect::CsvError)
+    read_and_check(row).map_err(RowDefect::CsvError)
 }
 
 /// Reads a row of a known version, and checks its values.
-fn checked<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
+fn read_and_check<T: Row>(row: &csv_reader::RawRow<'_>) -> Result<T, CsvError> {
     if row.has_control_characters() {
         return Err(Cause::ControlCharacter.into());
     }

@@ -21,13 +21,13 @@ use super::table::Row;
 use crate::csv_reader::{Cause, CsvError};
 
 /// The directory for backups. It has a numbered subdirectory for each resume that changed a file.
-const KEPT: &str = "before-resume";
+const BACKUP_DIRECTORY: &str = "before-resume";
 
 /// The directory of the histogram logs.
 const LATENCY: &str = "latency";
 
-/// The directories and the endings of the files that are named after a run.
-const OWN_FILES: [(&str, &str); 6] = [
+/// The directories and extensions of the files that are named after a run.
+const RUN_FILES: [(&str, &str); 6] = [
     (LATENCY, "hlog"),
     (LATENCY, "total.hlog"),
     ("samples", "csv"),
@@ -41,7 +41,7 @@ const OWN_FILES: [(&str, &str); 6] = [
 pub struct Recorded {
     directory: ResultDir,
     /// The finished runs.
-    whole: BTreeSet<String>,
+    finished: BTreeSet<String>,
     /// The CSV files that must change, with their new contents.
     changed: Vec<(&'static str, Vec<u8>)>,
 }
@@ -65,10 +65,11 @@ impl Recorded {
         planned: &BTreeSet<String>,
         repeated: &BTreeSet<String>,
     ) -> Result<Recorded, Vec<Problem>> {
+        let finished = finished_runs(directory).map_err(|error| vec![Problem::from(error)])?;
         let mut reader = RecordedReader {
             directory,
             planned,
-            whole: &finished_runs(directory).map_err(|error| vec![error.into()])? - repeated,
+            finished: &finished - repeated,
             changed: Vec::new(),
             problems: Vec::new(),
         };
@@ -85,14 +86,14 @@ impl Recorded {
         }
         Ok(Recorded {
             directory: directory.clone(),
-            whole: reader.whole,
+            finished: reader.finished,
             changed: reader.changed,
         })
     }
 
     /// The finished runs.
     pub fn whole(&self) -> &BTreeSet<String> {
-        &self.whole
+        &self.finished
     }
 
     /// Removes the rows and files of the runs `missing`, and rewrites files to which rows
@@ -101,39 +102,42 @@ impl Recorded {
     /// # Errors
     /// A file cannot be written. All rows still exist, in their files or in `before-resume`.
     pub fn make_room(&self, missing: &BTreeSet<String>) -> Result<Option<PathBuf>, ResultsError> {
-        let own_files = self.leftover_files(missing)?;
-        if self.changed.is_empty() && own_files.is_empty() {
+        let leftovers = self.leftover_files(missing)?;
+        if self.changed.is_empty() && leftovers.is_empty() {
             return Ok(None);
         }
-        let kept = self.create_backup_directory()?;
-        if let Err(error) = self.copy_to(&kept) {
+        let backup = self.create_backup_directory()?;
+        if let Err(error) = self.copy_to(&backup) {
             // Remove the partial backup: the originals are untouched, and the disk may be full.
-            let _ = fs::remove_dir_all(&kept);
+            let _ = fs::remove_dir_all(&backup);
             return Err(error);
         }
         for (file, bytes) in &self.changed {
             self.directory.write(file, bytes)?;
         }
-        for name in &own_files {
-            let (from, to) = (self.directory.path().join(name), kept.join(name));
-            let [old, new] = [&from, &to].map(|path| path.parent().expect("it is in a directory"));
-            fs::create_dir_all(new).map_err(ResultsError::io("make", new))?;
+        for name in &leftovers {
+            let from = self.directory.path().join(name);
+            let to = backup.join(name);
+            let [old_parent, new_parent] =
+                [&from, &to].map(|path| path.parent().expect("it is in a directory"));
+            fs::create_dir_all(new_parent).map_err(ResultsError::io("make", new_parent))?;
             fs::rename(&from, &to).map_err(ResultsError::io("move", &from))?;
-            sync_directory(new)?;
-            sync_directory(old)?;
+            sync_directory(new_parent)?;
+            sync_directory(old_parent)?;
         }
-        Ok(Some(kept))
+        Ok(Some(backup))
     }
 
-    /// Returns the existing files of the `missing` runs, which must be moved away. Empty histogram logs can stay.
+    /// Returns the existing files of the `missing` runs, which must be moved away. Empty histogram
+    /// logs can stay.
     fn leftover_files(&self, missing: &BTreeSet<String>) -> Result<Vec<PathBuf>, ResultsError> {
         let mut found = Vec::new();
         for run in missing {
-            for (directory, ending) in OWN_FILES {
-                let name = Path::new(directory).join(format!("{run}.{ending}"));
+            for (directory, extension) in RUN_FILES {
+                let name = Path::new(directory).join(format!("{run}.{extension}"));
                 let path = self.directory.path().join(&name);
                 match fs::symlink_metadata(&path) {
-                    Ok(there) if there.len() > 0 || directory != LATENCY => found.push(name),
+                    Ok(metadata) if metadata.len() > 0 || directory != LATENCY => found.push(name),
                     Ok(_) => {}
                     Err(error) if error.kind() == ErrorKind::NotFound => {}
                     Err(error) => return Err(ResultsError::io("look at", &path)(error)),
@@ -149,49 +153,50 @@ impl Recorded {
     /// It cannot be created.
     #[doc(hidden)]
     pub fn create_backup_directory(&self) -> Result<PathBuf, ResultsError> {
-        let all = self.directory.path().join(KEPT);
-        let free = |path: &PathBuf| fs::symlink_metadata(path).is_err();
-        let place = (1_u32..).map(|n| all.join(n.to_string())).find(free);
-        let place = place.expect("a directory has fewer entries than there are numbers");
-        fs::create_dir_all(&place).map_err(ResultsError::io("make", &place))?;
-        Ok(place)
+        let backups = self.directory.path().join(BACKUP_DIRECTORY);
+        let is_free = |path: &PathBuf| fs::symlink_metadata(path).is_err();
+        let backup = (1_u32..).map(|n| backups.join(n.to_string())).find(is_free);
+        let backup = backup.expect("a directory has fewer entries than there are numbers");
+        fs::create_dir_all(&backup).map_err(ResultsError::io("make", &backup))?;
+        Ok(backup)
     }
 
-    fn copy_to(&self, kept: &Path) -> Result<(), ResultsError> {
+    fn copy_to(&self, backup: &Path) -> Result<(), ResultsError> {
         for (file, _) in &self.changed {
-            let copy = kept.join(file);
+            let copy = backup.join(file);
             fs::copy(self.directory.path().join(file), &copy)
                 .and_then(|_| File::open(&copy)?.sync_all())
                 .map_err(ResultsError::io("write", &copy))?;
         }
-        sync_directory(kept)?;
-        sync_directory(&self.directory.path().join(KEPT))?;
+        sync_directory(backup)?;
+        sync_directory(&self.directory.path().join(BACKUP_DIRECTORY))?;
         sync_directory(self.directory.path())
     }
 }
 
 /// Returns the finished runs. A run's row for all operations is written after all its other rows.
 fn finished_runs(directory: &ResultDir) -> Result<BTreeSet<String>, ResultsError> {
-    let mut whole = BTreeSet::new();
+    let mut finished = BTreeSet::new();
     directory.for_each(|_, row: RunRow| {
         if row.op == Operation::All && row.verdict != RunVerdict::Interrupted {
-            whole.insert(row.run_id);
+            finished.insert(row.run_id);
         }
     })?;
-    Ok(whole)
+    Ok(finished)
 }
 
 /// The state of [`Recorded::read`] while it reads the CSV files one after the other.
 struct RecordedReader<'a> {
     directory: &'a ResultDir,
     planned: &'a BTreeSet<String>,
-    whole: BTreeSet<String>,
+    finished: BTreeSet<String>,
     changed: Vec<(&'static str, Vec<u8>)>,
     problems: Vec<Problem>,
 }
 
 impl RecordedReader<'_> {
-    /// Reads the CSV file of `T`, if it exists, and keeps the rows of finished runs. `runs.csv` is known to exist.
+    /// Reads the CSV file of `T`, if it exists, and keeps the rows of finished runs. `runs.csv` is
+    /// known to exist.
     fn read<T: Row>(&mut self, run_of: impl Fn(&T) -> &str) {
         let path = self.directory.path().join(T::FILE);
         let old = match fs::read(&path) {
@@ -205,16 +210,16 @@ impl RecordedReader<'_> {
         let mut new = csv::WriterBuilder::new()
             .has_headers(false)
             .from_writer(Vec::new());
-        let written = "a vector takes every byte, and every row has a CSV form";
-        new.write_record(T::columns()).expect(written);
-        new.flush().expect(written);
+        let infallible = "a vector takes every byte, and every row has a CSV form";
+        new.write_record(T::columns()).expect(infallible);
+        new.flush().expect(infallible);
         // Skip a file that has only the header, or the part of the header that a crash has left.
         if !new.get_ref().starts_with(&old) {
             let mut unplanned = BTreeSet::new();
             let read = self.directory.for_each(|line, row: T| {
                 let run = run_of(&row);
-                if self.whole.contains(run) {
-                    new.serialize(&row).expect(written);
+                if self.finished.contains(run) {
+                    new.serialize(&row).expect(infallible);
                 }
                 if !self.planned.contains(run) && unplanned.insert(run.to_owned()) {
                     self.problems.push(Problem {
@@ -226,10 +231,11 @@ impl RecordedReader<'_> {
             });
             match read {
                 Ok(mut problems) => {
-                    // A last row without a line break was still read, so it is not lost. The new file has the line break.
+                    // A last row without a line break was still read, so it is not lost. The new
+                    // file has the line break.
                     let no_line_break = Reason::from(CsvError::from(Cause::NoLineBreak));
                     problems.retain(|problem| problem.reason != no_line_break);
-                    if ends_in_unfinished_run::<T>(&old, &self.whole) {
+                    if ends_in_unfinished_run::<T>(&old, &self.finished) {
                         problems.retain(|problem| !problem.is_half_written_line());
                     }
                     self.problems.extend(problems);
@@ -237,7 +243,7 @@ impl RecordedReader<'_> {
                 Err(error) => self.problems.push(error.into()),
             }
         }
-        let new = new.into_inner().expect(written);
+        let new = new.into_inner().expect(infallible);
         if new != old {
             self.changed.push((T::FILE, new));
         }
@@ -245,7 +251,7 @@ impl RecordedReader<'_> {
 }
 
 /// Whether a half-written last line belongs to an unfinished run, so that it may be removed.
-fn ends_in_unfinished_run<T: Row>(bytes: &[u8], whole: &BTreeSet<String>) -> bool {
+fn ends_in_unfinished_run<T: Row>(bytes: &[u8], finished: &BTreeSet<String>) -> bool {
     let line = bytes.rsplit(|byte| *byte == b'\n').next();
     let mut reader = csv::ReaderBuilder::new()
         .has_headers(false)
@@ -254,10 +260,11 @@ fn ends_in_unfinished_run<T: Row>(bytes: &[u8], whole: &BTreeSet<String>) -> boo
     if !reader.read_byte_record(&mut record).is_ok_and(|read| read) {
         return false;
     }
-    let run = T::columns().iter().position(|column| *column == "run_id");
-    let run = run.and_then(|at| record.get(at));
-    let is_whole = run.is_some_and(|run| whole.iter().any(|id| id.as_bytes() == run));
-    // A row of `runs.csv` with all columns may finish its run: some editors remove the last line break.
+    let run_column = T::columns().iter().position(|column| *column == "run_id");
+    let run = run_column.and_then(|index| record.get(index));
+    let is_finished = run.is_some_and(|run| finished.iter().any(|id| id.as_bytes() == run));
+    // A row of `runs.csv` with all columns may finish its run: some editors remove the last line
+    // break.
     let may_finish = T::FILE == RunRow::FILE && record.len() >= T::columns().len();
-    !is_whole && !may_finish
+    !is_finished && !may_finish
 }

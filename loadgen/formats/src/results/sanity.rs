@@ -1,7 +1,8 @@
-//! Checks a row against itself.
+//! Detects rows that a spreadsheet has damaged, by checking their columns against each other.
 //!
-//! A spreadsheet with a decimal comma takes the point in `52.875` for a separator of thousands, and saves `52875`. Such a number
-//! is at least ten times too large, and the other columns of its row usually show that.
+//! A spreadsheet with a decimal comma takes the point in `52.875` for a separator of thousands, and
+//! saves `52875`. Such a number is at least ten times too large, and the other columns of its row
+//! usually show that.
 //!
 //! The reader also leaves out a row with descending percentiles, a formula's error or a long cell
 //! that is cut off. A report then ignores the whole file if it is `elections.csv`, `events.csv`,
@@ -11,13 +12,15 @@
 use super::table::Row;
 use crate::csv_reader::{Cause, CsvError, RawRow};
 
-/// The factor by which a number may exceed what its row implies. It allows for rounding, but not for a lost decimal point.
+/// The factor by which a number may exceed what its row implies. It allows for rounding, but not
+/// for a lost decimal point.
 pub(super) const SLACK: f64 = 8.0;
 
 /// A wider factor, for bounds that the row only makes likely.
 pub(super) const WIDE_SLACK: f64 = 100.0;
 
-/// A whole number above this is suspect: a number with three decimals has four digits or more once its point is lost.
+/// A whole number above this is suspect: a number with three decimals has four digits or more once
+/// its point is lost.
 pub(super) const THREE_DIGITS: f64 = 999.0;
 
 /// A whole number of cores above this has probably lost its point.
@@ -28,22 +31,23 @@ pub(super) const MANY_CORES: f64 = 99.0;
 pub enum SanityCheck {
     /// No undamaged row exceeds this bound.
     Certain(&'static str, f64),
-    /// Few undamaged rows exceed this bound. So it is enforced only on a number without decimals, which Telegraft never
-    /// writes into a column of fractions.
+    /// Few undamaged rows exceed this bound. So it is enforced only on a number without decimals,
+    /// which Telegraft never writes into a column of fractions.
     Likely(&'static str, f64),
 }
 
 /// Checks the cells of a row against the upper bounds that follow from its values.
 pub(super) fn check(row: &impl Row, cells: &RawRow<'_>) -> Result<(), CsvError> {
     for bound in row.sanity_checks() {
-        let (SanityCheck::Certain(column, most) | SanityCheck::Likely(column, most)) = bound;
+        let (SanityCheck::Certain(column, limit) | SanityCheck::Likely(column, limit)) = bound;
         let text = cells.column(column);
-        let is_excess = |value: f64| {
-            let lacks_decimals =
-                value.fract() == 0.0 && !text.trim_end_matches('0').ends_with(['.', ',']);
-            value.abs() > most && (lacks_decimals || matches!(bound, SanityCheck::Certain(..)))
+        let Ok(value) = cells.real_in(text) else {
+            continue;
         };
-        if cells.real_in(text).is_ok_and(is_excess) {
+        let lacks_decimals =
+            value.fract() == 0.0 && !text.trim_end_matches('0').ends_with(['.', ',']);
+        let is_enforced = lacks_decimals || matches!(bound, SanityCheck::Certain(..));
+        if is_enforced && value.abs() > limit {
             return Err(CsvError {
                 column: Some(column),
                 cause: Cause::Contradiction,

@@ -12,9 +12,9 @@ use crate::workload::text::with_decimals;
 pub struct Measured<'a> {
     /// `send`, `read`, …, `all`.
     pub operation: &'a str,
-    /// Operations that were due.
+    /// Scheduled operations.
     pub due: u64,
-    /// Operations that were due and did not succeed.
+    /// Scheduled operations that did not succeed.
     pub missed: u64,
     /// Successful operations per second.
     pub ok_per_s: f64,
@@ -37,8 +37,8 @@ pub struct Measured<'a> {
 pub struct Miss {
     /// The operation.
     pub operation: String,
-    /// The goal's name in the workload file: `response_p99`, `failed` or `ok_per_s`. It is `due` if no
-    /// operation was due.
+    /// The SLO's key in the workload file: `response_p99`, `failed` or `ok_per_s`. It is `due` if
+    /// no operation was scheduled.
     pub what: &'static str,
     /// The measured value: `31.2 ms`.
     pub measured: String,
@@ -64,8 +64,8 @@ impl fmt::Display for Miss {
         }
         write!(f, "{operation}: {what} {measured}, bound {bound}")?;
         // A rate misses its bound from below.
-        let factor = factor.map(|it| it.max(it.recip()));
-        match factor.filter(|it| it.is_finite()) {
+        let factor = factor.map(|factor| factor.max(factor.recip()));
+        match factor.filter(|factor| factor.is_finite()) {
             Some(factor) if factor >= 10.0 => write!(f, " (off by a factor of {factor:.0})"),
             Some(factor) => write!(f, " (off by a factor of {factor:.2})"),
             None => Ok(()),
@@ -73,7 +73,7 @@ impl fmt::Display for Miss {
     }
 }
 
-/// [`Miss::what`] if no operation was due.
+/// [`Miss::what`] if no operation was scheduled.
 const DUE: &str = "due";
 
 /// Returns the missed parts of the SLO, in the SLO's order.
@@ -100,19 +100,21 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
         ("response_p999", measured.response_p999, slo.response_p999),
         ("response_max", measured.response_max, slo.response_max),
     ];
-    let mut misses: Vec<Miss> = latencies
-        .into_iter()
-        .filter_map(|(what, latency, bound)| {
-            let (text, bound, factor) = latency_miss(latency, bound?)?;
-            Some(miss(what, text, bound, factor))
-        })
-        .collect();
-    let share = measured.missed as f64 / measured.due as f64;
-    if let Some(bound) = slo.failed.filter(|bound| share > *bound) {
-        let (share_text, bound_text) = distinct_texts(share * 100.0, bound * 100.0);
-        let [text, bound_text] = [share_text, bound_text].map(|it| it + " %");
-        let factor = (bound > 0.0).then(|| share / bound);
-        misses.push(miss("failed", text, bound_text, factor));
+    let mut misses = Vec::new();
+    for (what, latency, bound) in latencies {
+        if let Some(bound) = bound
+            && let Some((text, bound_text, factor)) = latency_miss(latency, bound)
+        {
+            misses.push(miss(what, text, bound_text, factor));
+        }
+    }
+    let failed_fraction = measured.missed as f64 / measured.due as f64;
+    if let Some(bound) = slo.failed
+        && failed_fraction > bound
+    {
+        let (text, bound_text) = distinct_texts(failed_fraction * 100.0, bound * 100.0);
+        let factor = (bound > 0.0).then(|| failed_fraction / bound);
+        misses.push(miss("failed", text + " %", bound_text + " %", factor));
     }
     // NaN does not reach the bound either.
     let reached = |bound: &f64| measured.ok_per_s >= *bound;
@@ -124,8 +126,8 @@ pub fn judge(measured: &Measured<'_>, slo: &Slo) -> Vec<Miss> {
     misses
 }
 
-/// Returns the texts of a percentile and its bound, and the factor between them, if the percentile is above the
-/// bound, beyond the time-out, or was not measured.
+/// Returns the texts of a percentile and its bound, and the factor between them, if the percentile
+/// is above the bound, beyond the time-out, or was not measured.
 fn latency_miss(latency: LatencyUs, bound: Duration) -> Option<(String, String, Option<f64>)> {
     let bound_us = bound.as_secs_f64() * 1e6;
     let bound_text = latency_text(bound_us);
@@ -154,31 +156,37 @@ pub fn latency_text(us: f64) -> String {
         ..999_500.0 => (us / 1e3, "ms"),
         _ => (us / 1e6, "s"),
     };
-    format!("{} {unit}", digits(value, 3))
+    format!("{} {unit}", with_significant_digits(value, 3))
 }
 
-/// Returns two different numbers as text, with enough digits that the texts differ, and at least three.
+/// Returns two different numbers as text, with enough digits that the texts differ, and at least
+/// three.
 fn distinct_texts(one: f64, other: f64) -> (String, String) {
     (3..=MAX_DIGITS)
-        .map(|count| (digits(one, count), digits(other, count)))
+        .map(|count| {
+            (
+                with_significant_digits(one, count),
+                with_significant_digits(other, count),
+            )
+        })
         .find(|(one, other)| one != other)
         .unwrap_or_else(|| (one.to_string(), other.to_string()))
 }
 
-/// The most significant digits of an `f64`.
+/// The maximum number of significant digits in an `f64`.
 const MAX_DIGITS: usize = 17;
 
 /// Returns a number with `count` significant digits, or more if its whole part has more. The
 /// fraction has no zeros at its end.
-fn digits(value: f64, count: usize) -> String {
+fn with_significant_digits(value: f64, count: usize) -> String {
     if value == 0.0 || !value.is_finite() {
         return value.to_string();
     }
     let mut decimals = 0;
     let mut scaled = value.abs();
-    let least = 10_f64.powi(i32::try_from(count).expect("few digits") - 1);
+    let min_scaled = 10_f64.powi(i32::try_from(count).expect("few digits") - 1);
     // The limit on the decimals makes a tiny number print as 0.
-    while scaled < least && decimals < MAX_DIGITS {
+    while scaled < min_scaled && decimals < MAX_DIGITS {
         scaled *= 10.0;
         decimals += 1;
     }

@@ -26,17 +26,21 @@ pub trait Row: Serialize + DeserializeOwned {
     /// The columns that a file may lack.
     fn optional_columns() -> &'static [&'static str] {
         let columns = Self::columns();
-        let added = |column: &&str| Some(*column) == Self::ADDED_FROM;
-        &columns[columns.iter().position(added).unwrap_or(columns.len())..]
+        let first_optional = columns
+            .iter()
+            .position(|&column| Some(column) == Self::ADDED_FROM);
+        &columns[first_optional.unwrap_or(columns.len())..]
     }
 
-    /// Checks for values that the field types allow but Telegraft never writes, such as a negative rate.
+    /// Checks for values that the field types allow but Telegraft never writes, such as a negative
+    /// rate.
     ///
     /// # Errors
     /// The first such value.
     fn check(&self) -> Result<(), BadValue>;
 
-    /// Returns upper bounds for columns, derived from the rest of the row, to detect a spreadsheet's damage.
+    /// Returns upper bounds for columns, derived from the rest of the row, to detect a
+    /// spreadsheet's damage.
     #[doc(hidden)]
     fn sanity_checks(&self) -> Vec<SanityCheck> {
         Vec::new()
@@ -82,7 +86,8 @@ pub struct Rows<T> {
 /// Returns the names of a struct's fields, in their order, as serde knows them.
 fn field_names<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut names: &[&str] = &[];
-    // A struct passes its field names before it asks for a value, so the error that follows can be ignored.
+    // A struct passes its field names before it asks for a value, so the error that follows can be
+    // ignored.
     let _ = T::deserialize(FieldNames(&mut names));
     names
 }
@@ -155,15 +160,16 @@ pub(super) fn append_padded<T: Row>(
         let lines: Vec<_> = rows.iter().map(|row| (row, &padding)).collect();
         append_to(directory, T::FILE, &columns[..width], &lines)
     };
-    match append(columns.len()) {
+    let outcome = append(columns.len());
+    if matches!(outcome, Err(ResultsError::Unreadable(_))) {
         // An earlier version may have begun the file, without the last columns.
-        Err(ResultsError::Unreadable(_))
-            if (fields..columns.len()).any(|width| append(width).is_ok()) =>
-        {
-            Ok(())
+        for width in fields..columns.len() {
+            if append(width).is_ok() {
+                return Ok(());
+            }
         }
-        appended => appended,
     }
+    outcome
 }
 
 /// Does the same as [`append`], for a file with these columns.
@@ -187,7 +193,7 @@ fn append_to(
         writer
             .write_record(columns)
             .expect("a vector takes every byte");
-    } else if let Some((line, reason)) =
+    } else if let Some(AppendObstacle { line, reason }) =
         why_cannot_append(&mut file, length, columns).map_err(failed("read"))?
     {
         return Err(ResultsError::unreadable(name, line, reason));
@@ -207,30 +213,42 @@ fn append_to(
         })
 }
 
-/// Returns why no rows can be appended to a file, with the line, or none if they can.
+/// Why no rows can be appended to a file.
+struct AppendObstacle {
+    line: Option<u64>,
+    reason: &'static str,
+}
+
+/// Checks that the file has the expected header and ends with a line break.
 fn why_cannot_append(
     file: &mut File,
     length: u64,
     columns: &[&str],
-) -> io::Result<Option<(Option<u64>, &'static str)>> {
-    let head = columns.join(",");
-    let mut start = vec![0; head.len() + 2];
+) -> io::Result<Option<AppendObstacle>> {
+    let header = columns.join(",");
+    let mut start = vec![0; header.len() + 2];
     file.rewind()?;
     let read = io::Read::by_ref(file)
         .take(start.len() as u64)
         .read(&mut start)?;
-    let end = start[..read].strip_prefix(head.as_bytes());
-    if !end.is_some_and(|end| end.starts_with(b"\n") || end == b"\r\n") {
+    let line_end = start[..read].strip_prefix(header.as_bytes());
+    if !line_end.is_some_and(|line_end| line_end.starts_with(b"\n") || line_end == b"\r\n") {
         let reason = "its columns differ from this version's, or another program saved it: use \
                       a new result directory";
-        return Ok(Some((Some(1), reason)));
+        return Ok(Some(AppendObstacle {
+            line: Some(1),
+            reason,
+        }));
     }
     let mut last = [0];
     file.seek(SeekFrom::Start(length - 1))?;
     file.read_exact(&mut last)?;
+    if last == [b'\n'] {
+        return Ok(None);
+    }
     let reason =
         "the last line lacks the line break at its end: add the line break, or remove the line";
-    Ok((last != [b'\n']).then_some((None, reason)))
+    Ok(Some(AppendObstacle { line: None, reason }))
 }
 
 #[cfg(test)]

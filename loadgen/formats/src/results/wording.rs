@@ -1,4 +1,4 @@
-//! The settings of a recorded run, in the words of reports and comparisons.
+//! Reads the settings of a recorded run, and formats them for reports and comparisons.
 
 use std::fmt;
 
@@ -41,13 +41,14 @@ impl Setting {
                 rate as f64 / 1e6
             }
             Value::Count(number) | Value::Bytes(number) => number as f64,
+            // A percentage, rounded to remove floating-point error.
             Value::Rate(share) if self.is_share() => (share * 1e14).round() / 1e12,
             Value::Rate(number) | Value::Cpus(number) => number,
             Value::Time(time) => time.as_nanos() as f64 / 1e6,
             Value::Timeout(range) => {
-                let ends = [range.shortest(), range.longest()];
-                let [least, most] = ends.map(|end| self.shown(Value::Time(end)));
-                return SettingValue::Word(format!("{least}–{most} ms"));
+                let shortest = self.shown(Value::Time(range.shortest()));
+                let longest = self.shown(Value::Time(range.longest()));
+                return SettingValue::Word(format!("{shortest}–{longest} ms"));
             }
             Value::Word(_) => return SettingValue::Word(self.definition().kind.short(value)),
         })
@@ -57,7 +58,8 @@ impl Setting {
         self.definition().usual.map(|value| self.shown(value))
     }
 
-    /// Returns what the setting's column says. If a result lacks the column, the run had the default.
+    /// Returns the value in the setting's column. If a result lacks the column, the run had the
+    /// default.
     fn recorded(self, row: &RunLine) -> Option<SettingValue> {
         let count = |count: usize| Some(SettingValue::Number(count as f64));
         let time = |us: Option<u64>| us.map(|us| SettingValue::Number(us as f64 / 1e3));
@@ -74,7 +76,9 @@ impl Setting {
             Setting::Jitter => time(row.jitter_us),
             Setting::Bandwidth => match row.bandwidth_bytes_per_s {
                 Some(rate) => Some(SettingValue::Number(rate as f64 / 1e6)),
-                None => row.rtt_us.and(self.usual()),
+                // A run with a simulated network always records `rtt_us`.
+                None if row.rtt_us.is_some() => self.usual(),
+                None => None,
             },
             Setting::SyncTime => time(row.sync_time_us),
             Setting::ClientRtt => time(row.client_rtt_us),
@@ -85,35 +89,45 @@ impl Setting {
             Setting::Transport => match &row.transport {
                 Some(transport) => word(transport.as_str()),
                 None => {
-                    let has = |promise| row.promises().has(promise);
-                    let speaks_http = !has(Promise::Stores) || has(Promise::Numbers);
-                    self.usual().filter(|_| speaks_http)
+                    let promises = row.promises();
+                    let speaks_http =
+                        !promises.has(Promise::Stores) || promises.has(Promise::Numbers);
+                    if speaks_http { self.usual() } else { None }
                 }
             },
-            Setting::Tls => row
-                .tls
-                .as_ref()
-                .map_or(self.usual(), |it| word(it.as_str())),
+            Setting::Tls => match &row.tls {
+                Some(tls) => word(tls.as_str()),
+                None => self.usual(),
+            },
             _ => {
-                let (text, value) = (row.added.text(self), row.added.value(self));
-                // A setting that reaches every built-in system reaches a user's program too.
-                let reaches = self.definition().reaches;
-                let is_general = System::built_in().all(reaches);
-                let applies = text.is_some() || row.system.known().map_or(is_general, reaches);
-                let known = value.filter(|_| applies).map(|value| self.shown(value));
-                known.or_else(|| word(text?))
+                let text = row.added.text(self);
+                let applies = text.is_some() || self.applies_to_recorded_system(row);
+                match row.added.value(self) {
+                    Some(value) if applies => Some(self.shown(value)),
+                    _ => word(text?),
+                }
             }
+        }
+    }
+
+    /// A setting that applies to every built-in system applies to a user's program too.
+    fn applies_to_recorded_system(self, row: &RunLine) -> bool {
+        let reaches = self.definition().reaches;
+        match row.system.known() {
+            Some(system) => reaches(system),
+            None => System::built_in().all(reaches),
         }
     }
 
     /// Returns the value in a row; `None` if the system has no such setting.
     pub fn of(self, row: &RunLine) -> Option<SettingValue> {
-        let is_missing = |value: &SettingValue| match self.definition().kind {
+        let value = self.recorded(row)?;
+        let is_missing = match self.definition().kind {
             Kind::Count(_, PERCENT) => matches!(value, SettingValue::Word(_)),
-            Kind::Count(..) | Kind::Size(_) => *value == SettingValue::Number(0.0),
+            Kind::Count(..) | Kind::Size(_) => value == SettingValue::Number(0.0),
             _ => self == Setting::Consistency && row.has_only_local_reads(),
         };
-        self.recorded(row).filter(|value| !is_missing(value))
+        if is_missing { None } else { Some(value) }
     }
 
     /// Whether a row's value differs from the default.
@@ -121,15 +135,17 @@ impl Setting {
         let Some((value, usual)) = self.of(row).zip(self.usual()) else {
             return false;
         };
-        value != usual
-            && match self {
-                Setting::Clients => row.arrival == ArrivalModel::Closed,
-                // These columns also have words that nobody has chosen, such as `unknown`.
-                Setting::Consistency | Setting::Durability | Setting::Mailbox => {
-                    self.definition().kind.parse(&value.to_string()).is_ok()
-                }
-                _ => true,
+        if value == usual {
+            return false;
+        }
+        match self {
+            Setting::Clients => row.arrival == ArrivalModel::Closed,
+            // These columns can also hold words that are not choices, such as `unknown`.
+            Setting::Consistency | Setting::Durability | Setting::Mailbox => {
+                self.definition().kind.parse(&value.to_string()).is_ok()
             }
+            _ => true,
+        }
     }
 
     /// Whether the rows have different values.
@@ -139,9 +155,10 @@ impl Setting {
         values.any(|value| Some(value) != first)
     }
 
-    /// Returns a sort key for the row's value, so that the lowest value is the baseline whatever the order of the runs.
-    /// The words of an added setting sort as in the table of settings. Other words all rank the same, except that the
-    /// suite's own configuration comes before its parts, because its name is shorter.
+    /// Returns a sort key for the row's value, so that the lowest value is the baseline whatever
+    /// the order of the runs. The words of an added setting sort as in the table of settings. Other
+    /// words all rank the same, except that the suite's own configuration comes before its parts,
+    /// because its name is shorter.
     pub fn rank(self, row: &RunLine) -> f64 {
         match self.recorded(row) {
             Some(SettingValue::Number(number)) => number,
@@ -178,7 +195,8 @@ impl Setting {
         value.map_or_else(String::new, |value| self.with_unit(&value))
     }
 
-    /// Returns a row's value as it follows the setting's [`label`](crate::settings::Definition::label).
+    /// Returns a row's value as it follows the setting's
+    /// [`label`](crate::settings::Definition::label).
     pub fn text(self, row: &RunLine) -> String {
         match (self.definition().kind, self.recorded(row)) {
             (Kind::Rate, Some(rate)) => format!("{} at {rate} ops/s", row.arrival),

@@ -1,13 +1,13 @@
 //! Parsing one line of a histogram log.
 
 /// Nanoseconds in a second.
-const NANOS: i128 = 1_000_000_000;
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 /// A line of a histogram log.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Line<'a> {
     /// A blank line, a legend, or a comment that has no meaning.
-    Nothing,
+    Ignored,
     /// The log format's version: `1.3`.
     Version(&'a str),
     /// The start of the log, in nanoseconds since the epoch.
@@ -81,40 +81,48 @@ impl<'a> Line<'a> {
         }
         // Every tool's legend begins with the timestamp column, mostly in quotes.
         let legend = ["\"", "StartTimestamp", "Timestamp"];
-        if line.is_empty() || legend.iter().any(|start| starts_with(line, start)) {
-            return Ok(Line::Nothing);
+        if line.is_empty()
+            || legend
+                .iter()
+                .any(|start| starts_with_ignoring_case(line, start))
+        {
+            return Ok(Line::Ignored);
         }
         Ok(Line::Interval(parse_interval(line)?))
     }
 }
 
 /// Whether `text` starts with `word` in upper or lower case: other tools write other cases.
-fn starts_with(text: &str, word: &str) -> bool {
+fn starts_with_ignoring_case(text: &str, word: &str) -> bool {
     let start = text.get(..word.len());
     start.is_some_and(|start| start.eq_ignore_ascii_case(word))
 }
 
+/// Returns the first word after `prefix`, which may be empty; none if `comment` lacks the prefix.
+fn word_after<'a>(comment: &'a str, prefix: &str) -> Option<&'a str> {
+    if !starts_with_ignoring_case(comment, prefix) {
+        return None;
+    }
+    // The rest is a text such as `1441812279.474 (seconds since epoch), …]`.
+    let mut words = comment[prefix.len()..].split([' ', '\t', ',', ']']);
+    Some(words.find(|word| !word.is_empty()).unwrap_or_default())
+}
+
 fn parse_comment(comment: &str) -> Result<Line<'_>, HlogLineError> {
-    let after = |word: &str| {
-        let comment = starts_with(comment, word).then(|| &comment[word.len()..])?;
-        // Take the first word of a text such as `1441812279.474 (seconds since epoch), …]`.
-        let mut words = comment.split([' ', '\t', ',', ']']);
-        words.find(|word| !word.is_empty()).or(Some(""))
-    };
     let time = |text: &str, name: &'static str| {
         parse_seconds(text).ok_or_else(|| {
             let text = text.to_owned();
             HlogLineError::Time { name, text }
         })
     };
-    if let Some(version) = after("[Histogram log format version") {
+    if let Some(version) = word_after(comment, "[Histogram log format version") {
         Ok(Line::Version(version))
-    } else if let Some(text) = after("[StartTime:") {
+    } else if let Some(text) = word_after(comment, "[StartTime:") {
         time(text, "StartTime").map(Line::StartTime)
-    } else if let Some(text) = after("[BaseTime:") {
+    } else if let Some(text) = word_after(comment, "[BaseTime:") {
         time(text, "BaseTime").map(Line::BaseTime)
     } else {
-        Ok(Line::Nothing)
+        Ok(Line::Ignored)
     }
 }
 
@@ -157,8 +165,8 @@ fn parse_seconds(text: &str) -> Option<i128> {
         None => (1, text),
     };
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
-    let plain = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    if plain(whole) && plain(fraction) && !(whole.is_empty() && fraction.is_empty()) {
+    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    if is_digits(whole) && is_digits(fraction) && !(whole.is_empty() && fraction.is_empty()) {
         let whole = match whole {
             "" => 0,
             // A `u64` is enough: it has ten more digits than the seconds of any real date.
@@ -166,7 +174,7 @@ fn parse_seconds(text: &str) -> Option<i128> {
         };
         let nanos = fraction.bytes().chain(std::iter::repeat(b'0')).take(9);
         let nanos = nanos.fold(0, |sum, digit| sum * 10 + i128::from(digit - b'0'));
-        return Some(sign * (whole * NANOS + nanos));
+        return Some(sign * (whole * NANOS_PER_SECOND + nanos));
     }
     // Java prints numbers from ten million on with an exponent. They are rounded to a microsecond,
     // because an `f64` of the seconds since the epoch has no more digits.
@@ -221,7 +229,7 @@ mod tests {
             "Timestamp,Length,Max,Histogram",
             "startTimestamp,Interval_Length,Interval_Max,Interval_Compressed_Histogram",
         ] {
-            assert_eq!(Line::parse(line), Ok(Line::Nothing), "{line}");
+            assert_eq!(Line::parse(line), Ok(Line::Ignored), "{line}");
         }
         let version = "#[Histogram log format version 1.2]\r";
         assert_eq!(Line::parse(version), Ok(Line::Version("1.2")));

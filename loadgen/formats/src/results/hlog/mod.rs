@@ -1,8 +1,8 @@
 //! Latency histograms in files of the HdrHistogram log format, version 1.3.
 //!
 //! This program writes latencies in microseconds, and interval starts relative to the `StartTime`.
-//! `hdrhistogram` writes the intervals. Reading is done here, because its reader stops at the first bad
-//! line, gives no reason, needs a line break after the last line, and rounds times.
+//! `hdrhistogram` writes the intervals. Reading is done here, because its reader stops at the first
+//! bad line, gives no reason, needs a line break after the last line, and rounds times.
 
 mod line;
 mod read;
@@ -23,16 +23,16 @@ use super::error::{Problem, ResultsError};
 use super::table::is_plain_name;
 use super::utc;
 
-/// The longest latency that [`latency_histogram`] records, in microseconds: one hour. Every time-out is
-/// far shorter, and so is the wait for a connection in any sensible open loop. Longer latencies count as
-/// one hour.
+/// The longest latency that [`latency_histogram`] records, in microseconds: one hour. Every
+/// time-out is far shorter, and so is the wait for a connection in any sensible open loop. Longer
+/// latencies count as one hour.
 pub const MAX_LATENCY_US: u64 = 3_600 * 1_000_000;
 
 /// Significant digits of a latency: errors stay below 0.1 %, which is less than the difference
 /// between two runs.
 const DIGITS: u8 = 3;
 
-/// The end of a tag for service times, which count from sending and not from the due moment.
+/// The tag suffix for service times, which are measured from sending, not from the scheduled time.
 pub const SERVICE_SUFFIX: &str = "-service";
 
 /// The version of the log format.
@@ -54,7 +54,7 @@ pub struct HlogWriter {
 }
 
 impl HlogWriter {
-    /// Creates a file and writes its head.
+    /// Creates a file and writes its header.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -64,17 +64,18 @@ impl HlogWriter {
             path: path.to_owned(),
             file: BufWriter::new(file),
         };
-        let since = started_at.duration_since(UNIX_EPOCH).unwrap_or_default();
-        let (seconds, millis) = (since.as_secs(), since.subsec_millis());
+        let since_epoch = started_at.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let seconds = since_epoch.as_secs();
+        let millis = since_epoch.subsec_millis();
         let at = utc::rfc3339(started_at);
-        let head = write!(
+        let written = write!(
             writer.file,
             "#[Latencies in microseconds]\n\
              #[Histogram log format version {VERSION}]\n\
              #[StartTime: {seconds}.{millis:03} (seconds since epoch), {at}]\n\
              {LEGEND}\n"
         );
-        head.map_err(ResultsError::io("write", path))?;
+        written.map_err(ResultsError::io("write", path))?;
         Ok(writer)
     }
 
@@ -93,7 +94,8 @@ impl HlogWriter {
         if !is_plain_name(tag) {
             return Err(ResultsError::Name(tag.to_owned()));
         }
-        // Pass whole milliseconds, because the library would round a finer time instead of truncating it.
+        // Pass whole milliseconds, because the library would round a finer time instead of
+        // truncating it.
         let [start, length] = [start, length].map(whole_millis);
         IntervalLogWriterBuilder::new()
             .begin_log_with(&mut self.file, &mut V2DeflateSerializer::new())
@@ -161,9 +163,9 @@ pub struct HlogInterval {
 impl Hlog {
     /// Returns the sum of all histograms with a tag; none if there is no such tag.
     pub fn merged(&self, tag: &str) -> Option<Histogram<u64>> {
-        let mut of_tag = self.intervals.iter().filter(|i| i.tag == tag);
-        let mut sum = of_tag.next()?.histogram.clone();
-        for interval in of_tag {
+        let mut tagged = self.intervals.iter().filter(|interval| interval.tag == tag);
+        let mut sum = tagged.next()?.histogram.clone();
+        for interval in tagged {
             add(&mut sum, &interval.histogram);
         }
         Some(sum)

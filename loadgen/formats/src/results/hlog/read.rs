@@ -15,15 +15,16 @@ use super::{Hlog, HlogInterval, HlogRest, VERSION};
 use crate::csv_reader::{Cause, decoded};
 use crate::results::error::{Problem, Reason, ResultsError};
 
-/// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative to the `StartTime`.
+/// A year in nanoseconds. A timestamp more than a year before the `StartTime` is taken as relative
+/// to the `StartTime`.
 const YEAR: i128 = 365 * 24 * 3600 * 1_000_000_000;
 
-/// The most memory for one histogram's counts, in bytes. It suffices for an hour in nanoseconds at five significant
-/// digits. Without a limit, a line of 60 bytes could demand more.
+/// The most memory for one histogram's counts, in bytes. It suffices for an hour in nanoseconds at
+/// five significant digits. Without a limit, a line of 60 bytes could demand more.
 const MAX_COUNTS_BYTES: usize = 32 << 20;
 
-/// The bits of a histogram's cookie, its first four bytes, that hold the size of a word. This and the
-/// cookies below are those of `AbstractHistogram` in the Java library.
+/// The bits of a histogram's cookie, its first four bytes, that hold the size of a word. This and
+/// the cookies below are those of `AbstractHistogram` in the Java library.
 const WORD_SIZE: u32 = 0xf0;
 
 /// Why a line is left out.
@@ -76,12 +77,12 @@ impl Hlog {
     /// [`problems`](Hlog::problems). A last line without a line break is kept if its histogram is
     /// whole.
     ///
-    /// Timestamps mean what they mean to the Java library's `HistogramLogReader`: they count from the
-    /// `BaseTime`. Without one, they count from the `StartTime` if the first timestamp is more than a
-    /// year before it, and otherwise from the epoch. Without a `StartTime`, the file starts with its
-    /// first interval. An interval before the file's start is moved to the start. Only the first
-    /// `StartTime` and the first `BaseTime` count, and only before the first interval; others are
-    /// problems.
+    /// Timestamps mean what they mean to the Java library's `HistogramLogReader`: they count from
+    /// the `BaseTime`. Without one, they count from the `StartTime` if the first timestamp is more
+    /// than a year before it, and otherwise from the epoch. Without a `StartTime`, the file starts
+    /// with its first interval. An interval before the file's start is moved to the start. Only the
+    /// first `StartTime` and the first `BaseTime` count, and only before the first interval; others
+    /// are problems.
     ///
     /// # Errors
     /// The file cannot be read, or has a later format version.
@@ -100,8 +101,9 @@ impl Hlog {
         })
     }
 
-    /// Reads a file like [`Hlog::read`], but passes each histogram to `each` as soon as it is decoded.
-    /// Only one histogram is in memory at a time: those of an hour's seconds need gigabytes.
+    /// Reads a file like [`Hlog::read`], but passes each histogram to `each` as soon as it is
+    /// decoded. Only one histogram is in memory at a time: those of an hour's seconds need
+    /// gigabytes.
     ///
     /// # Errors
     /// Like [`Hlog::read`]. `each` may have been called before the error.
@@ -124,13 +126,14 @@ impl Hlog {
         let mut times = CommentTimes::default();
         let mut problems = Vec::new();
         for (number, line) in (1..).zip(text.split_inclusive(|byte| *byte == b'\n')) {
-            let ended = line.ends_with(b"\n");
+            let has_line_break = line.ends_with(b"\n");
             // Only a comment can have bytes that are not UTF-8, so replacing them loses no data.
             let line = String::from_utf8_lossy(line);
-            let read = match Line::parse(&line) {
+            let outcome = match Line::parse(&line) {
                 Ok(Line::Interval(interval)) => times.interval(&interval).map(&mut each),
-                // Without a final line break, only a histogram can be verified as complete. Any other line may be cut off.
-                _ if !ended => Err(Skipped::HalfWritten),
+                // Without a final line break, only a histogram can be verified as complete. Any
+                // other line may be cut off.
+                _ if !has_line_break => Err(Skipped::HalfWritten),
                 Ok(Line::Version(version)) if !is_known(version) => {
                     return Err(ResultsError::unreadable(
                         name,
@@ -140,13 +143,17 @@ impl Hlog {
                         ),
                     ));
                 }
-                Ok(Line::Nothing | Line::Version(_)) => Ok(()),
+                Ok(Line::Ignored | Line::Version(_)) => Ok(()),
                 Ok(Line::StartTime(at)) => times.set_start(at),
                 Ok(Line::BaseTime(at)) => times.set_base(at),
                 Err(error) => Err(error.into()),
             };
-            if let Err(error) = read {
-                let error = if ended { error } else { Skipped::HalfWritten };
+            if let Err(error) = outcome {
+                let error = if has_line_break {
+                    error
+                } else {
+                    Skipped::HalfWritten
+                };
                 problems.push(Problem {
                     file: name.to_owned(),
                     line: Some(number),
@@ -216,34 +223,45 @@ impl CommentTimes {
 
     /// Decodes a line's histogram and computes when its interval started.
     fn interval(&mut self, line: &Interval<'_>) -> Result<HlogInterval, Skipped> {
-        let (start, base) = (self.start, self.base);
         // A line with a bad histogram sets the origin too: the other intervals must not move.
-        let origin = *self.origin.get_or_insert_with(|| {
-            let base = base.unwrap_or(match start {
-                Some(start) if line.timestamp < start - YEAR => start,
-                _ => 0,
-            });
-            Origin {
-                base,
-                start: start.unwrap_or(base + line.timestamp),
-            }
-        });
-        let since = (line.timestamp + origin.base - origin.start).max(0);
+        let origin = self
+            .origin
+            .unwrap_or_else(|| self.infer_origin(line.timestamp));
+        self.origin = Some(origin);
+        let since_start = (line.timestamp + origin.base - origin.start).max(0);
         Ok(HlogInterval {
             tag: line.tag.to_owned(),
-            start: duration(since).ok_or(Skipped::Timestamp)?,
+            start: duration(since_start).ok_or(Skipped::Timestamp)?,
             length: Duration::from_nanos(line.length),
             histogram: decode(line.histogram)?,
         })
     }
 
+    /// Chooses the reference times by the rules that [`Hlog::read`] describes.
+    fn infer_origin(&self, first_timestamp: i128) -> Origin {
+        let base = match (self.base, self.start) {
+            (Some(base), _) => base,
+            (None, Some(start)) if first_timestamp < start - YEAR => start,
+            (None, _) => 0,
+        };
+        Origin {
+            base,
+            start: self.start.unwrap_or(base + first_timestamp),
+        }
+    }
+
     /// When the file started, since the epoch. None if its timestamps do not count from the epoch.
     fn start_of_file(&self) -> Option<Duration> {
-        let first_interval = || {
-            let start = self.origin?.start;
-            (self.base.is_some() || start > YEAR).then_some(start)
-        };
-        duration(self.start.or_else(first_interval)?)
+        if let Some(start) = self.start {
+            return duration(start);
+        }
+        let first_interval = self.origin?.start;
+        let is_since_epoch = self.base.is_some() || first_interval > YEAR;
+        if is_since_epoch {
+            duration(first_interval)
+        } else {
+            None
+        }
     }
 }
 

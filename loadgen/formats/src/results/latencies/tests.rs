@@ -13,7 +13,7 @@ fn recorded(values: &[(u64, u64)], mut histogram: Histogram<u64>) -> Histogram<u
     histogram
 }
 
-fn ours(values: &[(u64, u64)]) -> Histogram<u64> {
+fn our_histogram(values: &[(u64, u64)]) -> Histogram<u64> {
     recorded(values, latency_histogram())
 }
 
@@ -24,7 +24,7 @@ fn values() -> impl Strategy<Value = Vec<(u64, u64)>> {
     vec((value, count), 0..80)
 }
 
-fn close(one: f64, other: f64) -> bool {
+fn is_close(one: f64, other: f64) -> bool {
     (one - other).abs() <= 1e-12 * one.abs().max(other.abs())
 }
 
@@ -33,20 +33,20 @@ proptest! {
 
     #[test]
     fn latencies_equal_their_histogram(values in values(), missed in 0_u64..2_000) {
-        let histogram = ours(&values);
+        let histogram = our_histogram(&values);
         let latencies = Latencies::of(&histogram);
         prop_assert_eq!(latencies.count(), histogram.len());
         prop_assert_eq!(latencies.max_us, histogram.max());
-        prop_assert!(close(latencies.mean_us(), histogram.mean()));
+        prop_assert!(is_close(latencies.mean_us(), histogram.mean()));
         for per_mille in (0..=1000).filter(|q| q % 25 == 0 || *q > 985) {
             let expected = LatencyUs::at(&histogram, per_mille, missed);
             prop_assert_eq!(latencies.at(per_mille, missed), expected);
         }
-        // The share up to each value.
+        // The steps are the CDF.
         let mut last = 0.0;
         for (share, value) in latencies.steps(missed) {
             let below = histogram.count_between(0, value) as f64;
-            prop_assert!(close(share, below / (histogram.len() + missed) as f64));
+            prop_assert!(is_close(share, below / (histogram.len() + missed) as f64));
             prop_assert!(share > last);
             last = share;
         }
@@ -55,10 +55,10 @@ proptest! {
 
     #[test]
     fn merging_equals_adding_histograms(one in values(), other in values(), missed in 0_u64..2_000) {
-        let mut sum = ours(&one);
-        add(&mut sum, &ours(&other));
-        let mut merged = Latencies::of(&ours(&one));
-        merged.merge(&Latencies::of(&ours(&other)));
+        let mut sum = our_histogram(&one);
+        add(&mut sum, &our_histogram(&other));
+        let mut merged = Latencies::of(&our_histogram(&one));
+        merged.merge(&Latencies::of(&our_histogram(&other)));
         prop_assert_eq!(&merged, &Latencies::of(&sum));
         prop_assert_eq!(merged.at(990, missed), LatencyUs::at(&sum, 990, missed));
     }
@@ -73,10 +73,10 @@ proptest! {
         let mut wide = Histogram::new_with_bounds(1, u64::MAX / 4, 3).expect("these are bounds");
         wide.auto(true);
         let coarse = Histogram::new_with_bounds(1, 100_000_000, 2).expect("these are bounds");
-        for (theirs, within) in [(recorded(&other, wide), 0.0), (recorded(&other, coarse), 0.01)] {
-            let mut sum = ours(&one);
+        for (theirs, tolerance) in [(recorded(&other, wide), 0.0), (recorded(&other, coarse), 0.01)] {
+            let mut sum = our_histogram(&one);
             add(&mut sum, &theirs);
-            let mut merged = Latencies::of(&ours(&one));
+            let mut merged = Latencies::of(&our_histogram(&one));
             merged.merge(&Latencies::of(&theirs));
             prop_assert_eq!(merged.count(), sum.len());
             for per_mille in [1, 500, 900, 990, 999, 1000] {
@@ -85,8 +85,8 @@ proptest! {
                 else {
                     return Err(TestCaseError::fail("a percentile is not known"));
                 };
-                let off = found.abs_diff(expected) as f64;
-                prop_assert!(off <= within * expected as f64 + 1.0, "{} {}", found, expected);
+                let error = found.abs_diff(expected) as f64;
+                prop_assert!(error <= tolerance * expected as f64 + 1.0, "{} {}", found, expected);
             }
         }
     }
@@ -107,7 +107,7 @@ fn huge_counts_saturate() {
 #[test]
 fn a_percentile_is_the_value_of_its_rank() {
     let values: Vec<_> = (1..=2_000).map(|value| (value, 1)).collect();
-    let latencies = Latencies::of(&ours(&values));
+    let latencies = Latencies::of(&our_histogram(&values));
     assert_eq!(latencies.at(999, 0), LatencyUs::Known(1_998));
     assert_eq!(latencies.at(999, 1), LatencyUs::Known(1_999));
     assert_eq!(latencies.at(0, 0), LatencyUs::Known(1));
@@ -121,7 +121,7 @@ fn latencies_need_little_memory() {
     let values: Vec<(u64, u64)> = (0..3_000)
         .map(|n| (100 + n * n / 10, 1 + n % 300))
         .collect();
-    let latencies = Latencies::of(&ours(&values));
+    let latencies = Latencies::of(&our_histogram(&values));
     assert!(latencies.buckets().count() > 2_000);
     assert!(latencies.buckets.capacity() < 12_000);
 }

@@ -1,4 +1,4 @@
-//! `cluster.csv`.
+//! `cluster.csv`: each replica's state and metrics for each second of a run.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -14,9 +14,9 @@ use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
 /// One row of `cluster.csv`: one replica in one second of a run.
 ///
-/// Role, term and indexes are those at the second's end. Rates and percentiles cover the second. A field
-/// is empty if its value is unknown: the replica did not answer, it restarted in this second, or nothing
-/// passed the stage.
+/// Role, term and indexes are those at the second's end. Rates and percentiles cover the second. A
+/// field is empty if its value is unknown: the replica did not respond, it restarted in this
+/// second, or nothing passed the stage.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ClusterRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
@@ -37,7 +37,8 @@ pub struct ClusterRow {
     pub applied_index: Option<u64>,
     /// The index of the last entry in the replica's log.
     pub last_index: Option<u64>,
-    /// Entries that are missing from the replica's log, compared with the longest log in this second.
+    /// Entries that are missing from the replica's log, compared with the longest log in this
+    /// second.
     pub lag_entries: Option<u64>,
     /// Cores that the process used.
     pub cpu_cores: Option<f64>,
@@ -72,7 +73,8 @@ pub struct ClusterRow {
     /// Requests that were refused because a queue was full, per second.
     #[serde(default)]
     pub refusals_per_s: Option<f64>,
-    /// 99th percentile of the time from a heartbeat until its first answer was handled. Only a leader has it.
+    /// 99th percentile of the time from a heartbeat until its first response was handled. Only a
+    /// leader has it.
     #[serde(default)]
     pub heartbeat_p99_us: Option<u64>,
 }
@@ -96,7 +98,8 @@ impl Row for ClusterRow {
     }
 }
 
-/// A whole line of `cluster.csv`: a [`ClusterRow`], and the later columns that it has no fields for.
+/// A whole line of `cluster.csv`: a [`ClusterRow`], and the later columns that it has no fields
+/// for.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct ClusterLine {
     row: ClusterRow,

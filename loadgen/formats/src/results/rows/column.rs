@@ -10,7 +10,8 @@ pub(super) enum Column {
     Measured(Measurement),
 }
 
-/// The columns in the order of the file. ⚠ A new one goes to the end, because other programs may read the columns by position.
+/// The columns in the order of the file. ⚠ A new one goes to the end, because other programs may
+/// read the columns by position.
 pub(super) const LATER_COLUMNS: &[Column] = &[
     Column::Setting(Setting::Build),
     Column::Setting(Setting::Ids),
@@ -68,7 +69,10 @@ mod tests {
     fn each_added_setting_and_each_measure_has_one_column() {
         let measures = Measurement::VARIANTS.iter().copied().map(Column::Measured);
         for column in Added::settings().map(Column::Setting).chain(measures) {
-            let count = LATER_COLUMNS.iter().filter(|it| **it == column).count();
+            let count = LATER_COLUMNS
+                .iter()
+                .filter(|listed| **listed == column)
+                .count();
             assert_eq!(count, 1, "{column:?}");
         }
     }

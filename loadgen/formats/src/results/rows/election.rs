@@ -1,4 +1,4 @@
-//! `elections.csv`.
+//! `elections.csv`: the duration of each election after the leader was killed.
 
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,8 @@ pub const ELECTION: &str = "election";
 /// The operation in `runs.csv` that has the times of [`ElectionRow::first_write_ms`].
 pub const FIRST_WRITE: &str = "first-write";
 
-/// One row of `elections.csv`: a kill of the leader, and the election after it. The times count from the kill.
+/// One row of `elections.csv`: a kill of the leader, and the election after it. The times count
+/// from the kill.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ElectionRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
@@ -21,12 +22,13 @@ pub struct ElectionRow {
     pub killed: u64,
     /// The id of the new leader; none if no replica led within the limit.
     pub leader: Option<u64>,
-    /// Milliseconds from the kill until a replica first answered that it leads.
+    /// Milliseconds from the kill until a replica first reported that it is the leader.
     pub elected_ms: Option<f64>,
-    /// How much earlier the new leader may have won: the time since the previous poll was sent to it.
+    /// How much earlier the new leader may have won: the time since the previous poll was sent to
+    /// it.
     pub uncertainty_ms: Option<f64>,
-    /// Milliseconds from the kill until the first send after the election was acknowledged; none without a leader or a
-    /// successful send.
+    /// Milliseconds from the kill until the first send after the election was acknowledged; none
+    /// without a leader or a successful send.
     pub first_write_ms: Option<f64>,
     /// How many terms the replicas began until one of them led, or until the time limit.
     pub terms: u64,
@@ -46,8 +48,8 @@ impl Row for ElectionRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        let [elected, written] =
-            [self.elected_ms, self.first_write_ms].map(|ms| ms.unwrap_or(f64::INFINITY));
+        let elected = self.elected_ms.unwrap_or(f64::INFINITY);
+        let written = self.first_write_ms.unwrap_or(f64::INFINITY);
         vec![
             SanityCheck::Likely("elected_ms", self.limit_ms.min(written)),
             SanityCheck::Likely("uncertainty_ms", THREE_DIGITS),

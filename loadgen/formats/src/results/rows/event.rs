@@ -1,4 +1,4 @@
-//! `events.csv`.
+//! `events.csv`: the faults, leader changes and checkpoints of each run.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,15 +6,16 @@ use crate::results::keywords::{EventKind, OrOther};
 use crate::results::sanity::{SanityCheck, THREE_DIGITS};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
-/// The event after which no write of the run succeeded, although clients tried. `failover_ms` is then a lower bound.
+/// The event after which no write of the run succeeded, although clients tried. `failover_ms` is
+/// then a lower bound.
 pub const LAST_WRITE: &str = "last-write";
 
-/// One row of `events.csv`: something that happened to a replica during a run. The rows of a run are in
-/// the order of time.
+/// One row of `events.csv`: something that happened to a replica during a run. The rows of a run
+/// are in the order of time.
 ///
-/// A fault has the time at which it was injected. That is later than the workload's time if there was no
-/// leader to hit. A replica that is down at the end of the run is started again for the audit, which has
-/// no row.
+/// A fault has the time at which it was injected. That is later than the workload's time if there
+/// was no leader to hit. A replica that is down at the end of the run is started again for the
+/// audit, which has no row.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct EventRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
@@ -23,12 +24,12 @@ pub struct EventRow {
     pub run_id: String,
     /// Seconds since measuring began.
     pub at_s: f64,
-    /// What happened. A fault of links has one row, a fault of several replicas one row for each.
+    /// What happened. A network fault has one row, a fault of several replicas one row for each.
     pub event: OrOther<EventKind>,
-    /// The replica's id. For `leader` it is the new leader, for faults of links 0.
+    /// The replica's id. For `leader` it is the new leader, and for network faults 0.
     pub replica: u64,
-    /// For `kill`, `pause` and `restart` the replica's role, `leader` or `follower`. For `leader` the
-    /// term: `term 5`. In stress runs the fault with its targets and the leader at that time:
+    /// For `kill`, `pause` and `restart` the replica's role, `leader` or `follower`. For `leader`
+    /// the term: `term 5`. In stress runs the fault with its targets and the leader at that time:
     /// `partition: a ring, silent drop: 1–3 2–4 (2 leads)`. Otherwise empty.
     pub detail: String,
 }

@@ -1,4 +1,4 @@
-//! `failures.csv`.
+//! `failures.csv`: the failed attempts at runs, with their reasons.
 
 use std::time::SystemTime;
 
@@ -8,7 +8,8 @@ use crate::results::table::{BadValue, Row, check_plain_name};
 use crate::results::{SCHEMA_VERSION, utc};
 use crate::workload::text::excerpt;
 
-/// One row of `failures.csv`: an attempt at a run that has no rows in `runs.csv`. A resume never removes it.
+/// One row of `failures.csv`: an attempt at a run that has no rows in `runs.csv`. A resume never
+/// removes it.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureRow {
@@ -33,7 +34,7 @@ pub enum FailureKind {
     Unaudited,
 }
 
-/// The CSV reader passes text, and no enums.
+/// Deserialization goes through `String`, because the CSV reader does not support enums.
 impl TryFrom<String> for FailureKind {
     type Error = String;
 

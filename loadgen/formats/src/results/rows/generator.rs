@@ -1,4 +1,4 @@
-//! `generators.csv`.
+//! `generators.csv`: the results of each load generator in runs with several.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,8 @@ use super::LatencyUs;
 use crate::results::sanity::{SanityCheck, WIDE_SLACK};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 
-/// One row of `generators.csv`: all operations of one generator in a run that several generators shared.
+/// One row of `generators.csv`: all operations of one generator in a run that several generators
+/// shared.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct GeneratorRow {
@@ -18,7 +19,7 @@ pub struct GeneratorRow {
     pub generator: String,
     /// The operations that succeeded.
     pub ok: u64,
-    /// The operations that were due and did not succeed.
+    /// The operations that were scheduled and did not succeed.
     pub missed: u64,
     /// The measured time, in seconds.
     pub duration_s: f64,
@@ -42,7 +43,7 @@ impl Row for GeneratorRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        let most = WIDE_SLACK * (self.ok + 1) as f64 / self.duration_s;
-        vec![SanityCheck::Likely("ok_per_s", most)]
+        let upper_bound = WIDE_SLACK * (self.ok + 1) as f64 / self.duration_s;
+        vec![SanityCheck::Likely("ok_per_s", upper_bound)]
     }
 }

@@ -1,4 +1,4 @@
-//! `intervals.csv`.
+//! `intervals.csv`: throughput and latency for each second of a run.
 
 use serde::{Deserialize, Serialize};
 
@@ -31,8 +31,8 @@ pub struct IntervalRow {
     pub response_max_us: Option<u64>,
     /// Failed attempts by kind: `503:12 timeout:1`.
     pub failures: String,
-    /// Operations that were due in this second but not completed when the run drained. Earlier versions
-    /// did not write this column and the ones below.
+    /// Operations that were scheduled in this second but not completed when the run drained.
+    /// Earlier versions did not write this column and the ones below.
     pub unfinished: u64,
     /// Retries.
     pub retries: u64,
@@ -40,10 +40,10 @@ pub struct IntervalRow {
     pub service_p50_us: Option<u64>,
     /// 99th percentile of service time.
     pub service_p99_us: Option<u64>,
-    /// Operations that were due but waited for a connection at the end of the second.
+    /// Operations past their scheduled time that waited for a connection at the end of the second.
     pub queued: Option<u64>,
-    /// Operations that succeeded in each tenth of the second, also those from the warm-up. A short outage is visible here even if the
-    /// rest of the second makes up for it.
+    /// Operations that succeeded in each tenth of the second, also those from the warm-up. A short
+    /// outage is visible here even if the rest of the second makes up for it.
     pub ok_per_100ms: Option<Tenths>,
 }
 

@@ -1,4 +1,4 @@
-//! Latency percentiles.
+//! Computes and serializes latency percentiles that take failed operations into account.
 
 use std::fmt;
 
@@ -14,15 +14,15 @@ pub enum LatencyUs {
     /// In microseconds.
     Known(u64),
     /// Longer than the time-out, written as `>timeout`: too many operations did not complete.
-    /// For the quantile q, that is (failed + unknown + unfinished) / due ≥ 1 − q.
+    /// For the quantile q, that is (failed + unknown + unfinished) / scheduled ≥ 1 − q.
     BeyondTimeout,
-    /// No operation of this kind was due.
+    /// No operation of this kind was scheduled.
     #[default]
     None,
 }
 
 impl LatencyUs {
-    /// Returns the percentile `per_mille` / 10 of all operations that were due; 1000 is the longest
+    /// Returns the percentile `per_mille` / 10 of all scheduled operations; 1000 is the longest
     /// latency.
     ///
     /// `completed` has the latencies of the operations that succeeded, in microseconds. `missed`
@@ -42,8 +42,8 @@ impl LatencyUs {
         )
     }
 
-    /// Like [`LatencyUs::at`], for `count` latencies of up to `max_us`. `buckets` has the highest value and the count of
-    /// each bucket, in ascending order.
+    /// Like [`LatencyUs::at`], for `count` latencies of up to `max_us`. `buckets` has the highest
+    /// value and the count of each bucket, in ascending order.
     pub(in crate::results) fn in_buckets(
         buckets: impl Iterator<Item = (u64, u64)>,
         count: u64,
@@ -51,31 +51,32 @@ impl LatencyUs {
         percentile: Percentile,
         missed: u64,
     ) -> LatencyUs {
-        const WHOLE: u128 = 1_000_000;
-        let (share, missed) = (u128::from(percentile.per_million), u128::from(missed));
-        let due = u128::from(count) + missed;
-        if due == 0 {
+        const MILLION: u128 = 1_000_000;
+        let per_million = u128::from(percentile.per_million);
+        let missed = u128::from(missed);
+        let scheduled = u128::from(count) + missed;
+        if scheduled == 0 {
             return LatencyUs::None;
         }
-        if share >= WHOLE {
+        if per_million >= MILLION {
             return match missed {
                 0 => LatencyUs::Known(max_us),
                 _ => LatencyUs::BeyondTimeout,
             };
         }
-        // missed / due < 1 − q, without rounding.
-        if missed * WHOLE >= due * (WHOLE - share) {
+        // The quantile q is unknown if missed / scheduled ≥ 1 − q. Integers avoid rounding.
+        if missed * MILLION >= scheduled * (MILLION - per_million) {
             return LatencyUs::BeyondTimeout;
         }
-        let rank = (due * share).div_ceil(WHOLE);
-        let mut counted = 0;
+        let rank = (scheduled * per_million).div_ceil(MILLION);
+        let mut cumulative = 0;
         for (value, count) in buckets {
-            counted += u128::from(count);
-            if counted >= rank {
+            cumulative += u128::from(count);
+            if cumulative >= rank {
                 return LatencyUs::Known(value);
             }
         }
-        // Not reached: rank ≤ due − missed by the rule above.
+        // Not reached: rank ≤ scheduled − missed by the rule above.
         LatencyUs::BeyondTimeout
     }
 }

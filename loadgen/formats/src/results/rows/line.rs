@@ -1,4 +1,5 @@
-//! A whole line of `runs.csv`: a [`RunRow`], and the added settings and measured columns that `column.rs` lists.
+//! A whole line of `runs.csv`: a [`RunRow`], and the added settings and measured columns that
+//! `column.rs` lists.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -16,10 +17,12 @@ use crate::results::sanity::{SLACK, SanityCheck};
 use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 use crate::settings::{Added, Setting, Value};
 
-/// The suffix of `system_version` when the baseline is the same build as the program that measured it.
+/// The suffix of `system_version` when the baseline is the same build as the program that measured
+/// it.
 pub const SAME_BUILD: &str = ".same";
 
-/// The most characters that Excel keeps of a cell. Earlier versions wrote longer tables of round trips.
+/// The most characters that Excel keeps of a cell. Earlier versions wrote longer tables of round
+/// trips.
 const CELL_CHARS: usize = 32_767;
 
 /// A [`RunRow`] with the columns that it has no fields for.
@@ -32,8 +35,8 @@ pub struct RunLine {
 }
 
 impl RunLine {
-    /// Returns the line of a run with these added settings. It keeps only the round trips that the run uses, because a published
-    /// table is longer than a cell of a spreadsheet may be.
+    /// Returns the line of a run with these added settings. It keeps only the round trips that the
+    /// run uses, because a published table is longer than a cell of a spreadsheet may be.
     pub fn new(row: RunRow, mut added: Added) -> RunLine {
         if let Some(excerpt) = Places::round_trips_in_use(&added, row.replicas) {
             added.set(Setting::RoundTrips, excerpt);
@@ -55,13 +58,13 @@ impl RunLine {
         Added::settings().map(|setting| (setting.key(), self.added.text(setting)))
     }
 
-    /// Returns the places of the run, if it had any that this version understands.
+    /// Returns the run's geographic placement, if it has one that this version understands.
     #[doc(hidden)]
     pub fn places(&self) -> Option<Places> {
         Places::of(&self.added, self.replicas).ok()?
     }
 
-    /// Returns the number of processors that `--cpus` gave each replica; none without a limit.
+    /// Returns the CPU limit per replica from `--cpus`; none without a limit.
     #[doc(hidden)]
     pub fn cpus(&self) -> Option<f64> {
         self.added.cpus()
@@ -100,15 +103,19 @@ impl Row for RunLine {
 
     fn columns() -> &'static [&'static str] {
         static COLUMNS: LazyLock<Vec<&str>> = LazyLock::new(|| {
-            let own = RunRow::columns().iter().copied();
-            own.chain(LATER_COLUMNS.iter().map(Column::name)).collect()
+            let row_columns = RunRow::columns().iter().copied();
+            row_columns
+                .chain(LATER_COLUMNS.iter().map(Column::name))
+                .collect()
         });
         &COLUMNS
     }
 
     fn check(&self) -> Result<(), BadValue> {
         for (column, text) in self.added_cells() {
-            text.map_or(Ok(()), |text| check_plain_name(column, text))?;
+            if let Some(text) = text {
+                check_plain_name(column, text)?;
+            }
         }
         for (column, value) in self.measures.cells() {
             check_finite(column, value)?;
@@ -117,10 +124,10 @@ impl Row for RunLine {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        let mut all = self.row.sanity_checks();
+        let mut checks = self.row.sanity_checks();
         let column = Measurement::MachineOthers.column();
-        all.push(SanityCheck::Certain(column, SLACK));
-        all
+        checks.push(SanityCheck::Certain(column, SLACK));
+        checks
     }
 }
 
@@ -129,9 +136,11 @@ impl Serialize for RunLine {
         let cells = LATER_COLUMNS.iter().map(|column| match *column {
             Column::Setting(setting) => self.added.text(setting).map(str::to_owned),
             // Write the value as text, so that a whole number gets no `.0`.
-            Column::Measured(measure) => self.measures.value(measure).map(|it| it.to_string()),
+            Column::Measured(measure) => {
+                self.measures.value(measure).map(|value| value.to_string())
+            }
         });
-        (&self.row, Vec::from_iter(cells)).serialize(serializer)
+        (&self.row, cells.collect::<Vec<_>>()).serialize(serializer)
     }
 }
 
@@ -168,20 +177,23 @@ impl<'de> Visitor<'de> for RunLineVisitor {
                             setting.key()
                         )));
                     }
-                    // A spreadsheet may have saved `0.1` as `0,10`.
-                    let kind = &setting.definition().kind;
-                    let is_fraction = |it: &Value| matches!(it, Value::Cpus(_) | Value::Rate(_));
-                    let share = text
-                        .contains(',')
-                        .then(|| kind.parse(&text.replace(',', ".")));
-                    let share = share
-                        .and_then(Result::ok)
-                        .filter(is_fraction)
-                        .map(|it| it.to_string());
-                    line.added.set(setting, share.unwrap_or(text));
+                    line.added
+                        .set(setting, restore_decimal_point(setting, text));
                 }
             }
         }
         Ok(line)
+    }
+}
+
+/// Repairs a fraction that a spreadsheet saved with a decimal comma, such as `0,10` for `0.1`.
+/// Any other text is returned unchanged.
+fn restore_decimal_point(setting: Setting, text: String) -> String {
+    if !text.contains(',') {
+        return text;
+    }
+    match setting.definition().kind.parse(&text.replace(',', ".")) {
+        Ok(value @ (Value::Cpus(_) | Value::Rate(_))) => value.to_string(),
+        _ => text,
     }
 }

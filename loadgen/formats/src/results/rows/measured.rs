@@ -1,6 +1,7 @@
 //! The measured columns of `runs.csv` that [`RunRow`](super::RunRow) has no fields for.
 //!
-//! A new one needs its row here, its place in `column.rs`, the code that derives it, and a line in `docs/files.md`.
+//! A new column needs a definition here, an entry in `column.rs`, the code that derives it, and a
+//! line in `docs/files.md`.
 
 use std::collections::BTreeMap;
 
@@ -13,37 +14,39 @@ use strum::VariantArray;
 pub enum Measurement {
     /// The most connections of an open loop that were busy at a time.
     ConnectionsUsed,
-    /// How many more connections an open loop needed than its fixed number or its upper bound allowed.
+    /// How many more connections an open loop needed than its fixed number or its upper bound
+    /// allowed.
     ConnectionsLacking,
-    /// The share of the processors' time that other programs took, from 0 to 1.
+    /// Background load: the fraction of all CPU time that other programs used, from 0 to 1.
     MachineOthers,
     /// For how many milliseconds the generator's process was suspended.
     PausedMs,
-    /// How often a listen queue of this machine had no place for a new connection.
+    /// How often a listen queue of this machine overflowed.
     ListenOverflows,
-    /// The most connections that an open loop could have: its fixed number, or else its upper bound.
+    /// The most connections that an open loop could have: its fixed number, or else its upper
+    /// bound.
     ConnectionsAllowed,
-    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack this column. So do results
-    /// of earlier versions, whose rate is `ok` divided by `duration_s`.
+    /// 1 if the run kept completing less than it offered, and otherwise 0. Stress runs lack this
+    /// column. So do results of earlier versions, whose rate is `ok` divided by `duration_s`.
     Overloaded,
-    /// The fraction by which a replica exceeded its share of a processor.
+    /// The fraction by which a replica exceeded its CPU limit.
     CpusExceeded,
-    /// The replica of a user's program on hosts that led when the run began, from 1.
+    /// The leader when the run began, numbered from 1. Recorded for a user's program on hosts.
     Leader,
-    /// For how many seconds the cluster was loaded before its first run, if it served several.
+    /// For how many seconds a reused cluster was under load before its first run.
     PreheatS,
-    /// The run's place among the runs of such a cluster, from 1.
+    /// The run's position among the runs of a reused cluster, from 1.
     ClusterTurn,
     /// The median time of a status request to the idle leader of a user's program, in microseconds.
     StatusUs,
-    /// 1 if the answers to those requests waited for the client's delayed ACK, and otherwise 0.
+    /// 1 if the status responses waited for the client's delayed ACK, and otherwise 0.
     DelayedAck,
     /// The disk's flushes in the measured time, for each completed operation.
     FlushesPerOp,
     /// The longest time without a successful write before the first fault, in milliseconds.
     GapBeforeFaultMs,
-    /// The longest time from a fault of the leader until another replica said that it leads, in milliseconds.
-    /// The pause between two polls is 10 ms plus 2 % of that time.
+    /// The longest time from a fault of the leader until another replica said that it leads, in
+    /// milliseconds. The pause between two polls is 10 ms plus 2 % of that time.
     NewLeaderMs,
 }
 
@@ -54,7 +57,7 @@ const HIGHEST: Combine = f64::max;
 
 impl Measurement {
     /// The table of measured columns: the name of each, and how shards combine it.
-    fn row(self) -> (&'static str, Combine) {
+    fn definition(self) -> (&'static str, Combine) {
         match self {
             Measurement::ConnectionsUsed => ("connections_used", SUM),
             Measurement::ConnectionsLacking => ("connections_lacking", SUM),
@@ -76,7 +79,8 @@ impl Measurement {
     }
 
     pub(super) fn column(self) -> &'static str {
-        self.row().0
+        let (name, _) = self.definition();
+        name
     }
 }
 
@@ -94,21 +98,27 @@ impl Measures {
     /// Sets a value, if it was measured.
     #[doc(hidden)]
     pub fn record(&mut self, measurement: Measurement, value: Option<f64>) {
-        self.0.extend(value.map(|value| (measurement, value)));
+        if let Some(value) = value {
+            self.0.insert(measurement, value);
+        }
     }
 
     /// Adds the values of another generator of the same load.
     pub fn add_shard(&mut self, other: &Measures) {
         for (&measurement, &value) in &other.0 {
-            let (own, (_, combine)) = (self.value(measurement), measurement.row());
-            let both = own.map_or(value, |own| combine(own, value));
-            self.0.insert(measurement, both);
+            let (_, combine) = measurement.definition();
+            let combined = match self.value(measurement) {
+                Some(existing) => combine(existing, value),
+                None => value,
+            };
+            self.0.insert(measurement, combined);
         }
     }
 
     /// Returns all columns with their values.
     pub fn cells(&self) -> impl Iterator<Item = (&'static str, Option<f64>)> {
-        let all = Measurement::VARIANTS.iter();
-        all.map(|it| (it.column(), self.value(*it)))
+        Measurement::VARIANTS
+            .iter()
+            .map(|&measurement| (measurement.column(), self.value(measurement)))
     }
 }

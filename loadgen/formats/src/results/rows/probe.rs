@@ -1,4 +1,4 @@
-//! `find-max.csv`.
+//! `find-max.csv`: the rates that `find-max` probed, and whether each met the SLO.
 
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ impl Row for ProbeRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        let most = WIDE_SLACK * (self.rate_per_s + 1.0);
-        vec![SanityCheck::Likely("achieved_per_s", most)]
+        let upper_bound = WIDE_SLACK * (self.rate_per_s + 1.0);
+        vec![SanityCheck::Likely("achieved_per_s", upper_bound)]
     }
 }

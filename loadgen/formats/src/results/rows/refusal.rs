@@ -1,4 +1,4 @@
-//! `refusals.csv`.
+//! `refusals.csv`: the requests that replicas refused, by reason.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,8 @@ pub struct RefusalRow {
     pub replica: u64,
     /// The bound that was reached, as the replica's metrics name it.
     pub reason: String,
-    /// The number of refused requests, summed over the seconds that have a `refusals_per_s` in `cluster.csv`.
+    /// The number of refused requests, summed over the seconds that have a `refusals_per_s` in
+    /// `cluster.csv`.
     pub requests: u64,
 }
 

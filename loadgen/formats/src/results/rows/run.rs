@@ -1,4 +1,4 @@
-//! `runs.csv`.
+//! `runs.csv`: the configuration, the results and the verdict of each run.
 
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub struct RunRow {
     pub mailbox: OrOther<ReplicaMailbox>,
     /// The replicas that clients talk to. Stress runs have `mixed`.
     pub targets: OrOther<Targets>,
-    /// What decides when operations are due.
+    /// The arrival model, which schedules the operations.
     pub arrival: OrOther<ArrivalModel>,
     /// The number of closed-loop clients. Other loads have the same value as in `connections`.
     pub clients: usize,
@@ -72,12 +72,12 @@ pub struct RunRow {
     pub failed: u64,
     /// Operations that may have had an effect.
     pub unknown: u64,
-    /// Operations that were due but not completed when the run drained.
+    /// Operations that were scheduled but not completed when the run drained.
     pub unfinished: u64,
-    /// The operations that were completed in the measured time, per second. In results of earlier versions it is `ok` over
-    /// `duration_s`.
+    /// The operations that were completed in the measured time, per second. In results of earlier
+    /// versions it is `ok` over `duration_s`.
     pub ok_per_s: f64,
-    /// Mean response time, which counts from the moment when the operation was due.
+    /// Mean response time, which is measured from the operation's scheduled time.
     pub response_mean_us: Option<f64>,
     /// Median response time.
     pub response_p50_us: LatencyUs,
@@ -101,7 +101,8 @@ pub struct RunRow {
     pub generator_cpu_cores: f64,
     /// Cores that the cluster's processes used.
     pub cluster_cpu_cores: f64,
-    /// 99th percentile of how late an open loop's operations started although a connection was free.
+    /// 99th percentile of how late an open loop's operations started although a connection was
+    /// free.
     pub schedule_lag_p99_us: Option<u64>,
     /// The audit's result.
     pub audit: OrOther<AuditResult>,
@@ -113,7 +114,7 @@ pub struct RunRow {
     /// Which of several generators measured this. The configuration in the row (clients,
     /// connections, rate) is the one of all generators together.
     pub shard: Shard,
-    /// 99th percentile of how long operations that were due waited for a connection.
+    /// 99th percentile of how long operations waited for a connection after their scheduled time.
     pub queue_p99_us: Option<u64>,
     /// 99th percentile of how late the generator's own timers fired.
     pub generator_delay_p99_us: Option<u64>,
@@ -123,39 +124,45 @@ pub struct RunRow {
     pub slo: OrOther<SloResult>,
     /// If `audit` is `ok`, the number of replicas that the audit read: those that `--target` named.
     pub audited_replicas: Option<usize>,
-    /// The share of the time for which the busiest thread of the generator had a processor, from 0 to 1.
+    /// The CPU utilization of the generator's busiest thread, from 0 to 1.
     pub generator_busy: Option<f64>,
-    /// The share of all processors' time that the busiest machine used, from 0 to 1.
+    /// The CPU utilization of the busiest machine over all its CPUs, from 0 to 1.
     pub machine_busy: Option<f64>,
-    /// The share of all processors' time that the host of this virtual machine gave to others.
+    /// CPU steal, as a fraction of all CPU time.
     pub machine_stolen: Option<f64>,
-    /// The simulated round trip between replicas, on top of the real one. This field and the next three are none for
-    /// systems without replicas and for clusters that were already running.
+    /// The simulated round trip between replicas, on top of the real one. This field and the next
+    /// three are none for systems without replicas and for clusters that were already running.
     pub rtt_us: Option<u64>,
     /// The largest random delay of a message between replicas.
     pub jitter_us: Option<u64>,
     /// The bandwidth limit of each connection between replicas; none without a limit.
     pub bandwidth_bytes_per_s: Option<u64>,
-    /// The simulated minimum time of a sync; 0 if syncs take the disk's real time.
+    /// The simulated minimum time of an fsync; 0 if fsyncs take the disk's real time.
     pub sync_time_us: Option<u64>,
     /// The simulated round trip between clients and replicas, on top of the real one.
     pub client_rtt_us: Option<u64>,
-    /// The disk's flushes for each write of a single client, which shows whether the system syncs a write before it
-    /// acknowledges it; none if the disk does not count them, or if nothing was compared with other systems.
+    /// The disk's flushes for each write of a single client, which shows whether the system syncs a
+    /// write before it acknowledges it; none if the disk does not count them, or if nothing was
+    /// compared with other systems.
     pub flushes_per_write: Option<f64>,
     /// The version of another system than Telegraft.
     pub system_version: Option<String>,
-    /// What the system promises. Prefer [`RunRow::promises`], which also works for older results without this column.
+    /// The system's guarantees. Prefer [`RunRow::promises`], which also works for older results
+    /// without this column.
     pub promises: Option<Promises>,
-    /// What made the delay between the replicas; none without a delay. In older results it was always the replicas.
+    /// What made the delay between the replicas; none without a delay. In older results it was
+    /// always the replicas.
     pub delay_by: Option<OrOther<DelayBy>>,
-    /// The shortest time without a leader after which a replica starts an election; none for a system without replicas.
+    /// The shortest time without a leader after which a replica starts an election; none for a
+    /// system without replicas.
     pub election_min_ms: Option<u64>,
-    /// The longest election timeout. Each replica draws its timeout between `election_min_ms` and this value.
+    /// The longest election timeout. Each replica draws its timeout between `election_min_ms` and
+    /// this value.
     pub election_max_ms: Option<u64>,
-    /// How long a client waited for an answer before it tried again.
+    /// How long a client waited for a response before it retried.
     pub attempt_limit_ms: Option<u64>,
-    /// How sends and reads reached the replicas; none for other protocols, and for stress runs. Older results used HTTP.
+    /// How sends and reads reached the replicas; none for other protocols, and for stress runs.
+    /// Older results used HTTP.
     pub transport: Option<OrOther<Transport>>,
     /// Whether clients and replicas used TLS. Older results did not.
     pub tls: Option<OrOther<Tls>>,
@@ -168,19 +175,23 @@ pub struct RunRow {
 }
 
 impl RunRow {
-    /// Returns what the system promised in this run. For older results without the column, the system's name decides.
+    /// Returns the system's guarantees in this run. For older results without the column, the
+    /// system's name decides.
     pub fn promises(&self) -> Promises {
-        let older = || match self.system.known() {
-            // The versions without this column sent messages to NATS without ids, so NATS did not promise `Once`.
+        if let Some(promises) = self.promises {
+            return promises;
+        }
+        match self.system.known() {
+            // The versions without this column sent messages to NATS without ids, so NATS did not
+            // promise `Once`.
             Some(System::Nats) => Promises::of(&[Promise::Stores, Promise::Order]),
             Some(system) => system.promises(),
             None => Promises::of(&[Promise::Stores]),
-        };
-        self.promises.unwrap_or_else(older)
+        }
     }
 
-    /// Whether the row is valid by its verdict. A stalled or unsteady run is valid with the figures that it achieved, even if
-    /// an earlier version marked it as invalid.
+    /// Whether the row is valid by its verdict. A stalled or unsteady run is valid with the results
+    /// that it achieved, even if an earlier version marked it as invalid.
     pub fn counts(&self) -> bool {
         match self.verdict.known() {
             Some(RunVerdict::Valid | RunVerdict::NotSteady) => true,
@@ -189,7 +200,8 @@ impl RunRow {
         }
     }
 
-    /// Whether `telegraft stress` wrote this row. Mixed consistency tells it from a user's suite that is named `stress`.
+    /// Whether `telegraft stress` wrote this row. Mixed consistency tells it from a user's suite
+    /// that is named `stress`.
     pub fn is_stress(&self) -> bool {
         self.suite == RunRow::STRESS
             && self.workload == RunRow::STRESS
@@ -199,12 +211,13 @@ impl RunRow {
 
 #[doc(hidden)]
 impl RunRow {
-    /// Returns the number of operations completed in the measured time. Rounding makes a whole number exact.
+    /// Returns the number of operations completed in the measured time, rounded to remove
+    /// floating-point error.
     pub fn completed(&self) -> f64 {
         (self.ok_per_s * self.duration_s * 1e6).round() / 1e6
     }
 
-    /// Returns the number of operations that were due.
+    /// Returns the number of scheduled operations.
     pub fn due(&self) -> f64 {
         let counts = [self.ok, self.failed, self.unknown, self.unfinished];
         counts.map(|count| count as f64).iter().sum()
@@ -248,7 +261,7 @@ impl Row for RunRow {
         use SanityCheck::{Certain, Likely};
         let ok = self.ok as f64;
         let rate_of = |operations: f64| operations / self.duration_s;
-        let mut all = vec![
+        let mut checks = vec![
             Certain("generator_busy", SLACK),
             Certain("machine_stolen", SLACK),
             Certain("machine_busy", SLACK),
@@ -257,13 +270,14 @@ impl Row for RunRow {
             Likely("clock_offset_ms", THREE_DIGITS),
         ];
         if self.op.as_str() == SEEN {
-            // The rate of `seen` leaves out the end of the run, in which nobody polls any more.
-            all.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
+            // The rate of `seen` leaves out the end of the run, when clients have stopped polling.
+            checks.push(Likely("ok_per_s", WIDE_SLACK * rate_of(ok + 1.0)));
         } else if self.ok_per_s > 0.0 {
-            // In an overloaded run, rate times duration may be far above or below `ok`, so the bounds use other counts.
-            all.push(Certain("ok_per_s", SLACK * rate_of(self.due() + 1.0)));
-            let most = (self.completed() + 1.0).max(self.attempts as f64);
-            all.push(Certain("ok", SLACK * most));
+            // In an overloaded run, rate times duration may be far above or below `ok`, so the
+            // bounds use other counts.
+            checks.push(Certain("ok_per_s", SLACK * rate_of(self.due() + 1.0)));
+            let max_ok = (self.completed() + 1.0).max(self.attempts as f64);
+            checks.push(Certain("ok", SLACK * max_ok));
         }
         for (column, higher, factor) in [
             ("response_p50_us", self.response_p90_us, 1.0),
@@ -276,14 +290,14 @@ impl Row for RunRow {
             ("service_p99_us", self.service_p999_us, 1.0),
         ] {
             if let LatencyUs::Known(us) = higher {
-                all.push(Certain(column, factor * us as f64));
+                checks.push(Certain(column, factor * us as f64));
             }
         }
         if self.op == Operation::All && self.counts() {
             let shards = self.shard.share().map_or(1.0, |share| share.of.into());
             let due = (self.due() + 1.0) * shards;
-            all.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
+            checks.push(Likely("target_rate_per_s", WIDE_SLACK * rate_of(due)));
         }
-        all
+        checks
     }
 }

@@ -1,4 +1,4 @@
-//! The column `shard`.
+//! The column `shard` of `runs.csv`: which part of a shared load a generator produced.
 
 use serde::{Deserialize, Serialize};
 
@@ -21,15 +21,18 @@ impl Shard {
     /// Returns this generator's share of the load; none if the text is not like `2 of 4`.
     pub fn share(&self) -> Option<Share> {
         // Earlier versions wrote `2/4`, which spreadsheets read as a date.
-        let (number, of) = self
+        let (number, count) = self
             .0
             .split_once(" of ")
             .or_else(|| self.0.split_once('/'))?;
-        let (number, of): (u32, u32) = (number.parse().ok()?, of.parse().ok()?);
-        let fits = (1..=of).contains(&number) && of <= MAX_SHARDS;
-        fits.then(|| Share {
+        let number: u32 = number.parse().ok()?;
+        let count: u32 = count.parse().ok()?;
+        if !(1..=count).contains(&number) || count > MAX_SHARDS {
+            return None;
+        }
+        Some(Share {
             nth: number - 1,
-            of,
+            of: count,
         })
     }
 

@@ -1,4 +1,4 @@
-//! `stages.csv`.
+//! `stages.csv`: the time that writes spent in each stage of a replica.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,12 +8,12 @@ use crate::results::table::{BadValue, Row, check_finite, check_plain_name};
 /// One row of `stages.csv`: one stage of one replica over the measured time of a run.
 ///
 /// The row is the difference between the replica's histograms in the first and the last scrape, so
-/// that scrapes without an answer in between do not matter. If the process restarted, the row is
+/// that failed scrapes in between do not matter. If the process restarted, the row is
 /// the sum over both processes. These times are missing: the last second of the old process, the
-/// time before the first answer, and a part of a second at the end of the run.
+/// time before the first successful scrape, and a part of a second at the end of the run.
 ///
-/// A stage that nothing passed has a row with `count` 0; on a follower these are `commit` and `apply`. A
-/// replica that answered only once has no rows.
+/// A stage that nothing passed has a row with `count` 0; on a follower these are `commit` and
+/// `apply`. A replica with only one successful scrape has no rows.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct StageRow {
     /// [`SCHEMA_VERSION`](crate::results::SCHEMA_VERSION).
@@ -32,8 +32,8 @@ pub struct StageRow {
     pub count: u64,
     /// The mean time in microseconds, from the exact sum; none if `count` is 0.
     pub mean_us: Option<f64>,
-    /// The median, interpolated within a bucket of the replica's histogram. Each bucket's bound is 1.6 times the
-    /// previous one.
+    /// The median, interpolated within a bucket of the replica's histogram. Each bucket's bound is
+    /// 1.6 times the previous one.
     pub p50_us: Option<u64>,
     /// The 90th percentile, interpolated within a bucket.
     pub p90_us: Option<u64>,
@@ -60,7 +60,10 @@ impl Row for StageRow {
     }
 
     fn sanity_checks(&self) -> Vec<SanityCheck> {
-        let most = WIDE_SLACK * self.p50_us.unwrap_or(0) as f64;
-        vec![SanityCheck::Likely("mean_us", most.max(THREE_DIGITS))]
+        let upper_bound = WIDE_SLACK * self.p50_us.unwrap_or(0) as f64;
+        vec![SanityCheck::Likely(
+            "mean_us",
+            upper_bound.max(THREE_DIGITS),
+        )]
     }
 }

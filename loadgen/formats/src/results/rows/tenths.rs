@@ -1,4 +1,4 @@
-//! The column `ok_per_100ms`.
+//! The column `ok_per_100ms` of `intervals.csv`: ten counts in one cell.
 
 use std::fmt::{self, Display, Formatter};
 use std::str::FromStr;
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ten_counts_and_nothing_else() {
+    fn only_exactly_ten_counts_are_parsed() {
         let text = "12|0|0|7|0|0|0|0|0|4294967295";
         let tenths: Tenths = text.parse().expect("they are ten");
         assert_eq!(tenths.0, [12, 0, 0, 7, 0, 0, 0, 0, 0, u32::MAX]);

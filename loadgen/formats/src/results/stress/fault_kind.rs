@@ -1,4 +1,4 @@
-//! The kinds of faults.
+//! The kinds of faults that stress runs inject, with their durations and their events.
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ pub enum FaultKind {
     Pause,
     /// Replicas are ended with SIGTERM, and restarted at once.
     Restart,
-    /// Links between replicas are cut.
+    /// The network between replicas is partitioned.
     Partition,
     /// Frames between replicas arrive late.
     Delay,
@@ -94,8 +94,8 @@ impl FaultKind {
     }
 
     /// Returns the shortest and the longest duration of such a fault. A pause lasts longer than the
-    /// default election timeout (0.6 to 1.2 s) and the lease, which is shorter. A replica notices a full disk only
-    /// after it has used up the segments that it had allocated before.
+    /// default election timeout (0.6 to 1.2 s) and the lease, which is shorter. A replica notices a
+    /// full disk only after it has used up the segments that it had allocated before.
     pub fn lengths(self) -> (Duration, Duration) {
         let (shortest, longest) = match self {
             FaultKind::Kill => (800, 4_000),

@@ -1,4 +1,4 @@
-//! The situations with which every stress run begins.
+//! Situations: the scripted fault scenarios with which every stress run begins.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,18 @@ use serde::{Deserialize, Serialize};
 use super::FaultKind;
 
 /// The smallest cluster in which another replica can take over from the leader.
-const FEWEST_FOR_TAKEOVER: usize = 3;
+const MIN_FAILOVER_REPLICAS: usize = 3;
 
-/// A scripted fault scenario with which a stress run begins. The variants are in the order in which they run.
+/// A scripted fault scenario with which a stress run begins. The variants are in the order in which
+/// they run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Situation {
-    /// The leader is cut off with open writes. Another replica acknowledges a send, and the old leader is asked to read.
+    /// The leader is partitioned with writes in flight. Another replica acknowledges a send, and
+    /// the old leader gets a read.
     IsolatedLeader,
-    /// The leader is paused. Another replica acknowledges a send, and the old leader wakes up to a read.
+    /// The leader is paused. Another replica acknowledges a send, and the old leader wakes up to a
+    /// read.
     PausedLeader,
     /// A follower misses many sends, catches up, leads, and is read.
     LaggingFollower,
@@ -58,10 +61,11 @@ impl Situation {
         }
     }
 
-    /// Returns why a run cannot test this situation: too few replicas, or a missing kind of fault. None if it can.
+    /// Returns why a run cannot test this situation: too few replicas, or a missing kind of fault.
+    /// None if it can.
     pub fn needs(self, replicas: usize, kinds: &[FaultKind]) -> Option<String> {
-        if self != Situation::KilledCluster && replicas < FEWEST_FOR_TAKEOVER {
-            return Some(format!("needs {FEWEST_FOR_TAKEOVER} replicas"));
+        if self != Situation::KilledCluster && replicas < MIN_FAILOVER_REPLICAS {
+            return Some(format!("needs {MIN_FAILOVER_REPLICAS} replicas"));
         }
         let kind = self.kind();
         (!kinds.contains(&kind)).then(|| format!("needs the fault {kind}"))

@@ -11,8 +11,8 @@ use super::FaultKind;
 pub struct Tally {
     /// The faults in the schedule.
     pub scheduled: u64,
-    /// The faults that were carried out. A fault is skipped if no replica is left that it could hit, or if
-    /// the load has ended or the run was interrupted before its turn.
+    /// The faults that were carried out. A fault is skipped if no replica is left that it could
+    /// hit, or if the load has ended or the run was interrupted before its turn.
     pub done: u64,
     /// The faults whose effect was observed: a process was killed or paused, frames were cut, lost,
     /// delayed, duplicated or reordered, or a replica reported its full disk.
@@ -24,8 +24,8 @@ pub type Tallies = BTreeMap<FaultKind, Tally>;
 
 /// Returns the kinds that were asked for and never had an effect.
 pub fn missing(tallies: &Tallies) -> Vec<FaultKind> {
-    let never = tallies.iter().filter(|(_, tally)| tally.happened == 0);
-    never.map(|(kind, _)| *kind).collect()
+    let ineffective = tallies.iter().filter(|(_, tally)| tally.happened == 0);
+    ineffective.map(|(kind, _)| *kind).collect()
 }
 
 #[cfg(test)]
