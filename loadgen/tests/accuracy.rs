@@ -1,6 +1,6 @@
-//! Tests the accuracy of open loops: each drawn operation is sent once and at its due time, and response
-//! times show a server that stalls. Each test runs everything from the workload file to the result
-//! files, against a server whose behaviour is known.
+//! Tests the accuracy of open loops: each generated operation is sent once and at its scheduled
+//! time, and response times show a server that stalls. Each test runs everything from the workload
+//! file to the result files, against a server whose behaviour is known.
 //!
 //! `scripts/check-known-answers.py` tests the commands against a server with a known capacity.
 //!
@@ -21,9 +21,12 @@ mod server;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
+use std::ops::Range;
 use std::time::Duration;
 
-use harness::{OtherProcesses, Plan, Ran, SleepProbe, alone, due, run, scenario};
+use harness::{
+    OtherProcesses, Plan, RunOutcome, SleepProbe, lock_machine, run, scenario, scheduled_steps,
+};
 use hdrhistogram::Histogram;
 use server::Server;
 use telegraft_formats::results::LatencyUs;
@@ -34,7 +37,7 @@ use crate::fit::{ks_distance, ks_p_value};
 const SEED: u64 = 42;
 /// How long open operations may take after the window. No test here needs longer.
 const DRAIN: Duration = Duration::from_secs(10);
-/// The significance level of the tests of fit.
+/// The significance level of the goodness-of-fit tests.
 const ALPHA: f64 = 0.001;
 
 fn poisson(rate: u64, connections: usize) -> String {
@@ -54,68 +57,76 @@ fn plan(seconds: u64) -> Plan {
     }
 }
 
-/// Runs 2,000 sends a second with random gaps for `seconds`. Asserts that as many were drawn, sent,
-/// served and recorded.
-fn run_sends(seconds: u64) -> Ran {
+/// Runs 2,000 sends per second with Poisson arrivals for `seconds`. Asserts that every scheduled
+/// send was sent, served and recorded.
+fn run_sends(seconds: u64) -> RunOutcome {
     let server = Server::start(Duration::ZERO);
     let scenario = scenario(&poisson(2_000, 64), SEED);
-    let drawn = due(&scenario, SEED, seconds).len() as u64;
+    let scheduled = scheduled_steps(&scenario, SEED, seconds).len() as u64;
     // Allow five standard deviations around the expected number.
     let expected = 2_000.0 * seconds as f64;
-    assert!((drawn as f64 - expected).abs() < 5.0 * expected.sqrt());
-    let ran = run(&server, &scenario, plan(seconds));
-    ran.assert_adds_up(drawn);
-    assert_eq!((ran.row.ok, ran.served), (drawn, drawn), "{:?}", ran.row);
-    assert_eq!((ran.row.attempts, ran.row.retries), (drawn, 0));
-    let timing = &ran.measured.totals.timing;
-    assert_eq!(timing.lag.len(), drawn, "each was begun once");
-    ran
+    assert!((scheduled as f64 - expected).abs() < 5.0 * expected.sqrt());
+    let outcome = run(&server, &scenario, plan(seconds));
+    outcome.assert_adds_up(scheduled);
+    assert_eq!(
+        (outcome.row.ok, outcome.served),
+        (scheduled, scheduled),
+        "{:?}",
+        outcome.row
+    );
+    assert_eq!((outcome.row.attempts, outcome.row.retries), (scheduled, 0));
+    let timing = &outcome.measured.totals.timing;
+    assert_eq!(timing.lag.len(), scheduled, "each was begun once");
+    outcome
 }
 
 #[test]
 fn each_drawn_operation_is_sent_once() {
-    let _alone = alone();
+    let _lock = lock_machine();
     run_sends(3);
 }
 
 /// Formats percentiles of delays in microseconds.
-fn lateness(name: &str, late: &Histogram<u64>) -> String {
-    let at = |quantile| late.value_at_quantile(quantile);
+fn format_delays(name: &str, delays: &Histogram<u64>) -> String {
+    let at = |quantile| delays.value_at_quantile(quantile);
     format!(
         "{name}: p50 {} µs, p99 {} µs, p99.9 {} µs, max {} µs",
         at(0.5),
         at(0.99),
         at(0.999),
-        late.max()
+        delays.max()
     )
 }
 
-/// Asserts that operations begin on time: with a lag of less than a millisecond at the 99th percentile,
-/// or of little more than the delay with which a thread wakes from sleep at the same time. Tries several
-/// times. If all tries fail while other processes use the machine, the test has no result and passes.
+/// Asserts that operations begin on time: with a lag of less than a millisecond at the 99th
+/// percentile, or of little more than the delay with which a thread wakes from sleep at the same
+/// time. Tries several times. If all tries fail while other processes use the machine, the test has
+/// no result and passes.
 fn assert_begun_in_time(seconds: u64) {
     /// The number of tries. A busy machine has idle moments, too.
     const TRIES: usize = 5;
     const BOUND_US: u64 = 1_000;
-    /// The allowed lag, as a multiple of the thread's delay. The generator, the server and the probe
-    /// share two cores and wait for each other.
-    const TIMES_THE_PROBE: u64 = 4;
+    /// The allowed lag, as a multiple of the thread's delay. The generator, the server and the
+    /// probe share two cores and wait for each other.
+    const MAX_LAG_FACTOR: u64 = 4;
     /// The number of cores that other processes may use on a machine that counts as idle.
     const IDLE_CORES: f64 = 0.1;
     let mut reports = Vec::new();
     let mut idle = false;
     for _ in 0..TRIES {
-        let (probe, others) = (SleepProbe::start(), OtherProcesses::start());
-        let ran = run_sends(seconds);
-        let (probe, others) = (probe.finish(), others.cores());
-        let lag = &ran.measured.totals.timing.lag;
+        let probe = SleepProbe::start();
+        let others = OtherProcesses::start();
+        let outcome = run_sends(seconds);
+        let probe = probe.finish();
+        let others = others.cores();
+        let lag = &outcome.measured.totals.timing.lag;
         reports.push(format!(
             "{}\n{}\nother processes use {others:.2} cores",
-            lateness("begun − due", lag),
-            lateness("a sleeping thread", &probe)
+            format_delays("begun − due", lag),
+            format_delays("a sleeping thread", &probe)
         ));
         println!("{}", reports[reports.len() - 1]);
-        let bound = BOUND_US.max(TIMES_THE_PROBE * probe.value_at_quantile(0.99));
+        let bound = BOUND_US.max(MAX_LAG_FACTOR * probe.value_at_quantile(0.99));
         if lag.value_at_quantile(0.99) < bound {
             return;
         }
@@ -126,46 +137,50 @@ fn assert_begun_in_time(seconds: u64) {
 }
 
 #[test]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle CPUs: CI runs it"]
 fn when_idle_operations_begin_when_they_are_due() {
-    let _alone = alone();
+    let _lock = lock_machine();
     assert_begun_in_time(3);
 }
 
 #[test]
 #[ignore = "takes 20 s and an idle machine"]
 fn manual_operations_begin_when_they_are_due_for_20_s() {
-    let _alone = alone();
+    let _lock = lock_machine();
     assert_begun_in_time(20);
 }
 
-/// Returns the gaps between arrivals, in units of their expected length. `expected` returns the expected
-/// number of arrivals until a time.
+/// Returns the gaps between arrivals, in units of their expected length. `expected` returns the
+/// expected number of arrivals until a time.
 fn gaps(steps: &[Step], expected: impl Fn(f64) -> f64) -> Vec<f64> {
-    let mut before = 0.0;
-    let gap = |step: &Step| {
-        let by = expected(step.due_ns as f64 / 1e9);
-        by - std::mem::replace(&mut before, by)
-    };
-    steps.iter().map(gap).collect()
+    let mut gaps = Vec::new();
+    let mut previous = 0.0;
+    for step in steps {
+        let arrivals = expected(step.due_ns as f64 / 1e9);
+        gaps.push(arrivals - previous);
+        previous = arrivals;
+    }
+    gaps
 }
 
-/// Returns the probability of such gaps if they are exponential with mean 1.
+/// Returns the Kolmogorov-Smirnov p-value for an exponential distribution with mean 1.
 fn exponential_p_value(mut gaps: Vec<f64>) -> f64 {
     let distance = ks_distance(&mut gaps, |gap| 1.0 - (-gap).exp());
     ks_p_value(distance, gaps.len())
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn gaps_are_exponential() {
     // If the rate is off by 3 %, the two distributions are 0.03 / e = 0.011 apart. With 40,000 gaps
-    // (20 s), a distance of 0.0098 is significant, so the test detects the error for some seeds only.
-    // With 400,000 gaps it detects it for any seed.
+    // (20 s), a distance of 0.0098 is significant, so the test detects the error for some seeds
+    // only. With 400,000 gaps it detects it for any seed.
     for (seed, seconds, count) in [(SEED, 25, 40_000), (7, 220, 400_000)] {
-        let steps = due(&scenario(&poisson(2_000, 64), seed), seed, seconds);
-        let of_rate = |rate: f64| exponential_p_value(gaps(&steps[..count], |at| rate * at));
-        let (right, fast, slow) = (of_rate(2_000.0), of_rate(2_060.0), of_rate(1_940.0));
+        let steps = scheduled_steps(&scenario(&poisson(2_000, 64), seed), seed, seconds);
+        let p_value_for = |rate: f64| exponential_p_value(gaps(&steps[..count], |at| rate * at));
+        let right = p_value_for(2_000.0);
+        let fast = p_value_for(2_060.0);
+        let slow = p_value_for(1_940.0);
         println!("seed {seed}: p = {right:.3} for 2,000/s, {fast:.2e} 3 % more, {slow:.2e} less");
         assert!(right > ALPHA, "seed {seed}: p = {right}");
         assert!(fast < ALPHA, "seed {seed}: p = {fast} for a wrong rate");
@@ -174,9 +189,9 @@ fn gaps_are_exponential() {
 }
 
 #[test]
-fn gaps_of_a_ramp_are_exponential_in_the_time_of_its_arrivals() {
+fn gaps_of_a_ramp_are_exponential_after_time_rescaling() {
     let ramp = "model = \"open\"\n[[arrival.stages]]\nrate = 500\nto = 3500\nfor = \"20s\"\n";
-    let steps = due(&scenario(ramp, SEED), SEED, 20);
+    let steps = scheduled_steps(&scenario(ramp, SEED), SEED, 20);
     let expected = |at: f64| 500.0 * at + 3_000.0 / 20.0 / 2.0 * at * at;
     let right = exponential_p_value(gaps(&steps, expected));
     // The same for a constant rate with the same mean.
@@ -186,30 +201,30 @@ fn gaps_of_a_ramp_are_exponential_in_the_time_of_its_arrivals() {
     assert!(wrong < ALPHA, "p = {wrong} for no ramp");
 }
 
-/// Computes the response times of operations with these due times, the longest first. The server takes
-/// `service` for each operation on one of `connections`, and answers nothing from `stall.0` to `stall.1`.
-/// All times are in seconds.
-fn responses(
+/// Computes the response times of operations with these scheduled times, the longest first. The
+/// server takes `service` for each operation on one of `connections`, and does not respond during
+/// `stall`. All times are in seconds.
+fn expected_response_times(
     due: impl Iterator<Item = f64>,
     connections: usize,
     service: f64,
-    stall: (f64, f64),
+    stall: Range<f64>,
 ) -> Vec<f64> {
     let nanos = |seconds: f64| (seconds * 1e9).round() as u64;
     let mut free: BinaryHeap<Reverse<u64>> = (0..connections).map(|_| Reverse(0)).collect();
-    let answered = |due: f64| {
+    let response_time = |due: f64| {
         let Reverse(free_ns) = free.pop().expect("there are connections");
         let taken = due.max(free_ns as f64 / 1e9);
         let mut done = taken + service;
-        if (stall.0..stall.1).contains(&done) {
-            done = stall.1;
+        if stall.contains(&done) {
+            done = stall.end;
         }
         free.push(Reverse(nanos(done)));
         done - due
     };
-    let mut all: Vec<f64> = due.map(answered).collect();
-    all.sort_unstable_by(|a, b| b.total_cmp(a));
-    all
+    let mut times: Vec<f64> = due.map(response_time).collect();
+    times.sort_unstable_by(|a, b| b.total_cmp(a));
+    times
 }
 
 /// Stalls a server for a second under a constant load, and compares the longest response times with
@@ -226,21 +241,26 @@ fn measure_stall() -> Result<(), String> {
         stall: Some(stall),
         ..plan(6)
     };
-    let ran = run(&server, &scenario, plan);
+    let outcome = run(&server, &scenario, plan);
     let due = 6 * RATE;
-    ran.assert_adds_up(due);
-    assert_eq!((ran.row.ok, ran.served), (due, due), "{:?}", ran.row);
+    outcome.assert_adds_up(due);
+    assert_eq!(
+        (outcome.row.ok, outcome.served),
+        (due, due),
+        "{:?}",
+        outcome.row
+    );
 
     let stall = server.stalled();
-    let since = |moment: tokio::time::Instant| (moment - ran.start).as_secs_f64();
-    let stalled = (since(stall.began), since(stall.ended));
+    let since = |moment: tokio::time::Instant| (moment - outcome.start).as_secs_f64();
+    let stalled = since(stall.began)..since(stall.ended);
     assert!(stall.held <= CONNECTIONS as u64, "{stall:?}");
-    let service = ran.measured.collected.total[0].service();
-    let usual = service.value_at_quantile(0.5) as f64 / 1e6;
+    let service = outcome.measured.collected.total[0].service();
+    let median_service = service.value_at_quantile(0.5) as f64 / 1e6;
     let due_times = (0..due).map(|nth| nth as f64 / RATE as f64);
-    let wanted = responses(due_times, CONNECTIONS, usual, stalled);
-    let row = &ran.row;
-    let mut off = Ok(());
+    let expected = expected_response_times(due_times, CONNECTIONS, median_service, stalled);
+    let row = &outcome.row;
+    let mut result = Ok(());
     for (name, per_mille, measured) in [
         ("p99", 990, row.response_p99_us),
         ("p99.9", 999, row.response_p999_us),
@@ -252,42 +272,43 @@ fn measure_stall() -> Result<(), String> {
         let measured = measured as f64 / 1e6;
         // The number of longer response times.
         let longer = usize::try_from(due - (due * per_mille).div_ceil(1_000)).unwrap();
-        let wanted = wanted[longer];
-        println!("response {name}: {measured:.4} s, wanted {wanted:.4} s");
-        assert!(wanted > 0.8, "{name}: {wanted} s");
-        if (measured / wanted - 1.0).abs() >= TOLERANCE {
-            off = Err(format!("{name} is {measured} s, wanted {wanted} s"));
+        let expected = expected[longer];
+        println!("response {name}: {measured:.4} s, wanted {expected:.4} s");
+        assert!(expected > 0.8, "{name}: {expected} s");
+        if (measured / expected - 1.0).abs() >= TOLERANCE {
+            result = Err(format!("{name} is {measured} s, wanted {expected} s"));
         }
     }
-    // Service times, which count from the sending, hardly show the stall: one operation in 190 was open
-    // when it began.
-    println!("{}", lateness("service", service));
-    let (p99, max) = (service.value_at_quantile(0.99), service.max());
+    // Service times, which count from the sending, hardly show the stall: one operation in 190 was
+    // open when it began.
+    println!("{}", format_delays("service", service));
+    let p99 = service.value_at_quantile(0.99);
+    let max = service.max();
     assert!(max > 900_000, "open operations waited: {max} µs");
     if p99 >= 50_000 {
-        off = off.and(Err(format!("the service time's p99 is {p99} µs")));
+        result = result.and(Err(format!("the service time's p99 is {p99} µs")));
     }
-    off
+    result
 }
 
 #[test]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle CPUs: CI runs it"]
 fn when_idle_response_times_show_the_whole_length_of_a_stall() {
-    let _alone = alone();
-    // Try three times: if other processes take the processor for a tenth of a second at the wrong
+    let _lock = lock_machine();
+    // Try three times: if other processes take the CPU for a tenth of a second at the wrong
     // moment, the server is slower than it reports.
-    let off: Vec<String> = (0..3).map_while(|_| measure_stall().err()).collect();
-    assert!(off.len() < 3, "{off:?}");
+    let failures: Vec<String> = (0..3).map_while(|_| measure_stall().err()).collect();
+    assert!(failures.len() < 3, "{failures:?}");
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn operations_without_a_free_connection_are_unfinished() {
-    let _alone = alone();
-    // 500 operations a second are due, and two connections get at most 20 answers a second each.
+    let _lock = lock_machine();
+    // 500 ops/s are scheduled, and each of the two connections completes at most 20 ops/s.
     let server = Server::start(Duration::from_millis(50));
     let scenario = scenario(&constant(500, 2), SEED);
-    let ran = run(
+    let outcome = run(
         &server,
         &scenario,
         Plan {
@@ -295,13 +316,13 @@ fn operations_without_a_free_connection_are_unfinished() {
             ..plan(2)
         },
     );
-    ran.assert_adds_up(1_000);
-    let row = &ran.row;
+    outcome.assert_adds_up(1_000);
+    let row = &outcome.row;
     assert_eq!((row.failed, row.unknown), (0, 0), "{row:?}");
     // At most 2.5 s on two connections, and at least a few on the slowest machine.
     assert!((10..=102).contains(&row.ok), "{row:?}");
     // An operation that was sent but not answered before the end of the drain is unfinished, too.
-    assert!((row.ok..=row.ok + 2).contains(&ran.served), "{row:?}");
+    assert!((row.ok..=row.ok + 2).contains(&outcome.served), "{row:?}");
     for percentile in [
         row.response_p50_us,
         row.response_p99_us,
@@ -309,32 +330,38 @@ fn operations_without_a_free_connection_are_unfinished() {
     ] {
         assert_eq!(percentile, LatencyUs::BeyondTimeout, "{row:?}");
     }
-    // 500 operations are due in the first second, and about 40 of them are begun.
-    let queued: Vec<u64> = ran.intervals.iter().filter_map(|row| row.queued).collect();
+    // 500 operations are scheduled in the first second, and about 40 of them are begun.
+    let queued: Vec<u64> = outcome
+        .intervals
+        .iter()
+        .filter_map(|row| row.queued)
+        .collect();
     assert!((440..=498).contains(&queued[0]), "{queued:?}");
     assert!(queued[1] > queued[0] + 400, "{queued:?}");
     assert!(row.verdict.as_str().starts_with("invalid:"), "{row:?}");
-    // The answers during the drain do not raise the rate.
+    // The responses during the drain do not raise the throughput.
     assert!(
         row.ok_per_s <= 41.0 && row.ok_per_s < row.ok as f64 / 2.0,
         "{row:?}"
     );
     assert!(
-        ran.measured
+        outcome
+            .measured
             .backlog
-            .has_overload(ran.measured.window, false)
+            .has_overload(outcome.measured.window, false)
     );
 }
 
 #[test]
 fn an_open_loop_adds_connections_for_a_slow_server_and_reports_its_offered_rate() {
-    let _alone = alone();
+    let _lock = lock_machine();
     // The server has no sessions, so nothing shows before the load that it needs 200 connections.
     let server = Server::start(Duration::from_secs(1));
     let arrival = "model = \"open\"\nrate = 200\nspacing = \"constant\"";
-    let ran = run(&server, &scenario(arrival, SEED), plan(3));
-    ran.assert_adds_up(600);
-    let (row, clients) = (&ran.row, ran.measured.totals.clients);
+    let outcome = run(&server, &scenario(arrival, SEED), plan(3));
+    outcome.assert_adds_up(600);
+    let row = &outcome.row;
+    let clients = outcome.measured.totals.clients;
     assert!((190..=400).contains(&clients), "{clients}");
     assert!(
         matches!(row.response_p50_us, LatencyUs::Known(us) if us < 1_200_000),

@@ -1,4 +1,4 @@
-//! The search for the highest rate, against servers whose capacity is known.
+//! Tests the `find-max` job against servers whose capacity is known.
 #![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 
 use std::fs;
@@ -22,7 +22,8 @@ use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// A null system with a known capacity: it serves one message after the other, each in the same time.
+/// A null system with a known capacity: it serves one message after the other, each in the same
+/// time.
 struct FixedCapacity {
     null: Null,
     /// The cluster id that it reports.
@@ -33,8 +34,8 @@ struct FixedCapacity {
     free_at: Mutex<Instant>,
 }
 
-/// The idle time that the server may catch up on. Without it, each pause of a busy machine would lower
-/// the server's capacity.
+/// The idle time that the server may catch up on. Without it, each pause of a busy machine would
+/// lower the server's capacity.
 const CATCH_UP: Duration = Duration::from_millis(50);
 
 impl FixedCapacity {
@@ -104,8 +105,8 @@ impl Backend for FixedCapacity {
     }
 }
 
-/// Starts a null system that serves `per_s` messages a second, and returns its URL. It ends with the
-/// test's runtime.
+/// Starts a null system that serves `per_s` messages a second, and returns its URL. It ends with
+/// the test's runtime.
 async fn start_server(per_s: f64) -> String {
     start_server_as(Null::CLUSTER_ID, per_s).await
 }
@@ -213,10 +214,9 @@ async fn search_known_capacity() -> SearchResult {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn three_searches_find_a_known_capacity() {
-    // The searches run at the same time, each with its own server: a probe takes time, but little of
-    // the processor.
+    // The searches run concurrently, each with its own server: a probe takes time, but little CPU.
     let outcomes = tokio::join!(
         search_known_capacity(),
         search_known_capacity(),
@@ -262,7 +262,7 @@ async fn an_slo_that_no_rate_meets_is_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle CPUs: CI runs it"]
 async fn when_idle_each_probe_is_a_run_at_a_rate_up_to_the_highest_allowed() {
     let url = start_server(100_000.0).await;
     let dir = TempDir::new().unwrap();
@@ -387,10 +387,10 @@ async fn a_lost_message_ends_the_search() {
 #[tokio::test]
 async fn impossible_searches_are_refused_with_a_reason() {
     let dir = TempDir::new().unwrap();
-    let usual = job(&dir, WORKLOAD, "http://127.0.0.1:9", Duration::from_secs(1));
-    let bounded = Job {
+    let without_slo = job(&dir, WORKLOAD, "http://127.0.0.1:9", Duration::from_secs(1));
+    let with_slo = Job {
         slo_p99: Some(Duration::from_millis(20)),
-        ..usual.clone()
+        ..without_slo.clone()
     };
     let throughput = dir.path().join("throughput.toml");
     fs::write(
@@ -402,25 +402,25 @@ async fn impossible_searches_are_refused_with_a_reason() {
     let fault = "\n[[faults]]\nat = \"100ms\"\naction = \"kill\"\nto = \"leader\"\n";
     fs::write(&faulty, format!("{WORKLOAD}{fault}{SLO}")).unwrap();
     let cases = [
-        (usual.clone(), "--slo-p99"),
+        (without_slo.clone(), "--slo-p99"),
         (
             Job {
                 workload: throughput.to_str().unwrap().to_owned(),
-                ..usual.clone()
+                ..without_slo.clone()
             },
             "--slo-p99",
         ),
         (
             Job {
                 workload: faulty.to_str().unwrap().to_owned(),
-                ..usual
+                ..without_slo
             },
             "has faults",
         ),
         (
             Job {
                 precision: 0.0,
-                ..bounded.clone()
+                ..with_slo.clone()
             },
             "precision",
         ),
@@ -428,22 +428,22 @@ async fn impossible_searches_are_refused_with_a_reason() {
             Job {
                 max_per_s: Some(100.0),
                 start_per_s: Some(200.0),
-                ..bounded.clone()
+                ..with_slo.clone()
             },
             "1 to 100",
         ),
         (
             Job {
                 max_per_s: Some(0.5),
-                ..bounded
+                ..with_slo
             },
             "--max-rate is 0.5",
         ),
     ];
-    for (job, why) in cases {
+    for (job, expected) in cases {
         let error = run(job, pending()).await.unwrap_err();
         assert!(matches!(error, JobError::Search(_)), "{error}");
-        assert!(error.to_string().contains(why), "{error}");
+        assert!(error.to_string().contains(expected), "{error}");
     }
     assert!(!results(&dir).exists(), "no search has begun");
 }

@@ -24,10 +24,10 @@ use crate::server::Server;
 /// The id of every run.
 pub const ID: &str = "null-0-accuracy-t1";
 
-/// Locks out the other tests of this file, which would disturb the measurement.
-pub fn alone() -> MutexGuard<'static, ()> {
-    static ONE: Mutex<()> = Mutex::new(());
-    ONE.lock().unwrap_or_else(PoisonError::into_inner)
+/// Locks out the other tests of this binary, which would disturb the measurement.
+pub fn lock_machine() -> MutexGuard<'static, ()> {
+    static MACHINE: Mutex<()> = Mutex::new(());
+    MACHINE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns a scenario of sends. `arrival` is the table of that name in a workload file.
@@ -43,8 +43,8 @@ pub fn scenario(arrival: &str, seed: u64) -> Scenario {
     Scenario::new(workload, seed, None).unwrap()
 }
 
-/// Returns all operations that are due in a run of `seconds`.
-pub fn due(scenario: &Scenario, seed: u64, seconds: u64) -> Vec<Step> {
+/// Returns all operations that are scheduled in a run of `seconds`.
+pub fn scheduled_steps(scenario: &Scenario, seed: u64, seconds: u64) -> Vec<Step> {
     let length = Duration::from_secs(seconds);
     let timeline = scenario.timeline(seed, Duration::ZERO, length).unwrap();
     timeline.collect()
@@ -61,7 +61,7 @@ pub struct Plan {
 }
 
 /// The outcome of a run.
-pub struct Ran {
+pub struct RunOutcome {
     pub measured: Measured,
     /// When the load began.
     pub start: Instant,
@@ -74,18 +74,19 @@ pub struct Ran {
     pub per_second: Hlog,
 }
 
-pub fn run(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
+pub fn run(server: &Server, scenario: &Scenario, plan: Plan) -> RunOutcome {
     let runtime = Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(measure(server, scenario, plan))
 }
 
-async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
+async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> RunOutcome {
     let directory = tempfile::tempdir().unwrap();
     let results = ResultDir::create_at(&directory.path().join("results")).unwrap();
     let mut suite = load_alone("send-only", &Overrides::default()).unwrap();
     suite.workloads = vec![scenario.workload().clone()];
-    (suite.seed, suite.warmup, suite.duration) =
-        (plan.seed, Duration::ZERO, Duration::from_secs(plan.seconds));
+    suite.seed = plan.seed;
+    suite.warmup = Duration::ZERO;
+    suite.duration = Duration::from_secs(plan.seconds);
     let run = Run {
         planned: PlannedRun::single(ID, &suite, System::Null, 0),
         scenario: scenario.clone(),
@@ -113,28 +114,25 @@ async fn measure(server: &Server, scenario: &Scenario, plan: Plan) -> Ran {
     let rows = results.read_runs().unwrap();
     let intervals = results.read_intervals().unwrap();
     assert!(rows.problems.is_empty() && intervals.problems.is_empty());
-    let row = rows.rows.into_iter().map(|(_, row)| row);
-    Ran {
+    let mut rows = rows.rows.into_iter().map(|(_, row)| row);
+    RunOutcome {
         measured,
         start,
         served,
-        row: row
-            .into_iter()
-            .find(|row| row.op.as_str() == "send")
-            .unwrap(),
+        row: rows.find(|row| row.op.as_str() == "send").unwrap(),
         intervals: intervals.rows.into_iter().map(|(_, row)| row).collect(),
         total: results.read_total_hlog(ID).unwrap(),
         per_second: results.read_interval_hlog(ID).unwrap(),
     }
 }
 
-impl Ran {
-    /// Asserts that all `due` operations have an outcome, and that all result files agree.
-    pub fn assert_adds_up(&self, due: u64) {
-        let Ran { row, intervals, .. } = self;
-        let all = row.ok + row.failed + row.unknown + row.unfinished;
-        assert_eq!(all, due, "{row:?}");
-        let sum = |of: fn(&IntervalRow) -> u64| intervals.iter().map(of).sum::<u64>();
+impl RunOutcome {
+    /// Asserts that all `scheduled` operations have an outcome, and that all result files agree.
+    pub fn assert_adds_up(&self, scheduled: u64) {
+        let RunOutcome { row, intervals, .. } = self;
+        let total = row.ok + row.failed + row.unknown + row.unfinished;
+        assert_eq!(total, scheduled, "{row:?}");
+        let sum = |field: fn(&IntervalRow) -> u64| intervals.iter().map(field).sum::<u64>();
         assert_eq!(sum(|second| second.ok), row.ok);
         assert_eq!(sum(|second| second.failed), row.failed);
         assert_eq!(sum(|second| second.unknown), row.unknown);
@@ -152,7 +150,8 @@ impl Ran {
     }
 }
 
-/// Measures how late a thread wakes from sleep: the delay that the machine causes for every process.
+/// Measures how late a thread wakes from sleep: the delay that the machine causes for every
+/// process.
 pub struct SleepProbe {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<Histogram<u64>>,
@@ -160,22 +159,22 @@ pub struct SleepProbe {
 
 impl SleepProbe {
     /// The gap between operations at 2,000 a second.
-    const EVERY: Duration = Duration::from_micros(500);
+    const INTERVAL: Duration = Duration::from_micros(500);
 
     pub fn start() -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let stopped = Arc::clone(&stop);
         let thread = thread::spawn(move || {
-            let mut late = Histogram::new(3).unwrap();
+            let mut delays = Histogram::new(3).unwrap();
             let mut due = std::time::Instant::now();
             while !stopped.load(Ordering::Relaxed) {
-                due += Self::EVERY;
+                due += Self::INTERVAL;
                 // After a late wake-up the next time may have passed already; then do not sleep.
                 thread::sleep(due.saturating_duration_since(std::time::Instant::now()));
                 let micros = due.elapsed().as_micros();
-                late.record(u64::try_from(micros).unwrap()).unwrap();
+                delays.record(u64::try_from(micros).unwrap()).unwrap();
             }
-            late
+            delays
         });
         SleepProbe { stop, thread }
     }
@@ -187,7 +186,7 @@ impl SleepProbe {
     }
 }
 
-/// Measures the processor time of all other processes.
+/// Measures the background load: the CPU time of all other processes.
 pub struct OtherProcesses {
     began: Instant,
     used_s: f64,
@@ -201,16 +200,16 @@ impl OtherProcesses {
         }
     }
 
-    /// The number of cores that they have used on average since the start.
+    /// Returns the mean number of cores that other processes have used since the start.
     pub fn cores(&self) -> f64 {
         let used_s = (Self::used_s() - self.used_s).max(0.0);
         used_s / self.began.elapsed().as_secs_f64()
     }
 
-    /// Their processor time so far, in seconds.
+    /// Returns the CPU time of other processes so far, in seconds.
     fn used_s() -> f64 {
         let text = std::fs::read_to_string("/proc/stat").unwrap();
-        let all: Vec<f64> = text
+        let ticks: Vec<f64> = text
             .lines()
             .next()
             .unwrap()
@@ -218,9 +217,9 @@ impl OtherProcesses {
             .skip(1)
             .map(|ticks| ticks.parse().unwrap())
             .collect();
-        // The columns are user, nice, system and steal, which is the time that the hypervisor gave to
-        // other machines. Linux counts 100 ticks a second.
-        let busy = (all[0] + all[1] + all[2] + all[7]) / 100.0;
+        // The columns are user, nice, system and steal, which is the time that the hypervisor gave
+        // to other machines. Linux counts 100 ticks a second.
+        let busy = (ticks[0] + ticks[1] + ticks[2] + ticks[7]) / 100.0;
         busy - cpu_seconds(std::process::id()).unwrap()
     }
 }

@@ -1,5 +1,5 @@
-//! A server whose behaviour is known: a null system with a fixed service time. It can stall once, and
-//! reports when it did.
+//! A server whose behaviour is known: a null system with a fixed service time. It can stall once,
+//! and reports when it did.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,26 +17,26 @@ use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// A time in which the server answers nothing.
+/// A period in which the server does not respond.
 #[derive(Clone, Copy, Debug)]
 pub struct Stall {
     /// When it begins.
     pub began: Instant,
-    /// When it is to end; after its end, when the first answer left.
+    /// The planned end. After the stall, the time of the first response.
     pub ended: Instant,
     /// The number of messages that it delayed.
     pub held: u64,
 }
 
 /// The null system with a service time and a stall.
-struct Slow {
+struct SlowBackend {
     null: Null,
     service: Duration,
     messages: AtomicU64,
     stall: Mutex<Option<Stall>>,
 }
 
-impl Slow {
+impl SlowBackend {
     /// Waits until the end of the current stall, if there is one.
     async fn wait_for_stall(&self) {
         let now = Instant::now();
@@ -58,7 +58,7 @@ impl Slow {
     }
 }
 
-impl Backend for Slow {
+impl Backend for SlowBackend {
     async fn write(
         &self,
         action: Action,
@@ -116,7 +116,7 @@ impl Backend for Slow {
 /// The server, on its own thread. It ends when it is dropped.
 pub struct Server {
     pub url: String,
-    backend: Arc<Slow>,
+    backend: Arc<SlowBackend>,
     stop: Option<oneshot::Sender<()>>,
     thread: Option<JoinHandle<()>>,
 }
@@ -131,7 +131,7 @@ impl Server {
             runtime.block_on(async move {
                 let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
                 let url = format!("http://{}", listener.local_addr().unwrap());
-                let backend = Arc::new(Slow {
+                let backend = Arc::new(SlowBackend {
                     null: Null::new(url.clone()),
                     service,
                     messages: AtomicU64::new(0),

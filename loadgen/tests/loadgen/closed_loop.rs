@@ -1,4 +1,4 @@
-//! Closed loops against the null system on loopback.
+//! Tests how closed loops count operations, against the null system and scripted servers.
 
 use std::time::Duration;
 
@@ -34,11 +34,15 @@ async fn each_operation_in_the_window_is_counted_once() {
     let scenario = scenario(workload(5));
     let clients = set_up_clients(&scenario, &start_null().await).await;
     assert_eq!(clients.len(), 5);
-    let first: u64 = clients
+    let prefilled: u64 = clients
         .iter()
         .map(|client| client.ledger.acknowledged.len())
         .sum();
-    assert_eq!(first, 3 * 4, "the rooms' first messages are in the ledgers");
+    assert_eq!(
+        prefilled,
+        3 * 4,
+        "the rooms' first messages are in the ledgers"
+    );
     assert_eq!(clients[0].world().users.len(), 6);
 
     let mut loadable = Loadable::new(&scenario, 7, Duration::from_millis(1_200));
@@ -86,7 +90,7 @@ async fn each_operation_in_the_window_is_counted_once() {
         .iter()
         .map(|client| client.ledger.acknowledged.len());
     assert_eq!(acknowledged.sum::<u64>(), sent);
-    assert!(sent - first >= sum[Kind::Send.index()].ok);
+    assert!(sent - prefilled >= sum[Kind::Send.index()].ok);
     assert!(
         loaded
             .clients
@@ -153,16 +157,16 @@ async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn failures_are_counted_by_reason() {
     let mut turn = 0_u64;
-    let server = Scripted::start(move |seen| {
+    let server = Scripted::start(move |request| {
         turn += 1;
         if turn.is_multiple_of(3) {
             return Reply::Answer(503, String::new());
         }
         // One room refuses all messages.
-        if seen.path.contains("/11/") {
+        if request.path.contains("/11/") {
             return Reply::Answer(404, String::new());
         }
-        let room = seen.path.split('/').nth(3).unwrap();
+        let room = request.path.split('/').nth(3).unwrap();
         let body = format!(r#"{{"room_id":{room},"seq":{turn},"index":{turn},"term":1}}"#);
         Reply::Answer(201, body)
     })
@@ -188,7 +192,9 @@ async fn a_leader_that_is_no_target_shows_in_the_results() {
     let results = ResultDir::create_at(&dir.path().join("results")).unwrap();
     let mut suite = load_alone("send-only", &Overrides::default()).unwrap();
     suite.workloads = vec![scenario.workload().clone()];
-    (suite.seed, suite.warmup, suite.duration) = (7, Duration::ZERO, Duration::from_millis(200));
+    suite.seed = 7;
+    suite.warmup = Duration::ZERO;
+    suite.duration = Duration::from_millis(200);
     let mut run = Run {
         planned: PlannedRun::single("telegraft-3-small-t1", &suite, System::Telegraft, 3),
         scenario: scenario.clone(),

@@ -1,4 +1,5 @@
-//! Exports of other chats: their columns and times, and their busiest stretch.
+//! Tests replaying the exports of other chat services: columns, time formats, and the busiest
+//! window.
 
 use std::fs;
 use std::process::Command;
@@ -43,16 +44,14 @@ fn read(text: &str) -> Result<Arc<Trace>, String> {
 fn sends(trace: &Trace) -> Vec<String> {
     let sends = trace.steps.iter().map(|step| {
         assert_eq!(step.kind, Kind::Send);
-        let (user, room) = (
-            &trace.users[step.user as usize],
-            &trace.rooms[step.room as usize],
-        );
+        let user = &trace.users[step.user as usize];
+        let room = &trace.rooms[step.room as usize];
         format!("{} {user} {room} {}", step.due_ns / 1_000_000, step.size)
     });
     sends.collect()
 }
 
-/// Returns the microseconds at which rows with these times are due.
+/// Returns the scheduled times of rows with these timestamps, in microseconds.
 fn due_us(column: &str, times: &[&str]) -> Result<Vec<u64>, String> {
     let rows: Vec<String> = times
         .iter()
@@ -65,7 +64,7 @@ fn due_us(column: &str, times: &[&str]) -> Result<Vec<u64>, String> {
 #[test]
 fn usual_columns_are_found_in_any_order_and_case() {
     let text = "é".repeat(20);
-    for head in [
+    for header in [
         "text,channel,id,timestamp,user",
         "Body,Room,Id,Time,Author",
         "MESSAGE,CHANNEL,ID,DATE,USERNAME",
@@ -73,7 +72,7 @@ fn usual_columns_are_found_in_any_order_and_case() {
         "text,room,html,sent,username",
     ] {
         let trace = read(&format!(
-            "{head}\n\"{text}\r\n{text}\",lobby,2,2026-03-01T12:00:02.5Z, bob \n\
+            "{header}\n\"{text}\r\n{text}\",lobby,2,2026-03-01T12:00:02.5Z, bob \n\
              {text},kitchen,1,2026-03-01T12:00:00Z,ada\n"
         ));
         assert_eq!(
@@ -84,15 +83,15 @@ fn usual_columns_are_found_in_any_order_and_case() {
 }
 
 #[test]
-fn date_beside_time_is_one_time() {
+fn separate_date_and_time_columns_are_combined() {
     let rows = "2026-03-01,23:59:59,ada\n2026-03-02,0:01,bob\n";
-    for (head, columns) in [
+    for (header, columns) in [
         ("date,time,user", ""),
         ("date,clock,user", "time=clock"),
         ("day,time,user", "date=day"),
     ] {
-        let trace = read_with(&format!("{head}\n{rows}"), columns, None).unwrap();
-        assert_eq!(trace.steps[1].due_ns, 61_000_000_000, "{head}");
+        let trace = read_with(&format!("{header}\n{rows}"), columns, None).unwrap();
+        assert_eq!(trace.steps[1].due_ns, 61_000_000_000, "{header}");
     }
     let whole = read("date,time,user\nMonday,1772366400,ada\nMonday,1772366401,bob\n");
     assert_eq!(whole.unwrap().steps[1].due_ns, 1_000_000_000);
@@ -124,14 +123,15 @@ fn times_count_from_the_earliest() {
     }
 }
 
-/// Returns how `--explain` reads an export, from its first to its last time.
+/// Returns the time span of an export, as `--explain` prints it.
 fn span(text: &str, order: Option<DateOrder>) -> Result<String, String> {
     let (_dir, mut overrides) = options(text, "", Some(600));
     overrides.columns = order.map(|order| Columns::default().with_date_order(order));
     let suite = suite::load_alone("", &overrides).unwrap();
     let text = jobs::explain(&suite, &overrides).map_err(|error| error.to_string())?;
     let line = text.lines().find(|line| line.contains("They span"));
-    Ok(line.unwrap().split_once(", from ").unwrap().1.to_owned())
+    let (_, span) = line.unwrap().split_once(", from ").unwrap();
+    Ok(span.to_owned())
 }
 
 fn span_of(times: &[&str], order: Option<DateOrder>) -> Result<String, String> {
@@ -170,7 +170,7 @@ fn the_default_formats_of_programs_are_read() {
 }
 
 #[test]
-fn a_chat_may_begin_before_its_stream() {
+fn offsets_may_be_negative() {
     assert_eq!(due_us("offset", &["3", "-12.5"]), Ok(vec![0, 15_500_000]));
     let found = span("offset,user\n3,ada\n-12.5,bob\n", None);
     assert_eq!(found.unwrap(), "offset -12.5 to offset 3.");
@@ -187,7 +187,8 @@ fn numbers_that_may_be_ticks_are_refused_unless_a_row_settles_it() {
     assert_eq!(nanoseconds, Ok(vec![0, 10_000_000_000_000]));
 }
 
-/// Runs the command that follows `title` in the manual on these files, and returns the sends of its export.
+/// Runs the command that follows `title` in the manual on these files, and returns the sends of its
+/// export.
 fn converted(title: &str, files: &[(&str, &str)]) -> Vec<String> {
     let manual =
         fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/replay.md")).unwrap();
@@ -208,7 +209,8 @@ fn converted(title: &str, files: &[(&str, &str)]) -> Vec<String> {
         .current_dir(&dir)
         .status();
     assert!(status.unwrap().success(), "{command}");
-    sends(&read(&fs::read_to_string(dir.path().join("export.csv")).unwrap()).unwrap())
+    let export = fs::read_to_string(dir.path().join("export.csv")).unwrap();
+    sends(&read(&export).unwrap())
 }
 
 #[test]
@@ -304,7 +306,7 @@ fn a_skipped_row_settles_the_order_and_is_never_an_error() {
 }
 
 #[test]
-fn dates_with_several_readings_need_the_option() {
+fn ambiguous_dates_need_the_date_order_option() {
     let times = ["03/04/05 12:00", "03/04/06 12:00"];
     let error = span_of(&times, None).unwrap_err();
     assert_eq!(
@@ -372,17 +374,17 @@ fn the_order_of_dates_replaces_a_workloads_order_and_keeps_its_columns() {
 }
 
 #[test]
-fn columns_without_an_order_of_dates_keep_the_form_that_runs_are_hashed_in() {
+fn columns_without_a_date_order_serialize_as_before_for_the_config_hash() {
     let columns: Columns = "time=at,room=".parse().unwrap();
     let json = serde_json::to_string(&columns).unwrap();
     assert_eq!(json, r#"{"Time":"at","Room":""}"#);
 }
 
 #[test]
-fn a_file_that_is_no_table_is_named() {
+fn the_error_names_the_format_of_a_file_that_is_not_csv() {
     let utf16 = "\u{feff}[{\"ts\": 1}]".encode_utf16();
     let utf16: Vec<u8> = utf16.flat_map(u16::to_le_bytes).collect();
-    for (bytes, what) in [
+    for (bytes, file_type) in [
         (
             &b"{\n \"messages\": [\n  {\"user\": \"ada\"}\n ]\n}"[..],
             "JSON",
@@ -404,7 +406,7 @@ fn a_file_that_is_no_table_is_named() {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, bytes).unwrap();
         let error = Trace::read(file.path()).unwrap_err().to_string();
-        assert!(error.contains(&format!(":1: it is {what}")), "{error}");
+        assert!(error.contains(&format!(":1: it is {file_type}")), "{error}");
     }
     let titled = read("{\"version\": 2}\nts,user\n1772366400,ada\n");
     assert_eq!(titled.unwrap().users, ["ada"]);
@@ -482,7 +484,7 @@ fn columns_can_be_chosen_and_left_out() {
 
 #[test]
 fn one_refusal_names_every_problem_of_the_columns() {
-    for (head, columns, expected) in [
+    for (header, columns, expected) in [
         (
             "created,who",
             "",
@@ -502,7 +504,7 @@ fn one_refusal_names_every_problem_of_the_columns() {
             "there is no column \"place\" for the room. The columns are: ts, user, \u{fffd}[31m",
         ),
     ] {
-        let error = read_with(&format!("{head}\n"), columns, None).unwrap_err();
+        let error = read_with(&format!("{header}\n"), columns, None).unwrap_err();
         assert_eq!(error.split_once("export.csv:1: ").unwrap().1, expected);
     }
 }
@@ -517,7 +519,7 @@ const MONTHS: &str = "id,sent,username,room,text
 ";
 
 #[test]
-fn the_busiest_stretch_has_only_its_own_users_and_rooms() {
+fn the_busiest_window_has_only_its_own_users_and_rooms() {
     let trace = read_with(MONTHS, "", Some(600)).unwrap();
     assert_eq!(
         sends(&trace),
@@ -555,7 +557,7 @@ fn the_explanation_says_what_was_understood() {
 }
 
 #[test]
-fn a_workload_chooses_columns_a_stretch_and_a_default_size() {
+fn a_workload_chooses_columns_a_window_and_a_default_size() {
     let (dir, _) = options(&MONTHS.replace("sent", "Sent On"), "", None);
     let path = dir.path().join("march.toml");
     let text = "message_bytes = 500\n[arrival]\nmodel = \"trace\"\nfile = \"export.csv\"\n\
@@ -578,7 +580,7 @@ proptest! {
     })]
 
     #[test]
-    fn no_stretch_has_more_operations_than_the_busiest(
+    fn no_window_has_more_operations_than_the_busiest(
         offsets in prop::collection::vec(0..60_u64, 1..40),
         length in 1..70_u64,
     ) {

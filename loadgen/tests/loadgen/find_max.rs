@@ -143,7 +143,7 @@ fn noise_is_averaged_out() {
 }
 
 #[test]
-fn one_wrong_probe_does_not_change_the_answer() {
+fn one_wrong_probe_does_not_change_the_result() {
     let usual = find(starting_at(1_000.0), |rate, _| {
         probed(rate, rate <= 9_000.0)
     });
@@ -345,21 +345,24 @@ offered/s  achieved/s     p50      p99     p99.9  meets
 #[test]
 fn the_probes_alone_give_each_estimate_of_a_noisy_system() {
     for seed in 0..2_000 {
-        let mut random = StdRng::seed_from_u64(seed);
-        let capacity = 10_f64.powf(random.random_range(-0.3..4.0));
+        let mut rng = StdRng::seed_from_u64(seed);
+        let capacity = 10_f64.powf(rng.random_range(-0.3..4.0));
         let options = Options {
-            max_per_s: [MAX_RATE_PER_S, 600.0][random.random_range(0..2)],
-            precision: [0.005, 0.02, 0.5][random.random_range(0..3)],
-            repeats: random.random_range(1..=5),
+            max_per_s: [MAX_RATE_PER_S, 600.0][rng.random_range(0..2)],
+            precision: [0.005, 0.02, 0.5][rng.random_range(0..3)],
+            repeats: rng.random_range(1..=5),
             ..starting_at(500.0)
         };
-        let mut found = find(options, |rate, _| match random.random_range(0..6) {
+        let mut found = find(options, |rate, _| match rng.random_range(0..6) {
             0 => saturated(rate),
-            _ => probed(rate, rate <= capacity * random.random_range(0.5..2.0)),
+            _ => probed(rate, rate <= capacity * rng.random_range(0.5..2.0)),
         });
         found.estimates.sort_by(f64::total_cmp);
-        let again = searches::ranked(&found.probes);
-        let again = Vec::from_iter(again.iter().map(|it| it.rate_per_s));
-        assert_eq!(again, found.estimates, "seed {seed}");
+        let reconstructed = searches::ranked(&found.probes);
+        let reconstructed: Vec<f64> = reconstructed
+            .iter()
+            .map(|search| search.rate_per_s)
+            .collect();
+        assert_eq!(reconstructed, found.estimates, "seed {seed}");
     }
 }

@@ -1,7 +1,9 @@
-//! The tests of this crate that use only its public items. They are one program, because each program compiles
-//! the crate's generic code again. `cargo test --test loadgen scrape` runs the tests of one file.
+//! The tests of this crate that use only its public items. They are one binary, because each binary
+//! compiles the crate's generic code again. `cargo test --test loadgen scrape` runs the tests of
+//! one file.
 //!
-//! `accuracy` and `find_max_job` have their own programs. They measure time, so no other test may run meanwhile.
+//! `accuracy` and `find_max_job` have their own binaries. They measure time, so no other test may
+//! run meanwhile.
 
 #![allow(clippy::unwrap_used, reason = "tests and their helpers may panic")]
 

@@ -15,7 +15,7 @@ use tokio::time::{Instant, advance};
 use crate::support::{Reply, Scripted, Seen};
 
 const SECOND: Duration = Duration::from_secs(1);
-/// How long a replica may take to answer.
+/// How long a replica may take to respond.
 const TIMEOUT: Duration = Duration::from_millis(800);
 
 fn status(id: u64, role: &str, term: u64, leader: Option<u64>, last_index: u64) -> NodeStatus {
@@ -37,35 +37,36 @@ fn status(id: u64, role: &str, term: u64, leader: Option<u64>, last_index: u64) 
 
 /// The counters of a process.
 #[derive(Clone, Copy, Debug)]
-struct Used {
+struct Counters {
     cpu_s: f64,
     log_bytes: u64,
     syncs: u64,
-    /// For every stage, the number of entries up to 1 ms, and the number up to 2 ms.
-    times: (u64, u64),
+    /// For every stage, the number of entries that took up to 1 ms.
+    fast: u64,
+    /// For every stage, the number of entries that took 1 to 2 ms.
+    slow: u64,
 }
 
-impl Used {
+impl Counters {
     /// Returns the counters after this many seconds.
-    fn after(seconds: u64) -> Used {
-        Used {
+    fn after(seconds: u64) -> Counters {
+        Counters {
             cpu_s: 10.0 + 0.25 * seconds as f64,
             log_bytes: 1_000_000 + 1500 * seconds,
             syncs: 4000 + 20 * seconds,
-            times: (100_000 + 90 * seconds, 50 + 10 * seconds),
+            fast: 100_000 + 90 * seconds,
+            slow: 50 + 10 * seconds,
         }
     }
 
     fn text(self) -> String {
-        let (
-            Used {
-                cpu_s,
-                log_bytes,
-                syncs,
-                ..
-            },
-            (fast, slow),
-        ) = (self, self.times);
+        let Counters {
+            cpu_s,
+            log_bytes,
+            syncs,
+            fast,
+            slow,
+        } = self;
         let mut text = format!(
             "# TYPE process_cpu_seconds counter\nprocess_cpu_seconds_total {cpu_s}\n\
              process_resident_anonymous_bytes 4096000\n\
@@ -94,40 +95,41 @@ impl Used {
     }
 }
 
-/// A replica's answers to one scrape. None closes the connection.
-type Answers = Option<(NodeStatus, String)>;
+/// A replica's status and metrics in one scrape. None closes the connection.
+type Responses = Option<(NodeStatus, String)>;
 
-/// Starts a replica that answers the nth scrape with the result of `answer`.
-async fn replica(answer: impl Fn(u64) -> Answers + Send + 'static) -> Scripted {
+/// Starts a replica that answers the nth scrape with the result of `respond`.
+async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripted {
     let mut rounds = 0;
     Scripted::start(move |seen: &Seen| {
         let round = rounds;
-        let (metrics, answers) = (seen.path == "/metrics", answer(round));
-        if metrics || answers.is_none() {
+        let is_metrics = seen.path == "/metrics";
+        let responses = respond(round);
+        if is_metrics || responses.is_none() {
             rounds += 1;
         }
-        match answers {
+        match responses {
             None => Reply::Reset,
-            Some((_, text)) if metrics => Reply::Answer(200, text),
+            Some((_, text)) if is_metrics => Reply::Answer(200, text),
             Some((status, _)) => Reply::Answer(200, serde_json::to_string(&status).unwrap()),
         }
     })
     .await
 }
 
-/// A running scraper. Only the test advances the time: a blocking task keeps the runtime from advancing
-/// it while it waits for a socket.
+/// A running scraper. Only the test advances the time: a blocking task keeps the runtime from
+/// advancing it while it waits for a socket.
 struct Running {
     leader: watch::Receiver<Option<u64>>,
     stop: oneshot::Sender<()>,
     task: JoinHandle<Scraped>,
-    _still: std::sync::mpsc::Sender<()>,
+    _clock_guard: std::sync::mpsc::Sender<()>,
 }
 
 impl Running {
     fn start(urls: &[String]) -> Running {
-        let (still, over) = std::sync::mpsc::channel();
-        drop(tokio::task::spawn_blocking(move || over.recv()));
+        let (clock_guard, released) = std::sync::mpsc::channel();
+        drop(tokio::task::spawn_blocking(move || released.recv()));
         let scraper = Scraper::new("run-t1".to_owned(), urls).unwrap();
         let leader = scraper.leader();
         let (stop, stopped) = oneshot::channel();
@@ -138,7 +140,7 @@ impl Running {
             leader,
             stop,
             task: tokio::spawn(scraper.run(Instant::now(), until)),
-            _still: still,
+            _clock_guard: clock_guard,
         }
     }
 
@@ -158,13 +160,13 @@ impl Running {
         leaders
     }
 
-    async fn scraped_all(self) -> Scraped {
+    async fn finish(self) -> Scraped {
         self.stop.send(()).unwrap();
         self.task.await.unwrap()
     }
 
     async fn rows(self) -> Vec<ClusterRow> {
-        let lines = self.scraped_all().await.cluster;
+        let lines = self.finish().await.cluster;
         lines.iter().map(|line| ClusterRow::clone(line)).collect()
     }
 }
@@ -189,29 +191,35 @@ fn percentiles(row: &ClusterRow) -> [Option<u64>; 8] {
 }
 
 const NO_RATES: [Option<f64>; 3] = [None; 3];
-/// The rates in a second of [`Used::after`].
+/// The rates in a second of [`Counters::after`].
 const RATES: [Option<f64>; 3] = [Some(0.25), Some(1500.0), Some(20.0)];
 
 #[tokio::test(start_paused = true)]
 async fn each_replica_has_a_row_for_each_second() {
     // Nothing enters the leader's queue in the second second.
     let first = replica(|round| {
-        let used = Used::after(round);
-        let quiet = Used {
-            times: Used::after(1).times,
-            ..used
+        let counters = Counters::after(round);
+        let quiet = Counters {
+            fast: Counters::after(1).fast,
+            slow: Counters::after(1).slow,
+            ..counters
         };
-        let text = if round < 2 { used.text() } else { quiet.text() };
+        let text = if round < 2 {
+            counters.text()
+        } else {
+            quiet.text()
+        };
         Some((status(1, "leader", 3, Some(1), 100 + 10 * round), text))
     });
     let second = replica(|round| {
-        let used = Used::after(2 * round);
+        let counters = Counters::after(2 * round);
         Some((
             status(2, "follower", 3, Some(1), 90 + 15 * round),
-            used.text(),
+            counters.text(),
         ))
     });
-    let (first, second) = (first.await, second.await);
+    let first = first.await;
+    let second = second.await;
     let mut running = Running::start(&[first.url.clone(), format!("{}/", second.url)]);
     assert_eq!(running.seconds(2).await, [Some(1); 3]);
     let rows = running.rows().await;
@@ -244,10 +252,11 @@ async fn each_replica_has_a_row_for_each_second() {
     };
     assert_eq!(rows.len(), 4);
     assert_eq!(rows[0], expected);
-    let of = |row: &ClusterRow| (row.second, row.replica, row.last_index, row.lag_entries);
-    let all: Vec<_> = rows.iter().map(of).collect();
+    let log_position =
+        |row: &ClusterRow| (row.second, row.replica, row.last_index, row.lag_entries);
+    let positions: Vec<_> = rows.iter().map(log_position).collect();
     assert_eq!(
-        all,
+        positions,
         [
             (0, 1, Some(110), Some(0)),
             (0, 2, Some(105), Some(5)),
@@ -281,59 +290,60 @@ async fn each_replica_has_a_row_for_each_second() {
 async fn the_first_second_after_a_restart_or_an_outage_has_no_rates() {
     // The ids differ from the replicas' positions.
     let gone = replica(|round| {
-        let answers = (
+        let responses = (
             status(7, "leader", 2, Some(7), 50),
-            Used::after(round).text(),
+            Counters::after(round).text(),
         );
-        (round != 2).then_some(answers)
+        (round != 2).then_some(responses)
     });
     // After the restart, the counter of bytes is higher than before.
     let restarted = replica(|round| {
-        let mut used = Used::after(round);
+        let mut counters = Counters::after(round);
         if round >= 3 {
-            used.cpu_s -= 10.0;
+            counters.cpu_s -= 10.0;
         }
         let term = if round == 2 { 3 } else { 2 };
         let leader = (round != 2).then_some(7);
-        Some((status(8, "follower", term, leader, 40), used.text()))
+        Some((status(8, "follower", term, leader, 40), counters.text()))
     });
-    let (gone, restarted) = (gone.await, restarted.await);
-    let never = Scripted::start(|_| Reply::Reset).await.url.clone();
-    let urls = [gone.url.clone(), restarted.url.clone(), never];
+    let gone = gone.await;
+    let restarted = restarted.await;
+    let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
+    let urls = [gone.url.clone(), restarted.url.clone(), unreachable_url];
     let mut running = Running::start(&urls);
     let leaders = running.seconds(5).await;
     assert_eq!(leaders, [Some(7), Some(7), None, Some(7), Some(7), Some(7)]);
     let rows = running.rows().await;
 
-    let of = |id: u64| rows.iter().filter(move |row| row.replica == id);
-    let roles: Vec<&str> = of(7).map(|row| row.role.as_str()).collect();
+    let rows_of = |id: u64| rows.iter().filter(move |row| row.replica == id);
+    let roles: Vec<&str> = rows_of(7).map(|row| row.role.as_str()).collect();
     assert_eq!(
         roles,
         ["leader", "unreachable", "leader", "leader", "leader"]
     );
-    let seen: Vec<_> = of(7).map(rates).collect();
+    let seen: Vec<_> = rows_of(7).map(rates).collect();
     assert_eq!(seen, [RATES, NO_RATES, NO_RATES, RATES, RATES]);
-    let row = of(7).nth(1).unwrap();
+    let row = rows_of(7).nth(1).unwrap();
     assert_eq!(
         (row.term, row.last_index, row.lag_entries),
         (None, None, None)
     );
     assert_eq!((row.anon_bytes, percentiles(row)), (None, [None; 8]));
-    let row = of(7).nth(2).unwrap();
+    let row = rows_of(7).nth(2).unwrap();
     assert_eq!((row.term, row.lag_entries), (Some(2), Some(0)));
     assert_eq!(row.anon_bytes, Some(4_096_000));
     assert_eq!(percentiles(row), [None; 8]);
 
-    let seen: Vec<_> = of(8).map(rates).collect();
+    let seen: Vec<_> = rows_of(8).map(rates).collect();
     assert_eq!(seen, [RATES, RATES, NO_RATES, RATES, RATES]);
-    let lags: Vec<_> = of(8).map(|row| row.lag_entries.unwrap()).collect();
+    let lags: Vec<_> = rows_of(8).map(|row| row.lag_entries.unwrap()).collect();
     assert_eq!(lags, [10, 0, 10, 10, 10], "the other is not seen at first");
-    let row = of(8).nth(2).unwrap();
+    let row = rows_of(8).nth(2).unwrap();
     assert_eq!((percentiles(row), row.term), ([None; 8], Some(2)));
 
     // This replica never answered, so its position is its id.
-    assert_eq!(of(3).count(), 5);
-    assert!(of(3).all(|row| row.role == ReplicaRole::Unreachable));
+    assert_eq!(rows_of(3).count(), 5);
+    assert!(rows_of(3).all(|row| row.role == ReplicaRole::Unreachable));
 }
 
 /// The replica, the stage, the count, the mean and the percentiles.
@@ -354,12 +364,12 @@ fn stages(scraped: &Scraped) -> Vec<Stage<'_>> {
 async fn stages_are_counted_from_the_first_scrape_to_the_last() {
     // Each second has 90 fast and 10 slow entries.
     let steady = replica(|round| {
-        let text = Used::after(round).text();
+        let text = Counters::after(round).text();
         Some((status(1, "leader", 3, Some(1), 100), text))
     });
     // This replica does not answer at first and once later. Its log writer has its own metric.
     let late = replica(|round| {
-        let mut text = Used::after(round).text();
+        let mut text = Counters::after(round).text();
         let count = 5 * round;
         writeln!(
             text,
@@ -368,27 +378,32 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
              telegraft_log_sync_seconds_sum 0.{round}"
         )
         .unwrap();
-        let answers = (status(5, "follower", 3, Some(1), 90), text);
-        (round != 0 && round != 2).then_some(answers)
+        let responses = (status(5, "follower", 3, Some(1), 90), text);
+        (round != 0 && round != 2).then_some(responses)
     });
-    // A new process answers from the third scrape on. By the fourth it has the counts of one second.
+    // A new process answers from the third scrape on. By the fourth it has the counts of one
+    // second.
     let restarted = replica(|round| {
-        let mut used = Used::after(round);
+        let mut counters = Counters::after(round);
         if round >= 2 {
-            used.cpu_s = 0.01;
-            used.times = (90 * (round - 2), 10 * (round - 2));
+            counters.cpu_s = 0.01;
+            counters.fast = 90 * (round - 2);
+            counters.slow = 10 * (round - 2);
         }
-        Some((status(6, "follower", 3, Some(1), 90), used.text()))
+        Some((status(6, "follower", 3, Some(1), 90), counters.text()))
     });
-    let (steady, late, restarted) = (steady.await, late.await, restarted.await);
-    let never = Scripted::start(|_| Reply::Reset).await.url.clone();
+    let steady = steady.await;
+    let late = late.await;
+    let restarted = restarted.await;
+    let unreachable_url = Scripted::start(|_| Reply::Reset).await.url.clone();
     let urls = [&steady, &late, &restarted].map(|server| server.url.clone());
-    let mut running = Running::start(&[urls.as_slice(), &[never]].concat());
+    let mut running = Running::start(&[urls.as_slice(), &[unreachable_url]].concat());
     running.seconds(3).await;
-    let scraped = running.scraped_all().await;
+    let scraped = running.finish().await;
 
     // (90 × 0.4 ms + 10 × 1.2 ms) / 100, equal in each second.
-    let (mean, percentiles) = (Some(480.0), [Some(556), Some(1000), Some(1900)]);
+    let mean = Some(480.0);
+    let percentiles = [Some(556), Some(1000), Some(1900)];
     let mut expected: Vec<Stage<'_>> = Vec::new();
     for (replica, count) in [(1, 300), (5, 200), (6, 100 + 100)] {
         for stage in ["queue", "log_write", "commit", "apply"] {
@@ -405,8 +420,8 @@ async fn stages_are_counted_from_the_first_scrape_to_the_last() {
 
 #[tokio::test(start_paused = true)]
 async fn a_change_of_leader_is_one_event_with_the_time_of_its_scrape() {
-    // The terms of two replicas. The first replica knows the new term three seconds earlier.
-    let answers = [
+    // The term and the leader in each scrape. The second replica learns them three seconds later.
+    let responses = [
         (2, Some(1)),
         (3, None),
         (4, Some(2)),
@@ -415,20 +430,21 @@ async fn a_change_of_leader_is_one_event_with_the_time_of_its_scrape() {
         (5, Some(2)),
     ];
     let first = replica(move |round| {
-        let (term, leader) = answers[usize::try_from(round).unwrap()];
-        let text = Used::after(round).text();
+        let (term, leader) = responses[usize::try_from(round).unwrap()];
+        let text = Counters::after(round).text();
         // It does not answer for a second, and the other replica still names the old leader.
         (round != 3).then_some((status(1, "follower", term, leader, 9), text))
     });
     let second = replica(move |round| {
-        let (term, leader) = answers[usize::try_from(round.saturating_sub(3)).unwrap()];
-        let text = Used::after(round).text();
+        let (term, leader) = responses[usize::try_from(round.saturating_sub(3)).unwrap()];
+        let text = Counters::after(round).text();
         Some((status(2, "follower", term, leader, 9), text))
     });
-    let (first, second) = (first.await, second.await);
+    let first = first.await;
+    let second = second.await;
     let mut running = Running::start(&[first.url.clone(), second.url.clone()]);
     running.seconds(5).await;
-    let events = running.scraped_all().await.events;
+    let events = running.finish().await.events;
     let seen: Vec<_> = events
         .iter()
         .map(|row| {
@@ -465,7 +481,7 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
         Reply::Answer(
             200,
             match seen.path.as_str() {
-                "/metrics" => Used::after(0).text(),
+                "/metrics" => Counters::after(0).text(),
                 _ => serde_json::to_string(&status(1, "leader", 1, Some(1), 9)).unwrap(),
             },
         )
@@ -492,10 +508,10 @@ async fn a_replica_that_hangs_is_given_up_before_the_next_second() {
 #[tokio::test(start_paused = true)]
 async fn seconds_without_a_scrape_at_their_end_have_no_row() {
     // The scrapes are at 0, 1, 3.5 and 4 seconds.
-    let at = [0, 1, 6, 7];
+    let counter_seconds = [0, 1, 6, 7];
     let server = replica(move |round| {
-        let used = Used::after(at[usize::try_from(round).unwrap()]);
-        Some((status(1, "leader", 1, Some(1), 9), used.text()))
+        let counters = Counters::after(counter_seconds[usize::try_from(round).unwrap()]);
+        Some((status(1, "leader", 1, Some(1), 9), counters.text()))
     })
     .await;
     let mut running = Running::start(from_ref(&server.url));
@@ -513,23 +529,23 @@ async fn seconds_without_a_scrape_at_their_end_have_no_row() {
 
 #[tokio::test(start_paused = true)]
 async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
-    let one = || {
-        let answers = |round| {
+    let start_leader = || {
+        let responses = |round| {
             (
                 status(1, "leader", 1, Some(1), 9),
-                Used::after(round).text(),
+                Counters::after(round).text(),
             )
         };
-        replica(move |round| Some(answers(round)))
+        replica(move |round| Some(responses(round)))
     };
-    let server = one().await;
+    let server = start_leader().await;
     let mut running = Running::start(from_ref(&server.url));
     running.scraped().await;
     advance(SECOND - Duration::from_millis(10)).await;
     let Running {
         stop,
         mut task,
-        _still,
+        _clock_guard,
         ..
     } = running;
     stop.send(()).unwrap();
@@ -538,9 +554,9 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     advance(Duration::from_millis(10)).await;
     let rows = (&mut task).await.unwrap().cluster;
     assert_eq!(rows.iter().map(rates).collect::<Vec<_>>(), [RATES]);
-    drop(_still);
+    drop(_clock_guard);
 
-    let server = one().await;
+    let server = start_leader().await;
     let mut running = Running::start(from_ref(&server.url));
     running.scraped().await;
     advance(SECOND / 2).await;
@@ -555,10 +571,11 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     assert_eq!(scraped, Scraped::default());
 }
 
-/// Returns the row of a replica that always gives these answers.
+/// Returns the row of a replica that always gives these responses, each a status code and a body.
 async fn row_of(case: &str, status: (u16, &str), metrics: (u16, &str)) -> ClusterRow {
-    let own = |(code, body): (u16, &str)| (code, body.to_owned());
-    let (status, metrics) = (own(status), own(metrics));
+    let to_owned = |(code, body): (u16, &str)| (code, body.to_owned());
+    let status = to_owned(status);
+    let metrics = to_owned(metrics);
     let server = Scripted::start(move |seen| {
         let (code, body) = match seen.path.as_str() {
             "/metrics" => metrics.clone(),
@@ -575,17 +592,18 @@ async fn row_of(case: &str, status: (u16, &str), metrics: (u16, &str)) -> Cluste
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replica_with_bad_answers_counts_as_unreachable() {
+async fn a_replica_with_bad_responses_counts_as_unreachable() {
     let status = serde_json::to_string(&status(1, "leader", 1, Some(1), 9)).unwrap();
-    let boss = status.replace("leader\"", "../boss\"");
-    let metrics = Used::after(0).text();
+    let invalid_role = status.replace("leader\"", "../boss\"");
+    let metrics = Counters::after(0).text();
     let huge = "#\n".repeat(1 << 20);
-    let (status, metrics) = ((200, status.as_str()), (200, metrics.as_str()));
+    let status = (200, status.as_str());
+    let metrics = (200, metrics.as_str());
     for (case, status, metrics) in [
         ("an error", (503, status.1), metrics),
         ("no JSON", (200, "<html>"), metrics),
         ("another JSON", (200, "{\"id\":1}"), metrics),
-        ("no role", (200, boss.as_str()), metrics),
+        ("no role", (200, invalid_role.as_str()), metrics),
         ("no metrics", status, (404, "")),
         ("too long a status", (200, huge.as_str()), metrics),
         ("too many metrics", status, (200, huge.as_str())),
@@ -617,8 +635,8 @@ async fn a_replica_with_bad_answers_counts_as_unreachable() {
 
 #[tokio::test(start_paused = true)]
 async fn a_replica_that_joins_gets_rows_with_its_lag() {
-    let answers = |status, round| Some((status, Used::after(round).text()));
-    let new = replica(move |round| answers(status(4, "learner", 1, Some(1), 300), round)).await;
+    let responses = |status, round| Some((status, Counters::after(round).text()));
+    let new = replica(move |round| responses(status(4, "learner", 1, Some(1), 300), round)).await;
     let new_url = new.url.clone();
     let leader = replica(move |round| {
         let member = |id, url| MemberStatus {
@@ -632,7 +650,7 @@ async fn a_replica_that_joins_gets_rows_with_its_lag() {
         if round >= 1 {
             status.members.push(member(4, Some(new_url.clone())));
         }
-        answers(status, round)
+        responses(status, round)
     })
     .await;
     let mut running = Running::start(from_ref(&leader.url));
@@ -642,12 +660,13 @@ async fn a_replica_that_joins_gets_rows_with_its_lag() {
         .iter()
         .map(|row| (row.second, row.replica, row.lag_entries))
         .collect();
-    let (none, behind) = (Some(0), Some(700));
+    let no_lag = Some(0);
+    let behind = Some(700);
     let expected = [
-        (0, 1, none),
-        (1, 1, none),
+        (0, 1, no_lag),
+        (1, 1, no_lag),
         (1, 4, behind),
-        (2, 1, none),
+        (2, 1, no_lag),
         (2, 4, behind),
     ];
     assert_eq!(lags, expected);
@@ -669,10 +688,10 @@ async fn refusals_are_counted_by_their_reason() {
     .await;
     let mut running = Running::start(from_ref(&server.url));
     running.seconds(2).await;
-    let scraped = running.scraped_all().await;
+    let scraped = running.finish().await;
     let rows = scraped.refusals.iter();
     let found: Vec<_> = rows
-        .map(|it| (it.replica, it.reason.as_str(), it.requests))
+        .map(|row| (row.replica, row.reason.as_str(), row.requests))
         .collect();
     assert_eq!(found, [(4, "mailbox", 60), (4, "other", 2)]);
     assert_eq!(scraped.cluster[0].refusals_per_s, Some(31.0));

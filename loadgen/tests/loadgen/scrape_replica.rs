@@ -63,12 +63,12 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
         options,
         shutdown,
     ));
-    let leads = async {
+    let becomes_ready = async {
         while node.ready().is_err() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(TIMEOUT, leads).await.unwrap();
+    timeout(TIMEOUT, becomes_ready).await.unwrap();
 
     let scraper = Scraper::new("run-t1".to_owned(), &[url]).unwrap();
     let mut leader = scraper.leader();
@@ -92,7 +92,7 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     let scraped = timeout(TIMEOUT, scraping).await.unwrap().unwrap();
     let rows = scraped.cluster;
 
-    let filled = |row: &&ClusterLine| {
+    let has_all_percentiles = |row: &&ClusterLine| {
         let percentiles = [
             row.queue_p50_us,
             row.queue_p99_us,
@@ -107,10 +107,10 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
     };
     let row = rows
         .iter()
-        .find(filled)
+        .find(has_all_percentiles)
         .unwrap_or_else(|| panic!("{rows:#?}"));
-    let who = (row.replica, row.role.as_str(), row.lag_entries);
-    assert_eq!(who, (4, "leader", Some(0)));
+    let state = (row.replica, row.role.as_str(), row.lag_entries);
+    assert_eq!(state, (4, "leader", Some(0)));
     // The leader's first entry, and at least ten users.
     assert!(row.last_index >= Some(11), "{row:?}");
     assert!(row.applied_index >= Some(11), "{row:?}");
@@ -129,7 +129,7 @@ async fn every_field_of_a_leader_that_writes_is_filled() {
         ["queue", "log_write", "commit", "apply", "log_sync"]
     );
     for row in &scraped.stages {
-        // Both seconds together: each of the 20 users is a batch, and there is one more.
+        // Both seconds together: each of the 20 users is created in a batch of its own.
         assert_eq!((row.replica, row.count), (4, 20), "{row:?}");
         let mean = row.mean_us.unwrap();
         assert!(mean > 0.0, "{row:?}");

@@ -1,4 +1,4 @@
-//! Histogram logs of other tools.
+//! Tests reading the histogram logs of other tools.
 
 use std::fs;
 use std::path::Path;
@@ -33,7 +33,9 @@ fn encoded(value: u64) -> String {
 /// Returns the start of each interval in milliseconds since the file's start.
 fn starts(log: &Hlog) -> Vec<u128> {
     let intervals = log.intervals.iter();
-    intervals.map(|one| one.start.as_millis()).collect()
+    intervals
+        .map(|interval| interval.start.as_millis())
+        .collect()
 }
 
 /// Returns the problems without the path of the temporary directory.
@@ -42,33 +44,36 @@ fn problems(log: &Hlog) -> Vec<String> {
 }
 
 /// Returns an error's text from the file's name on.
-fn message(what: impl ToString) -> String {
-    let text = what.to_string();
-    let at = text.find("other.hlog").unwrap();
+fn message(error: impl ToString) -> String {
+    let text = error.to_string();
+    let name_start = text.find("other.hlog").unwrap();
     assert!(
-        text[..at].ends_with('/'),
-        "it is told as it was given: {text}"
+        text[..name_start].ends_with('/'),
+        "the error has the full path: {text}"
     );
-    text[at..].to_owned()
+    text[name_start..].to_owned()
 }
 
 #[test]
 fn logs_of_the_java_library_are_read() {
-    let place = Path::new(env!("CARGO_MANIFEST_DIR")).join("hlogs");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("hlogs");
     for (file, started_ms, first_ms) in [
         ("absolute.hlog", EPOCH_MS + 127, 0),
         ("base-time.hlog", EPOCH_MS + 100, 27),
     ] {
-        let text = fs::read_to_string(place.join(file)).unwrap();
+        let text = fs::read_to_string(directory.join(file)).unwrap();
         let windows = text.replace('\n', "\r\n");
         for text in [text, windows] {
             let log = read(text);
             assert_eq!(problems(&log), [""; 0], "{file}");
             assert_eq!(log.start, Some(Duration::from_millis(started_ms)), "{file}");
             assert_eq!(starts(&log), [first_ms, first_ms + 1007], "{file}");
-            let lengths = log.intervals.iter().map(|one| one.length.as_millis());
+            let lengths = log
+                .intervals
+                .iter()
+                .map(|interval| interval.length.as_millis());
             assert_eq!(lengths.collect::<Vec<_>>(), [1007, 1000], "{file}");
-            assert!(log.intervals.iter().all(|one| one.tag.is_empty()));
+            assert!(log.intervals.iter().all(|interval| interval.tag.is_empty()));
 
             let [first, second] = &log.intervals[..] else {
                 panic!("{file}: there are two");
@@ -86,10 +91,11 @@ fn logs_of_the_java_library_are_read() {
 }
 
 #[test]
-fn timestamps_count_from_what_the_file_says() {
-    let at = encoded(77);
-    // The head, the timestamps, and the starts of the file and of the intervals in milliseconds.
-    for (case, head, timestamps, start, expected) in [
+fn timestamps_are_relative_to_the_base_time_or_the_start_time() {
+    let histogram = encoded(77);
+    // The case, the header, the timestamps, and the starts of the file and of the intervals in
+    // milliseconds.
+    for (case, header, timestamps, start, expected) in [
         (
             "more than a year before the start: from the start",
             "#[StartTime: 1441812279.474 (seconds since epoch), Wed Sep 09 08:24:39 PDT 2015]\n",
@@ -157,7 +163,7 @@ fn timestamps_count_from_what_the_file_says() {
     ] {
         let [first, second] = timestamps;
         let log = read(format!(
-            "{head}{first},1.0,0.077,{at}\nTag=x,{second},1.0,0.077,{at}\n"
+            "{header}{first},1.0,0.077,{histogram}\nTag=x,{second},1.0,0.077,{histogram}\n"
         ));
         assert_eq!(problems(&log), [""; 0], "{case}");
         assert_eq!(log.start, start.map(Duration::from_millis), "{case}");
@@ -168,10 +174,10 @@ fn timestamps_count_from_what_the_file_says() {
 
 #[test]
 fn a_repeated_or_late_time_is_a_problem() {
-    let at = encoded(77);
+    let histogram = encoded(77);
     let log = read(format!(
         "#[StartTime: 1441812279.474 ]\n#[StartTime: 1441812279.474 ]\n#[StartTime: 7 ]\n\
-         1,1,0,{at}\n#[BaseTime: 3 ]\n#[StartTime: soon ]\n2,1,0,{at}\n"
+         1,1,0,{histogram}\n#[BaseTime: 3 ]\n#[StartTime: soon ]\n2,1,0,{histogram}\n"
     ));
     assert_eq!(log.start, Some(Duration::from_millis(EPOCH_MS)));
     assert_eq!(starts(&log), [1000, 2000]);
@@ -183,13 +189,16 @@ fn a_repeated_or_late_time_is_a_problem() {
             "other.hlog:6: its StartTime \"soon\" is not a number of seconds",
         ]
     );
-    let log = read(format!("1,1,0,{at}\n1e10,1,0,{at}\n1e18,1,0,{at}\n"));
+    let log = read(format!(
+        "1,1,0,{histogram}\n1e10,1,0,{histogram}\n1e18,1,0,{histogram}\n"
+    ));
     assert_eq!(starts(&log), [0, 9_999_999_999_000]);
     let message = "other.hlog:3: its timestamp is centuries after the file's start";
     assert_eq!(problems(&log), [message]);
 }
 
-/// Some tools write no line break after the last line. A line that was cut off has a damaged histogram.
+/// Some tools write no line break after the last line. A line that was cut off has a damaged
+/// histogram.
 #[test]
 fn a_last_line_without_a_line_break_is_kept_if_it_is_whole() {
     let line = format!("Tag=x,1.0,1.0,0.077,{}", encoded(77));
@@ -199,14 +208,16 @@ fn a_last_line_without_a_line_break_is_kept_if_it_is_whole() {
         let log = read(format!("{line}\n{}", &line[..cut]));
         let whole = &log.intervals[0].histogram;
         assert!(
-            log.intervals.iter().all(|one| one.histogram == *whole),
+            log.intervals
+                .iter()
+                .all(|interval| interval.histogram == *whole),
             "{cut}"
         );
         let message =
             "other.hlog:2: the last line is half-written, or lacks the line break at its end";
         assert_eq!(problems(&log).len(), 2 - log.intervals.len(), "{cut}");
         assert!(
-            problems(&log).iter().all(|one| one == message),
+            problems(&log).iter().all(|problem| problem == message),
             "{:?}",
             problems(&log)
         );
@@ -215,7 +226,7 @@ fn a_last_line_without_a_line_break_is_kept_if_it_is_whole() {
 
 #[test]
 fn later_format_versions_are_refused() {
-    let log = |version: &str| {
+    let read_version = |version: &str| {
         let root = tempfile::tempdir().unwrap();
         let path = root.path().join("other.hlog");
         let text = format!("#[Histogram log format version {version}]\r\n");
@@ -223,10 +234,10 @@ fn later_format_versions_are_refused() {
         Hlog::read(&path).map(|log| log.problems).map_err(message)
     };
     for version in ["1.0", "1.00", "1.01", "1.2", "1.3"] {
-        assert_eq!(log(version), Ok(Vec::new()), "{version}");
+        assert_eq!(read_version(version), Ok(Vec::new()), "{version}");
     }
     for version in ["1.4", "2.0", "0.9", "1", "", "x.y"] {
-        let message = log(version).unwrap_err();
+        let message = read_version(version).unwrap_err();
         let start = format!("other.hlog:1: log format {version} is unknown");
         assert!(message.starts_with(&start), "{message}");
     }
@@ -234,7 +245,7 @@ fn later_format_versions_are_refused() {
 
 #[test]
 fn the_error_names_an_unsupported_encoding() {
-    let line = |bytes: &[u8]| {
+    let problem_for = |bytes: &[u8]| {
         let log = read(format!("1.0,1.0,1.0,{}\n", STANDARD.encode(bytes)));
         assert!(log.intervals.is_empty());
         problems(&log).concat()
@@ -249,7 +260,7 @@ fn the_error_names_an_unsupported_encoding() {
     ] {
         let bytes = [&cookie.to_be_bytes()[..], &[0; 40]].concat();
         assert_eq!(
-            line(&bytes),
+            problem_for(&bytes),
             format!(
                 "other.hlog:1: the histogram is encoded as {name}: only V2 with whole numbers \
                  can be read"
@@ -257,7 +268,7 @@ fn the_error_names_an_unsupported_encoding() {
         );
     }
     for bytes in [&b""[..], b"\x1c\x84", &[0; 44]] {
-        let message = line(bytes);
+        let message = problem_for(bytes);
         assert!(
             message.contains("the histogram cannot be decoded: "),
             "{message}"
@@ -308,8 +319,9 @@ fn a_histogram_that_needs_too_much_memory_is_refused() {
 
 #[test]
 fn no_log_causes_a_panic() {
-    let at = encoded(77);
-    let whole = format!("#[StartTime: 5.5 ]\n#[BaseTime: -1 ]\nTag=é,0.127,1.007,2.769,{at}\n");
+    let histogram = encoded(77);
+    let whole =
+        format!("#[StartTime: 5.5 ]\n#[BaseTime: -1 ]\nTag=é,0.127,1.007,2.769,{histogram}\n");
     for cut in 0..whole.len() {
         let bytes = &whole.as_bytes()[..cut];
         read([bytes, b"\n"].concat());

@@ -1,4 +1,4 @@
-//! Result files that a spreadsheet has saved.
+//! Tests reading result files that a spreadsheet has saved, and perhaps damaged.
 
 use std::path::{Path, PathBuf};
 
@@ -15,14 +15,17 @@ fn committed(run: &str) -> PathBuf {
 
 const ELECTIONS: &str = "elections";
 
-/// Returns the names and the rows of a file.
+/// Returns the column names and the rows of a CSV file.
 fn table(path: &Path) -> (Vec<String>, Vec<Vec<String>>) {
     let mut reader = csv::Reader::from_path(path).unwrap();
     let cells = |record: &csv::StringRecord| record.iter().map(str::to_owned).collect();
     let names = cells(reader.headers().unwrap());
     (
         names,
-        reader.records().map(|it| cells(&it.unwrap())).collect(),
+        reader
+            .records()
+            .map(|record| cells(&record.unwrap()))
+            .collect(),
     )
 }
 
@@ -45,7 +48,8 @@ fn read<T: Row>(names: &[String], rows: &[Vec<String>]) -> (usize, Vec<String>) 
     )
 }
 
-/// Saves each cell of a committed file as `saved` returns it. Returns the number of changed rows, and that of refused ones.
+/// Saves each cell of a committed file as `saved` returns it. Returns the number of changed rows,
+/// and that of refused ones.
 fn changed_and_refused<T: Row>(run: &str, saved: fn(&str) -> String) -> (usize, usize) {
     let (names, rows) = table(&committed(run).join(T::FILE));
     let save = |row: &Vec<String>| {
@@ -53,7 +57,8 @@ fn changed_and_refused<T: Row>(run: &str, saved: fn(&str) -> String) -> (usize, 
         (new != *row).then_some(new)
     };
     let changed: Vec<_> = rows.iter().filter_map(save).collect();
-    (changed.len(), changed.len() - read::<T>(&names, &changed).0)
+    let (good, _) = read::<T>(&names, &changed);
+    (changed.len(), changed.len() - good)
 }
 
 /// Checks each file of the committed runs that has fractions.
@@ -69,14 +74,21 @@ fn for_each_file(saved: fn(&str) -> String, check: fn(usize, usize) -> bool) {
         counts.iter().any(|(changed, _)| *changed > 100),
         "{counts:?}"
     );
-    assert!(counts.iter().all(|it| check(it.0, it.1)), "{counts:?}");
+    assert!(
+        counts
+            .iter()
+            .all(|&(changed, refused)| check(changed, refused)),
+        "{counts:?}"
+    );
 }
 
 #[test]
 fn rows_that_have_lost_a_decimal_point_are_refused() {
     let with_decimal_comma = |cell: &str| match cell.split_once('.') {
         Some((whole, fraction))
-            if whole.parse().is_ok_and(|it: u16| (1..1000).contains(&it))
+            if whole
+                .parse()
+                .is_ok_and(|number: u16| (1..1000).contains(&number))
                 && fraction.len() == 3 =>
         {
             cell.replace('.', "")
@@ -95,13 +107,17 @@ fn rows_that_have_only_lost_their_zeros_are_read() {
 /// Returns the problems of a run's row for all operations, with these cells in it.
 fn problems_with(cells: &[(&str, &str)]) -> Vec<String> {
     let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
-    let at = |column: &str| names.iter().position(|name| name == column).unwrap();
-    let mut row = rows.into_iter().find(|row| row[at("op")] == "all").unwrap();
+    let index_of = |column: &str| names.iter().position(|name| name == column).unwrap();
+    let mut row = rows
+        .into_iter()
+        .find(|row| row[index_of("op")] == "all")
+        .unwrap();
     let usual = [("ok", "423"), ("duration_s", "8.0"), ("ok_per_s", "52.875")];
     for (column, text) in usual.iter().chain(cells) {
-        row[at(column)] = (*text).to_owned();
+        row[index_of(column)] = (*text).to_owned();
     }
-    read::<RunLine>(&names, &[row]).1
+    let (_, problems) = read::<RunLine>(&names, &[row]);
+    problems
 }
 
 #[test]
@@ -141,7 +157,7 @@ fn a_run_that_contradicts_itself_names_the_column_and_the_likely_cause() {
 }
 
 #[test]
-fn unusual_runs_that_are_true_are_read() {
+fn unusual_but_undamaged_runs_are_read() {
     let interrupted = [
         ("verdict", "invalid:interrupted"),
         ("ok", "0"),
@@ -163,21 +179,22 @@ fn unusual_runs_that_are_true_are_read() {
 }
 
 #[test]
-fn a_rate_may_be_far_from_the_successes_but_not_from_what_was_due() {
+fn throughput_is_checked_against_scheduled_operations_instead_of_successes() {
     let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
     let is_good = |[ok, unfinished, ok_per_s]: [&str; 3]| {
         let mut row = rows[0].clone();
-        let own = [
+        let cells = [
             ("ok", ok),
             ("attempts", ok),
             ("unfinished", unfinished),
             ("ok_per_s", ok_per_s),
             ("duration_s", "1.0"),
         ];
-        for (column, text) in own {
-            row[names.iter().position(|it| it == column).unwrap()] = text.to_owned();
+        for (column, text) in cells {
+            row[names.iter().position(|name| name == column).unwrap()] = text.to_owned();
         }
-        read::<RunLine>(&names, &[row]).0 == 1
+        let (good, _) = read::<RunLine>(&names, &[row]);
+        good == 1
     };
     assert!(
         is_good(["0", "900", "52.875"]),
@@ -191,8 +208,16 @@ fn a_rate_may_be_far_from_the_successes_but_not_from_what_was_due() {
     assert!(!is_good(["53", "0", "52875"]));
 }
 
+/// Whether `text` is a number that the setting accepts and writes back unchanged.
+fn is_numeric_value(setting: Setting, text: &str) -> bool {
+    match setting.definition().kind.parse(text) {
+        Ok(Value::Word(_)) | Err(_) => false,
+        Ok(value) => value.to_string() == text,
+    }
+}
+
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn every_numeric_column_is_read_with_a_decimal_comma() {
     let (names, rows) = table(&committed(ELECTIONS).join(RunLine::FILE));
     let dir = tempfile::tempdir().unwrap();
@@ -201,13 +226,16 @@ fn every_numeric_column_is_read_with_a_decimal_comma() {
         let cell = |name: &&str| {
             let old = names
                 .iter()
-                .position(|it| it == name)
-                .map_or("", |at| &rows[0][at]);
+                .position(|header| header == name)
+                .map_or("", |index| &rows[0][index]);
             let cell = if *name == column { text } else { old };
-            cell.parse::<f64>()
-                .map_or(cell.to_owned(), |_| cell.replace('.', mark))
+            if cell.parse::<f64>().is_ok() {
+                cell.replace('.', mark)
+            } else {
+                cell.to_owned()
+            }
         };
-        let cells = Vec::from_iter(RunLine::columns().iter().map(cell));
+        let cells: Vec<String> = RunLine::columns().iter().map(cell).collect();
         let file = format!("{}\n{}\n", RunLine::columns().join(";"), cells.join(";"));
         std::fs::write(dir.path().join(RunLine::FILE), file).unwrap();
         let mut found: Option<RunLine> = None;
@@ -221,22 +249,20 @@ fn every_numeric_column_is_read_with_a_decimal_comma() {
     for column in RunLine::columns() {
         let setting = Setting::ALL
             .into_iter()
-            .find(|it| it.is_added() && it.key() == *column);
+            .find(|setting| setting.is_added() && setting.key() == *column);
         let is_numeric = |text: &str| match setting {
-            Some(it) => it
-                .definition()
-                .kind
-                .parse(text)
-                .is_ok_and(|it| it.to_string() == text && !matches!(it, Value::Word(_))),
+            Some(setting) => is_numeric_value(setting, text),
             None => read(column, "word", ".").is_none(),
         };
-        for text in ["0.125", "1.5", "1.0"]
-            .into_iter()
-            .filter(|it| is_numeric(it))
-        {
+        for text in ["0.125", "1.5", "1.0"] {
+            if !is_numeric(text) {
+                continue;
+            }
             let with_point = read(column, text, ".");
             assert_eq!(read(column, text, ","), with_point, "{column} {text}");
-            tested.extend(with_point.map(|_| *column));
+            if with_point.is_some() {
+                tested.push(*column);
+            }
         }
     }
     tested.dedup();

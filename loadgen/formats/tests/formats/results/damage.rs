@@ -77,7 +77,7 @@ fn bad_rows_are_left_out_with_file_line_and_reason() {
             "op \"\" has characters other than letters, digits, '.', '_' and '-'",
         ),
         (
-            // Empty fields at the end of a row would not count.
+            // The reader would ignore surplus fields if they were empty.
             "loss",
             "2,1,2,3",
             "it has 108 fields, but the header has 105",
@@ -127,11 +127,11 @@ fn stages_and_events_with_impossible_values_are_left_out() {
     let error = dir.read_events().unwrap_err().to_string();
     assert_eq!(error, "events.csv: there is no such file");
 
-    let file = |name: &str, columns: &[&str], rows: &[&str]| {
+    let write_csv = |name: &str, columns: &[&str], rows: &[&str]| {
         let text = [&[columns.join(",").as_str()], rows].concat().join("\n") + "\n";
         fs::write(dir.path().join(name), text).unwrap();
     };
-    file(
+    write_csv(
         StageRow::FILE,
         StageRow::columns(),
         &[
@@ -162,7 +162,7 @@ fn stages_and_events_with_impossible_values_are_left_out() {
         ]
     );
 
-    file(
+    write_csv(
         EventRow::FILE,
         EventRow::columns(),
         &[
@@ -179,7 +179,7 @@ fn stages_and_events_with_impossible_values_are_left_out() {
         read.rows,
         [(2, event_row("a-1", 2.5, "kill", "the leader, twice"))]
     );
-    let lines: Vec<Option<u64>> = read.problems.iter().map(|one| one.line).collect();
+    let lines: Vec<Option<u64>> = read.problems.iter().map(|problem| problem.line).collect();
     assert_eq!(lines, [3, 4, 5, 6, 7].map(Some));
 }
 
@@ -206,7 +206,7 @@ fn line_numbers_are_right_with_any_line_break() {
         let (rows, problems) = read(&dir);
         let rows: Vec<(u64, &str)> = rows
             .iter()
-            .map(|(at, row)| (*at, &row.run_id[..]))
+            .map(|(line, row)| (*line, &row.run_id[..]))
             .collect();
         assert_eq!(rows, expected);
         let lines: Vec<&str> = problems.iter().map(|message| &message[..12]).collect();
@@ -232,11 +232,12 @@ fn a_file_from_a_spreadsheet_can_be_read() {
     let dir = new_dir(root.path());
     let mut plain = run_row("a-1", "send");
     plain.audit = AuditResult::Ok.into();
-    (plain.ok, plain.ok_per_s) = (78_781, 7_502.95);
+    plain.ok = 78_781;
+    plain.ok_per_s = 7_502.95;
     dir.append_run(&[plain.clone(), plain.clone()]).unwrap();
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
-    let (head, rows) = text.split_once('\n').unwrap();
+    let (header, rows) = text.split_once('\n').unwrap();
     let german: String = rows
         .split(',')
         .map(|field| match field.parse::<f64>() {
@@ -247,9 +248,9 @@ fn a_file_from_a_spreadsheet_can_be_read() {
         .join(";");
     let german = format!(
         "\u{feff}{}\n{german};;\n",
-        head.to_uppercase().replace(',', ";")
+        header.to_uppercase().replace(',', ";")
     );
-    for (saved, goes_on) in [
+    for (saved, can_append) in [
         (german.replace('\n', "\r\n"), false),
         (text.replace('\n', "\r"), false),
         (text.replace(",78781,", ",\"78,781\","), true),
@@ -257,9 +258,9 @@ fn a_file_from_a_spreadsheet_can_be_read() {
         fs::write(&path, &saved).unwrap();
         let rows = vec![(2, plain.clone()), (3, plain.clone())];
         assert_eq!(read(&dir), (rows, vec![]));
-        // Appending to this file fails and changes nothing.
+        // Appending needs the original header and line breaks, and never changes the saved rows.
         let appended = dir.append_run(std::slice::from_ref(&plain));
-        assert_eq!(appended.is_ok(), goes_on, "{appended:?}");
+        assert_eq!(appended.is_ok(), can_append, "{appended:?}");
         assert!(fs::read_to_string(&path).unwrap().starts_with(&saved));
     }
 }

@@ -1,4 +1,4 @@
-//! The description of the machine.
+//! Tests probing the machine for `environment.json`.
 
 use super::*;
 
@@ -13,20 +13,27 @@ fn the_environment_is_probed_and_comes_back_as_it_was_written() {
         rustc: "rustc 1.93.0".to_owned(),
         profile: "debug".to_owned(),
     };
-    let found = Environment::probe(data.path(), &build).unwrap();
+    let environment = Environment::probe(data.path(), &build).unwrap();
     assert_eq!(fs::read_dir(data.path()).unwrap().count(), 0, "left behind");
-    assert!(found.cpus >= 1);
-    assert!(found.memory_bytes > 1 << 20);
-    assert!(found.kernel.starts_with("Linux "), "{}", found.kernel);
-    assert!(!found.cpu.is_empty() && !found.host.is_empty());
-    for sync in [found.fdatasync, found.fdatasync_overwrite.unwrap()] {
+    assert!(environment.cpus >= 1);
+    assert!(environment.memory_bytes > 1 << 20);
+    assert!(
+        environment.kernel.starts_with("Linux "),
+        "{}",
+        environment.kernel
+    );
+    assert!(!environment.cpu.is_empty() && !environment.host.is_empty());
+    for sync in [
+        environment.fdatasync,
+        environment.fdatasync_overwrite.unwrap(),
+    ] {
         assert!((1..=200).contains(&sync.samples));
         assert!(0.0 < sync.p50_us && sync.p50_us <= sync.p90_us);
         assert!(sync.p90_us <= sync.p99_us && sync.p99_us <= sync.max_us);
     }
 
-    dir.write_environment(&found).unwrap();
-    assert_eq!(dir.read_environment().unwrap(), found);
+    dir.write_environment(&environment).unwrap();
+    assert_eq!(dir.read_environment().unwrap(), environment);
     dir.write_suite("name = \"default\"\n").unwrap();
     assert_eq!(dir.read_suite().unwrap(), "name = \"default\"\n");
 
@@ -34,7 +41,7 @@ fn the_environment_is_probed_and_comes_back_as_it_was_written() {
     assert!(Environment::probe(&absent, &build).is_err());
 }
 
-/// The kernel's list of mounts has the same name.
+/// The probed file system has the type that `/proc/self/mounts` lists.
 #[test]
 fn the_file_system_is_named() {
     let data = tempfile::tempdir().unwrap();

@@ -31,9 +31,9 @@ fn histograms_come_back_as_they_were_written() {
 
     let path = dir.path().join("latency/a-1.hlog");
     let text = fs::read_to_string(&path).unwrap();
-    let head: Vec<&str> = text.lines().take(4).collect();
+    let header: Vec<&str> = text.lines().take(4).collect();
     assert_eq!(
-        head,
+        header,
         [
             "#[Latencies in microseconds]",
             "#[Histogram log format version 1.3]",
@@ -54,7 +54,13 @@ fn histograms_come_back_as_they_were_written() {
     let lines: Vec<(&str, u64, &_)> = log
         .intervals
         .iter()
-        .map(|i| (i.tag.as_str(), i.start.as_secs(), &i.histogram))
+        .map(|interval| {
+            (
+                interval.tag.as_str(),
+                interval.start.as_secs(),
+                &interval.histogram,
+            )
+        })
         .collect();
     assert_eq!(
         lines,
@@ -102,7 +108,11 @@ fn bad_lines_of_a_histogram_log_are_left_out_with_line_and_reason() {
     let problems = |text: &str| {
         fs::write(&path, text).unwrap();
         let log = dir.read_total_hlog("a-1").unwrap();
-        let tags: Vec<String> = log.intervals.into_iter().map(|i| i.tag).collect();
+        let tags: Vec<String> = log
+            .intervals
+            .into_iter()
+            .map(|interval| interval.tag)
+            .collect();
         let problems: Vec<String> = log.problems.iter().map(ToString::to_string).collect();
         (tags.join(" "), problems.join("\n"))
     };
@@ -168,7 +178,7 @@ fn a_percentile_is_known_only_if_few_operations_failed() {
     // Failed operations count as slower than the others.
     assert_eq!(at(500, 500), LatencyUs::Known(750));
     assert_eq!(at(500, 999), LatencyUs::Known(1000));
-    // With a share of exactly 1 − q, the percentile is unknown.
+    // If the failed fraction is exactly 1 − q, the percentile is unknown.
     assert_eq!(at(500, 1000), LatencyUs::BeyondTimeout);
 
     let nothing = latency_histogram();

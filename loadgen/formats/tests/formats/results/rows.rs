@@ -15,9 +15,9 @@ fn a_directory_is_named_after_time_and_suite_and_never_used_twice() {
     assert_eq!(name(&odd), "20260301T123005Z-..-my-suite");
     assert_eq!(odd.path().parent().unwrap(), root);
 
-    let there = root.join("there");
-    ResultDir::create_at(&there).unwrap();
-    let error = ResultDir::create_at(&there).unwrap_err().to_string();
+    let explicit = root.join("there");
+    ResultDir::create_at(&explicit).unwrap();
+    let error = ResultDir::create_at(&explicit).unwrap_err().to_string();
     assert!(error.contains("there: "), "{error}");
     assert!(ResultDir::open(&root.join("absent")).is_err());
 }
@@ -79,12 +79,12 @@ fn the_columns_are_the_documented_ones() {
     dir.append_stages(&[stage_row("a-1", "queue", 3)]).unwrap();
     dir.append_events(&[event_row("a-1", 1.0, "kill", "")])
         .unwrap();
-    let head = |file: &str| {
+    let header = |file: &str| {
         let text = fs::read_to_string(dir.path().join(file)).unwrap();
         text.lines().next().unwrap().to_owned()
     };
     assert_eq!(
-        head("runs.csv"),
+        header("runs.csv"),
         "schema_version,run_id,config_hash,suite,workload,system,replicas,durability,\
          consistency,mailbox,targets,arrival,clients,connections,message_bytes,\
          target_rate_per_s,trial,seed,started_at,warmup_s,duration_s,op,attempts,retries,ok,\
@@ -102,12 +102,12 @@ fn the_columns_are_the_documented_ones() {
          gap_before_fault_ms,new_leader_ms,loss"
     );
     assert_eq!(
-        head("intervals.csv"),
+        header("intervals.csv"),
         "schema_version,run_id,second,op,ok,failed,unknown,response_p50_us,response_p99_us,\
          response_max_us,failures,unfinished,retries,service_p50_us,service_p99_us,queued,ok_per_100ms"
     );
     assert_eq!(
-        head("cluster.csv"),
+        header("cluster.csv"),
         "schema_version,run_id,second,replica,role,term,commit_index,applied_index,last_index,\
          lag_entries,cpu_cores,anon_bytes,log_bytes_per_s,fdatasyncs_per_s,queue_p50_us,\
          queue_p99_us,log_write_p50_us,log_write_p99_us,commit_p50_us,commit_p99_us,\
@@ -115,30 +115,31 @@ fn the_columns_are_the_documented_ones() {
          raft_messages_per_s"
     );
     assert_eq!(
-        head("stages.csv"),
+        header("stages.csv"),
         "schema_version,run_id,replica,stage,count,mean_us,p50_us,p90_us,p99_us"
     );
     assert_eq!(
-        head("events.csv"),
+        header("events.csv"),
         "schema_version,run_id,at_s,event,replica,detail"
     );
 
     // The columns are the fields that serde writes.
-    fn written<T: Row>(row: &T) -> String {
+    fn serde_header<T: Row>(row: &T) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer.serialize(row).unwrap();
         let text = String::from_utf8(writer.into_inner().unwrap()).unwrap();
         text.lines().next().unwrap().to_owned()
     }
-    let (run, interval) = (run_row("a-1", "send"), interval_row(3));
-    assert_eq!(written(&run), RunRow::columns().join(","));
-    assert_eq!(written(&interval), IntervalRow::columns().join(","));
+    let run = run_row("a-1", "send");
+    let interval = interval_row(3);
+    assert_eq!(serde_header(&run), RunRow::columns().join(","));
+    assert_eq!(serde_header(&interval), IntervalRow::columns().join(","));
     let cluster = cluster_row(3, "leader");
-    assert_eq!(written(&cluster), ClusterRow::columns().join(","));
+    assert_eq!(serde_header(&cluster), ClusterRow::columns().join(","));
     let stage = stage_row("a-1", "queue", 3);
-    assert_eq!(written(&stage), StageRow::columns().join(","));
+    assert_eq!(serde_header(&stage), StageRow::columns().join(","));
     let event = event_row("a-1", 1.0, "kill", "");
-    assert_eq!(written(&event), EventRow::columns().join(","));
+    assert_eq!(serde_header(&event), EventRow::columns().join(","));
 }
 
 #[test]

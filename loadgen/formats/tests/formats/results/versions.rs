@@ -1,4 +1,4 @@
-//! Files of earlier and later versions.
+//! Tests reading and appending to result files of earlier and later versions.
 
 use telegraft_test_support::set_cell;
 
@@ -17,7 +17,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
     let wider: Vec<String> = ["note,", "\"a, b\","]
         .iter()
         .zip(text.lines())
-        .map(|(more, line)| format!("{more}{line}\n"))
+        .map(|(extra_cell, line)| format!("{extra_cell}{line}\n"))
         .collect();
     fs::write(&path, wider.concat()).unwrap();
     assert_eq!(read(&dir), (vec![(2, plain.clone())], vec![]));
@@ -37,7 +37,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
 
     // An early version did not write the last columns.
     fs::write(&path, without_last_columns(&text, 61)).unwrap();
-    let without = RunRow {
+    let expected = RunRow {
         failover_ms: None,
         shard: Shard::default(),
         queue_p99_us: None,
@@ -67,7 +67,7 @@ fn unknown_columns_are_ignored_and_missing_columns_are_errors() {
         clock_offset_ms: None,
         ..plain
     };
-    assert_eq!(read(&dir), (vec![(2, without)], vec![]));
+    assert_eq!(read(&dir), (vec![(2, expected)], vec![]));
 
     fs::write(&path, text.replace("verdict", "judgement")).unwrap();
     let error = dir.read_runs().unwrap_err().to_string();
@@ -99,7 +99,7 @@ fn intervals_of_an_early_version_can_be_read() {
     let path = dir.path().join("intervals.csv");
     let text = fs::read_to_string(&path).unwrap();
     fs::write(&path, without_last_columns(&text, 6)).unwrap();
-    let without = IntervalRow {
+    let expected = IntervalRow {
         unfinished: 0,
         retries: 0,
         service_p50_us: None,
@@ -109,7 +109,7 @@ fn intervals_of_an_early_version_can_be_read() {
         ..row
     };
     let read = dir.read_intervals().unwrap();
-    assert_eq!((read.rows, read.problems), (vec![(2, without)], vec![]));
+    assert_eq!((read.rows, read.problems), (vec![(2, expected)], vec![]));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The keys `reads`, `operation_count`, `samples`, `loss` and `http_client`.
+//! Tests the suite keys `reads`, `operation_count`, `samples`, `loss` and `http_client`.
 
 use telegraft_formats::workload::bounds::MAX_DURATION;
 use telegraft_formats::workload::weight_of;
@@ -9,13 +9,14 @@ fn read(text: &str) -> Result<Suite, SuiteError> {
     let dir = directory(text, WORKLOAD);
     let path = dir.path().join("all.toml");
     let suite = suite::load(path.to_str().unwrap(), &Overrides::default())?;
-    suite.configurations().map(|_| suite)
+    suite.configurations()?;
+    Ok(suite)
 }
 
 #[test]
 fn a_share_of_reads_keeps_the_proportions_among_the_reads() {
     let suite = read("workloads = ['read-heavy', 'send-only']\nreads = [0, 0.3, '99.9%', '100 %']");
-    let all = suite.unwrap().configurations().unwrap();
+    let configurations = suite.unwrap().configurations().unwrap();
     for (name, expected) in [
         ("read-heavy-reads-0", [1_000_000, 0, 0]),
         ("read-heavy-reads-30", [700_000, 200_000, 100_000]),
@@ -23,21 +24,27 @@ fn a_share_of_reads_keeps_the_proportions_among_the_reads() {
         ("read-heavy-reads-100", [0, 666_667, 333_333]),
         ("send-only-reads-30", [700_000, 300_000, 0]),
     ] {
-        let own = all.iter().find(|it| it.name.ends_with(name)).expect(name);
-        let weight = |kind| weight_of(&own.workload.operations, kind).unwrap_or(0);
+        let configuration = configurations
+            .iter()
+            .find(|configuration| configuration.name.ends_with(name))
+            .expect(name);
+        let weight = |kind| weight_of(&configuration.workload.operations, kind).unwrap_or(0);
         assert_eq!([Kind::Send, Kind::Read, Kind::Inbox].map(weight), expected);
     }
 }
 
 #[test]
-fn rooms_are_filled_for_all_shares_of_a_sweep_that_reaches_only_reads() {
+fn a_sweep_that_includes_100_percent_reads_prefills_rooms_for_all_its_runs() {
     let prefills = |text: &str| {
         let mut suite = read(text).unwrap();
         let notes = suite.fill_rooms().len();
         let stored = read(&suite::resolved_text(&suite, "0badcafe")).unwrap();
-        let all = stored.configurations().unwrap().into_iter();
-        let all = all.map(|it| format!("{} {}", it.workload.name, it.workload.population.prefill));
-        (Vec::from_iter(all).join(", "), notes)
+        let mut described = Vec::new();
+        for configuration in stored.configurations().unwrap() {
+            let workload = configuration.workload;
+            described.push(format!("{} {}", workload.name, workload.population.prefill));
+        }
+        (described.join(", "), notes)
     };
     for (keys, expected, notes) in [
         ("reads = [0.5, 1]", "write-heavy 20, write-heavy 20", 1),
@@ -51,8 +58,8 @@ fn rooms_are_filled_for_all_shares_of_a_sweep_that_reaches_only_reads() {
         let found = prefills(&format!("workloads = ['write-heavy']\n{keys}"));
         assert_eq!(found, (expected.to_owned(), notes), "{keys}");
     }
-    let own = prefills("workloads = ['read-only']\nreads = 1");
-    assert_eq!(own, ("read-only 40".to_owned(), 0));
+    let already_prefilled = prefills("workloads = ['read-only']\nreads = 1");
+    assert_eq!(already_prefilled, ("read-only 40".to_owned(), 0));
 }
 
 #[test]
@@ -70,7 +77,7 @@ fn a_resumed_suite_has_the_same_settings_and_limits() {
 }
 
 #[test]
-fn what_cannot_work_is_refused_by_name() {
+fn invalid_values_and_combinations_are_refused_with_a_reason() {
     for (keys, expected) in [
         ("reads = 90", "as 0.9 for 90 %"),
         ("reads = '101%'", "as 10% or 0.1"),
@@ -92,7 +99,7 @@ fn what_cannot_work_is_refused_by_name() {
 }
 
 #[test]
-fn the_outline_of_a_count_announces_no_time_of_load() {
+fn the_outline_shows_the_operation_count_instead_of_the_load_time() {
     for (more, expected) in [
         ("", " + 12 operations.\n"),
         ("duration = '2s'", " + 12 operations (at most 2s).\n"),
@@ -112,10 +119,16 @@ fn the_outline_of_a_count_announces_no_time_of_load() {
 fn loss_sweeps_for_telegraft_and_other_clusters_refuse_it() {
     let keys = "workloads = ['send-only']\nloss = [0, '0.5%']\n";
     let suite = read(&format!("{keys}systems = ['telegraft', 'null']")).unwrap();
-    let all = suite.resolve().unwrap();
-    let described: Vec<String> = all
+    let configurations = suite.resolve().unwrap();
+    let described: Vec<String> = configurations
         .iter()
-        .map(|one| format!("{} {:?}", one.name, one.added.node_arguments()))
+        .map(|configuration| {
+            format!(
+                "{} {:?}",
+                configuration.name,
+                configuration.added.node_arguments()
+            )
+        })
         .collect();
     assert_eq!(
         described,

@@ -1,7 +1,7 @@
 //! Error messages for mistakes in files.
 //!
-//! The directory `refused/` has valid TOML files. Next to each of them is a text file with mistakes, one
-//! after the other:
+//! The directory `refused/` has valid TOML files. Next to each of them is a text file with
+//! mistakes, one after the other:
 //!
 //! ```text
 //! - the text in the file (\n is a new line)
@@ -21,22 +21,23 @@ use telegraft_test_support::assert_golden;
 
 use super::{directory, replaced};
 
-fn refused() -> PathBuf {
+fn cases_directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/suites/refused")
 }
 
 fn valid(name: &str) -> String {
-    fs::read_to_string(refused().join(format!("{name}.toml"))).unwrap()
+    fs::read_to_string(cases_directory().join(format!("{name}.toml"))).unwrap()
 }
 
 /// Makes every mistake in `<name>.txt`, and compares the errors with those in the file.
 fn check(name: &str, error_of: impl Fn(&str) -> String) {
     let valid = valid(name);
-    let path = refused().join(format!("{name}.txt"));
+    let path = cases_directory().join(format!("{name}.txt"));
     let cases = fs::read_to_string(&path).unwrap();
     let unescaped = |text: &str| text.strip_prefix(' ').unwrap_or(text).replace("\\n", "\n");
-    let (mut from, mut to) = (None, None);
-    let mut now = String::new();
+    let mut from = None;
+    let mut to = None;
+    let mut actual = String::new();
     let mut checked = 0;
     for line in cases.lines() {
         if let Some(text) = line.strip_prefix('-') {
@@ -45,20 +46,20 @@ fn check(name: &str, error_of: impl Fn(&str) -> String) {
             to = Some(unescaped(text));
         } else if let (Some(from), Some(to)) = (from.take(), to.take()) {
             let error = error_of(&replaced(&valid, &from, &to));
-            let place = format!("{name}.toml:");
-            let at = error
-                .find(&place)
+            let file_prefix = format!("{name}.toml:");
+            let start = error
+                .find(&file_prefix)
                 .unwrap_or_else(|| panic!("{from}, {to}: {error}"));
-            now.push_str(&error[at + place.len()..]);
-            now.push('\n');
+            actual.push_str(&error[start + file_prefix.len()..]);
+            actual.push('\n');
             checked += 1;
             continue;
         }
-        now.push_str(line);
-        now.push('\n');
+        actual.push_str(line);
+        actual.push('\n');
     }
     assert!(checked > 5, "{checked} cases");
-    assert_golden(path, &now);
+    assert_golden(path, &actual);
 }
 
 /// Returns the error for a workload file with this name and text.
@@ -86,7 +87,8 @@ fn mistakes_in_a_trace_are_reported_with_their_line() {
     check("trace", |text| workload_error("trace", text.as_bytes()));
 }
 
-/// Returns the error for a suite file with this name and text, in a directory with the workload `small`.
+/// Returns the error for a suite file with this name and text, in a directory with the workload
+/// `small`.
 fn suite_error(name: &str, text: &str) -> String {
     let dir = directory(text, &valid("closed"));
     let path = dir.path().join(format!("{name}.toml"));
@@ -108,7 +110,7 @@ fn mistakes_in_the_parts_of_a_suite_are_reported_with_their_line() {
 #[test]
 fn the_files_without_mistakes_are_accepted() {
     for name in ["open", "closed", "trace"] {
-        let path = refused().join(format!("{name}.toml"));
+        let path = cases_directory().join(format!("{name}.toml"));
         suite::load_workload(path.to_str().unwrap(), &Overrides::default()).unwrap();
     }
     for name in ["suite", "parts"] {
@@ -122,24 +124,24 @@ fn the_files_without_mistakes_are_accepted() {
 fn an_open_loop_needs_something_to_do() {
     let base = "message_bytes = 64\n[arrival]\nmodel = \"open\"\nrate = 0\n\
                 [population]\nusers = 4\nrooms = 2\nrooms_per_user = 1\n";
-    let refused = |text: &str, part: &str| {
+    let assert_refused = |text: &str, expected: &str| {
         let error = workload_error("mine", text.as_bytes());
-        assert!(error.contains(part), "{error}");
+        assert!(error.contains(expected), "{error}");
     };
-    refused(base, "mine.toml:2: no operation would be scheduled");
-    refused(
+    assert_refused(base, "mine.toml:2: no operation would be scheduled");
+    assert_refused(
         &replaced(base, "rate = 0\n", ""),
         "mine.toml:2: an open loop needs a rate",
     );
     let polling = format!("{base}[polling]\nevery = \"1s\"\n");
-    refused(
+    assert_refused(
         &replaced(&polling, "rate = 0", "rate = 1"),
         "at least one operation",
     );
     let many = replaced(&polling, "users = 4", "users = 2000").replace("\"1s\"", "\"1ms\"");
-    refused(&many, "mine.toml:10: that would be 2000000 polls/s");
+    assert_refused(&many, "mine.toml:10: that would be 2000000 polls/s");
     let stages = "[[arrival.stages]]\nrate = 1\nfor = \"1s\"\n".repeat(1001);
-    refused(
+    assert_refused(
         &replaced(base, "rate = 0\n", &stages),
         "1001 values: at most 1000",
     );
@@ -152,21 +154,21 @@ fn an_open_loop_needs_something_to_do() {
 
 #[test]
 fn files_that_are_no_workloads_are_refused() {
-    let refused = |bytes: &[u8], part: &str| {
+    let assert_refused = |bytes: &[u8], expected: &str| {
         let error = workload_error("mine", bytes);
-        assert!(error.contains(part), "{error}");
+        assert!(error.contains(expected), "{error}");
     };
-    refused(b"", "mine.toml:1: missing `arrival`");
-    refused(
+    assert_refused(b"", "mine.toml:1: missing `arrival`");
+    assert_refused(
         b"a\0 \0=\0 \x001\0",
         "mine.toml:1: this is UTF-16 without a byte-order mark",
     );
-    refused(
+    assert_refused(
         &b"# more than that is not a workload\n".repeat(1 << 16),
         "longer than 1048576 bytes",
     );
     let nested = [b"a = ".as_slice(), &b"[".repeat(100_000)].concat();
-    refused(&nested, "mine.toml:1: this is not TOML");
+    assert_refused(&nested, "mine.toml:1: this is not TOML");
 
     let dir = tempfile::tempdir().unwrap();
     fs::create_dir(dir.path().join("folder.toml")).unwrap();
@@ -211,13 +213,13 @@ fn encodings_and_line_ends_of_common_editors_are_accepted() {
         let found = read("open.toml", bytes).unwrap();
         assert_eq!(found, expected, "{}", String::from_utf8_lossy(bytes));
     }
-    for (name, called) in [
+    for (name, workload_name) in [
         ("Große Last v1.2.toml", "grosse-last-v1-2"),
         ("OPEN.TOML", "OPEN"),
         ("open.toml.txt", "open-toml"),
     ] {
         let found = read(name, text.as_bytes()).unwrap();
-        assert_eq!(found.name, called);
+        assert_eq!(found.name, workload_name);
     }
     let error = read(
         "open.toml",

@@ -1,4 +1,4 @@
-//! `--fault`.
+//! Tests the option `--fault`, which replaces a workload's `[[faults]]` tables.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn with_faults(name: &str, faults: &[&str]) -> Result<Suite, SuiteError> {
 }
 
 #[test]
-fn the_option_equals_the_tables_and_the_stored_suite_repeats_it() {
+fn the_option_is_equivalent_to_fault_tables_and_is_stored_with_the_suite() {
     let plain = include_str!("../../../../../workloads/send-only.toml");
     let tables = "
         [[faults]]\nat = '2s'\naction = 'kill'\nto = 'follower'\nfor = '3s'
@@ -27,7 +27,7 @@ fn the_option_equals_the_tables_and_the_stored_suite_repeats_it() {
 }
 
 #[test]
-fn it_replaces_the_faults_of_a_workload_and_their_description() {
+fn the_option_replaces_the_faults_of_a_workload_and_their_description() {
     let fault = "at=1s,action=pause,to=follower";
     let suite = with_faults("failover", &[fault]).unwrap();
     assert_eq!(

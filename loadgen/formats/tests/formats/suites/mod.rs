@@ -77,7 +77,10 @@ fn shipped_files() -> Vec<String> {
     let mut paths: Vec<_> = fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|ending| ending == "toml"))
+        .filter(|path| {
+            path.extension()
+                .is_some_and(|extension| extension == "toml")
+        })
         .collect();
     paths.sort();
     paths
@@ -123,9 +126,15 @@ fn every_shipped_file_is_built_in_and_valid() {
         assert_eq!(suite.name, name);
         assert!(!suite.description.is_empty(), "{name}");
     }
-    let listed: Vec<_> = suite::built_in_suites().iter().map(|s| s.name).collect();
+    let listed: Vec<_> = suite::built_in_suites()
+        .iter()
+        .map(|suite| suite.name)
+        .collect();
     assert_eq!(listed, SUITES);
-    let listed: Vec<_> = suite::built_in_workloads().iter().map(|w| w.name).collect();
+    let listed: Vec<_> = suite::built_in_workloads()
+        .iter()
+        .map(|workload| workload.name)
+        .collect();
     assert_eq!(listed, WORKLOADS);
     for name in WORKLOADS {
         let workload = built_in(name);
@@ -161,7 +170,11 @@ fn the_exam_leaves_out_the_parts_that_a_baseline_or_a_long_round_trip_cannot_run
 #[test]
 fn the_default_suite_takes_about_three_minutes() {
     let suite = suite::load("default", &Overrides::default()).unwrap();
-    let names: Vec<&str> = suite.workloads.iter().map(|w| w.name.as_str()).collect();
+    let names: Vec<&str> = suite
+        .workloads
+        .iter()
+        .map(|workload| workload.name.as_str())
+        .collect();
     assert_eq!(names, ["write-heavy", "read-heavy", "chat"]);
     assert_eq!(suite.systems, [System::Telegraft, System::Null]);
     assert_eq!(suite.replicas, [1, 3, 5]);
@@ -170,14 +183,17 @@ fn the_default_suite_takes_about_three_minutes() {
     assert!(time <= Duration::from_secs(190), "{time:?}");
 }
 
-/// Returns the number of a suite's runs, and their usual time.
+/// Returns the number of a suite's runs, and their estimated total time.
 fn runs_and_time(suite: &Suite) -> (u32, Duration) {
-    const AROUND_A_RUN: Duration = Duration::from_millis(300);
-    let configurations = suite.configurations().unwrap();
-    let times = configurations.iter();
-    let times = times.map(|each| (each.warmup + each.duration + AROUND_A_RUN) * each.trials);
-    let runs = configurations.iter().map(|each| each.trials);
-    (runs.sum(), times.sum())
+    const OVERHEAD_PER_RUN: Duration = Duration::from_millis(300);
+    let mut runs = 0;
+    let mut time = Duration::ZERO;
+    for configuration in suite.configurations().unwrap() {
+        let per_run = configuration.warmup + configuration.duration + OVERHEAD_PER_RUN;
+        runs += configuration.trials;
+        time += per_run * configuration.trials;
+    }
+    (runs, time)
 }
 
 #[test]
@@ -189,7 +205,9 @@ fn the_full_suite_takes_less_than_half_an_hour() {
     assert!(time < Duration::from_secs(30 * 60), "{time:?}");
     // Configurations that are compared differ in one setting only.
     let named = |name: &str| {
-        let found = configurations.iter().find(|each| each.name == name);
+        let found = configurations
+            .iter()
+            .find(|configuration| configuration.name == name);
         found.unwrap_or_else(|| panic!("no {name}"))
     };
     let fifo = named("telegraft-3-busy-chat-open-mailbox-fifo");
@@ -463,7 +481,10 @@ fn the_examples_in_the_readme_are_valid() {
     // Some blocks are complete files. The others are only parts of one.
     let example = |start: &str| {
         let blocks = readme.split("```toml").skip(1);
-        let texts = blocks.filter_map(|block| block.split_once('\n')?.1.split("```").next());
+        let texts = blocks.filter_map(|block| {
+            let (_, after_fence) = block.split_once('\n')?;
+            after_fence.split("```").next()
+        });
         let found: Vec<&str> = texts.filter(|text| text.starts_with(start)).collect();
         let [text] = found.as_slice() else {
             panic!("{start}: {found:?}");
@@ -474,7 +495,11 @@ fn the_examples_in_the_readme_are_valid() {
     let dir = directory(&suite, &example("description = \"Two hundred"));
     let suite = load_in(dir.path(), &Overrides::default()).unwrap();
     assert_eq!(suite.name, "nightly");
-    let names: Vec<&str> = suite.workloads.iter().map(|w| w.name.as_str()).collect();
+    let names: Vec<&str> = suite
+        .workloads
+        .iter()
+        .map(|workload| workload.name.as_str())
+        .collect();
     assert_eq!(names, ["write-heavy", "mine"]);
     let parts: Vec<&str> = suite.also.iter().map(|part| part.name.as_str()).collect();
     assert_eq!(parts, ["fifo", "rate-5k"]);

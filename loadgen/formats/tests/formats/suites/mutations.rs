@@ -1,4 +1,5 @@
-//! Files with random mistakes. Loading them succeeds or returns an error with a line, but never panics.
+//! Files with random mistakes. Loading them succeeds or returns an error with a line, but never
+//! panics.
 
 use std::fs;
 
@@ -13,7 +14,7 @@ use super::shipped_files;
 const SEEDS: u64 = 50;
 
 /// Texts that are inserted into the files.
-const PIECES: [&str; 24] = [
+const FRAGMENTS: [&str; 24] = [
     "",
     " ",
     "\n",
@@ -43,22 +44,23 @@ const PIECES: [&str; 24] = [
 fn broken(text: &str, rng: &mut StdRng) -> String {
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     for _ in 0..rng.random_range(1..4) {
-        let nth = rng.random_range(0..lines.len());
+        let index = rng.random_range(0..lines.len());
         let other = lines[rng.random_range(0..lines.len())].clone();
-        let piece = PIECES[rng.random_range(0..PIECES.len())];
-        let line = &mut lines[nth];
-        let ends: Vec<usize> = (0..=line.len())
+        let fragment = FRAGMENTS[rng.random_range(0..FRAGMENTS.len())];
+        let line = &mut lines[index];
+        let boundaries: Vec<usize> = (0..=line.len())
             .filter(|at| line.is_char_boundary(*at))
             .collect();
-        let mut place = || ends[rng.random_range(0..ends.len())];
-        let (a, b) = (place(), place());
+        let mut random_position = || boundaries[rng.random_range(0..boundaries.len())];
+        let a = random_position();
+        let b = random_position();
         match rng.random_range(0..6) {
             // Inserts or replaces text, changes a value, or replaces, duplicates or removes a line.
-            0 => line.insert_str(a, piece),
-            1 => line.replace_range(a.min(b)..a.max(b), piece),
+            0 => line.insert_str(a, fragment),
+            1 => line.replace_range(a.min(b)..a.max(b), fragment),
             2 => {
                 if let Some(at) = line.find('=') {
-                    line.replace_range(at + 1.., piece);
+                    line.replace_range(at + 1.., fragment);
                 }
             }
             3 => *line = other,
@@ -74,7 +76,8 @@ fn random_mistakes_are_errors_with_a_line() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("broken.toml");
     let name = path.to_str().unwrap();
-    let (mut accepted, mut refused) = (0, 0);
+    let mut accepted = 0;
+    let mut refused = 0;
     for seed in 0..SEEDS {
         let mut rng = StdRng::seed_from_u64(seed);
         for text in shipped_files() {

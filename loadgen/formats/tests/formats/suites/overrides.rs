@@ -135,14 +135,14 @@ fn a_recording_replaces_the_workloads() {
 
 #[test]
 fn invalid_overrides_are_refused() {
-    let none = Overrides::default;
+    let defaults = Overrides::default;
     let trace = || Some(PathBuf::from("day.csv"));
     let cases: Vec<(Overrides, &str)> = vec![
         (
             Overrides {
                 trace: trace(),
                 rate: Some(5.0),
-                ..none()
+                ..defaults()
             },
             "--speed",
         ),
@@ -150,28 +150,28 @@ fn invalid_overrides_are_refused() {
             Overrides {
                 trace: trace(),
                 workloads: Some(vec!["chat".to_owned()]),
-                ..none()
+                ..defaults()
             },
             "--replay replaces",
         ),
         (
             Overrides {
                 trace: Some(PathBuf::from("….csv")),
-                ..none()
+                ..defaults()
             },
             "letters, digits",
         ),
         (
             Overrides {
                 trace: Some(PathBuf::from("/")),
-                ..none()
+                ..defaults()
             },
             "letters, digits",
         ),
         (
             Overrides {
                 speed: Some(2.0),
-                ..none()
+                ..defaults()
             },
             "--speed is for a recording",
         ),
@@ -179,112 +179,112 @@ fn invalid_overrides_are_refused() {
             Overrides {
                 trace: trace(),
                 speed: Some(0.0),
-                ..none()
+                ..defaults()
             },
             "0.001 to 1000",
         ),
         (
             Overrides {
                 rate: Some(0.0),
-                ..none()
+                ..defaults()
             },
             "0.001 to 1000000",
         ),
         (
             Overrides {
                 rate: Some(f64::NAN),
-                ..none()
+                ..defaults()
             },
             "NaN is out of bounds",
         ),
         (
             Overrides {
                 rate: Some(f64::INFINITY),
-                ..none()
+                ..defaults()
             },
             "--rate: inf is out of bounds",
         ),
         (
             Overrides {
                 clients: Some(0),
-                ..none()
+                ..defaults()
             },
             "1 to 10000",
         ),
         (
             Overrides {
                 trials: Some(0),
-                ..none()
+                ..defaults()
             },
             "1 to 1000",
         ),
         (
             Overrides {
                 replicas: Some(vec![0]),
-                ..none()
+                ..defaults()
             },
             "1 to 99",
         ),
         (
             Overrides {
                 replicas: Some(vec![]),
-                ..none()
+                ..defaults()
             },
             "at least one",
         ),
         (
             Overrides {
                 replicas: Some(vec![3, 3]),
-                ..none()
+                ..defaults()
             },
             "twice",
         ),
         (
             Overrides {
                 systems: Some(vec![]),
-                ..none()
+                ..defaults()
             },
             "at least one",
         ),
         (
             Overrides {
                 workloads: Some(vec![]),
-                ..none()
+                ..defaults()
             },
             "at least one",
         ),
         (
             Overrides {
                 duration: Some(Duration::ZERO),
-                ..none()
+                ..defaults()
             },
             "1ms to 1h",
         ),
         (
             Overrides {
                 duration: Some(Duration::MAX),
-                ..none()
+                ..defaults()
             },
             "1ms to 1h",
         ),
         (
             Overrides {
                 warmup: Some(Duration::from_secs(3601)),
-                ..none()
+                ..defaults()
             },
             "0s to 1h",
         ),
         (
             Overrides {
                 seed: Some(u64::MAX),
-                ..none()
+                ..defaults()
             },
             "the seed",
         ),
     ];
-    for (overrides, part) in cases {
+    for (overrides, expected) in cases {
         let error = suite::load("default", &overrides).unwrap_err().to_string();
-        assert!(error.contains(part), "{part}: {error}");
+        assert!(error.contains(expected), "{expected}: {error}");
     }
 }
 

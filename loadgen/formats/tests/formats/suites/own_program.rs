@@ -4,6 +4,7 @@ use std::fs;
 
 use telegraft_formats::suite::{self, Configuration, Overrides};
 
+/// Returns overrides that select a user's program. `has` lists its optional features.
 fn program(has: &str) -> Overrides {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("mine.toml");
@@ -35,47 +36,55 @@ fn three_routes_suffice_for_the_exam() {
         "mine-3-failover-killed",
         "mine-5-elections-timeouts",
     ] {
-        assert!(runs.iter().any(|it| it.name == name), "{name}");
+        assert!(runs.iter().any(|run| run.name == name), "{name}");
     }
-    assert!(runs.iter().all(|it| it.name.starts_with("mine-")));
+    assert!(runs.iter().all(|run| run.name.starts_with("mine-")));
     assert!(note.contains("reads rooms instead of inboxes"), "{note}");
     assert!(note.contains("(try --cpus): shares"), "{note}");
     assert!(note.contains("socket, no-sync, disk"), "{note}");
 }
 
+/// Returns the highest offered rate in ops/s, including polls.
+fn peak_rate(configuration: &Configuration) -> f64 {
+    let workload = &configuration.workload;
+    let polls = workload
+        .polling
+        .map(|polling| polling.rate(&workload.population));
+    workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0)
+}
+
 #[test]
 fn open_loops_suit_a_slow_program_unless_the_user_chooses_the_load() {
-    let highest = |name, overrides: &Overrides| {
-        let rates = planned(name, overrides).0.into_iter().map(|it| {
-            let polls = it
-                .workload
-                .polling
-                .map(|polling| polling.rate(&it.workload.population));
-            it.workload.arrival.peak().unwrap_or(0.0) + polls.unwrap_or(0.0)
-        });
-        rates.fold(0.0, f64::max)
+    let highest_rate = |name, overrides: &Overrides| {
+        let (runs, _) = planned(name, overrides);
+        runs.iter().map(peak_rate).fold(0.0, f64::max)
     };
     let mut overrides = program("'accounts', 'inbox'");
     for name in ["default", "exam", "conditions", "failover", "peers"] {
-        assert!((20.0..=40.0).contains(&highest(name, &overrides)), "{name}");
+        assert!(
+            (20.0..=40.0).contains(&highest_rate(name, &overrides)),
+            "{name}"
+        );
     }
-    assert!(highest("community", &overrides) >= 240.0);
+    assert!(highest_rate("community", &overrides) >= 240.0);
     overrides.rate = Some(700.0);
-    assert!(highest("failover", &overrides) >= 700.0);
+    assert!(highest_rate("failover", &overrides) >= 700.0);
 }
 
 #[test]
 fn a_note_names_the_optional_part_that_adds_runs() {
-    let has_lease = |runs: &[Configuration]| runs.iter().any(|it| it.name.ends_with("lease"));
+    let has_lease = |runs: &[Configuration]| runs.iter().any(|run| run.name.ends_with("lease"));
     let (runs, note) = planned("full", &program(""));
     assert!(note.contains("does not list \"lease\": reads"), "{note}");
     assert!(!has_lease(&runs));
-    assert!(has_lease(&planned("full", &program("'lease'")).0));
+    let (runs, _) = planned("full", &program("'lease'"));
+    assert!(has_lease(&runs));
 }
 
 #[test]
 fn a_stored_suite_plans_the_same_runs() {
-    let (dir, overrides) = (tempfile::tempdir().unwrap(), program(""));
+    let dir = tempfile::tempdir().unwrap();
+    let overrides = program("");
     for name in [
         "exam",
         "full",

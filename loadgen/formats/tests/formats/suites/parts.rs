@@ -15,7 +15,8 @@ use telegraft_test_support::assert_golden;
 
 use super::{SUITE, WORKLOAD, directory, load_in, replaced};
 
-/// A suite of two systems and two workloads, with parts that change every setting that a part can change.
+/// A suite of two systems and two workloads, with parts that change every setting that a part can
+/// change.
 const PARTS: &str = r#"
 name = "parts"
 description = "Everything that a part may say"
@@ -66,16 +67,19 @@ fn read(text: &str, overrides: &Overrides) -> (Suite, Vec<Configuration>) {
 fn ids(suite: &Suite) -> Vec<String> {
     let configurations = suite.configurations().unwrap();
     let runs = suite::in_turn(&configurations);
-    runs.map(|(trial, each)| each.run_id(trial)).collect()
+    runs.map(|(trial, configuration)| configuration.run_id(trial))
+        .collect()
 }
 
 fn named<'a>(configurations: &'a [Configuration], name: &str) -> &'a Configuration {
-    let found = configurations.iter().find(|each| each.name == name);
+    let found = configurations
+        .iter()
+        .find(|configuration| configuration.name == name);
     found.unwrap_or_else(|| panic!("no {name}"))
 }
 
 #[test]
-fn the_configurations_of_a_workload_run_side_by_side_in_a_changing_order() {
+fn the_configurations_of_a_workload_are_interleaved_in_a_changing_order() {
     let (suite, _) = read(PARTS, &Overrides::default());
     let expected = "
         telegraft-1-small-t1 telegraft-3-small-t1 null-small-t1 telegraft-3-small-fifo-t1
@@ -93,31 +97,31 @@ fn the_configurations_of_a_workload_run_side_by_side_in_a_changing_order() {
         telegraft-7-read-only-otherwise-t3 null-read-only-otherwise-t3 telegraft-5-read-only-otherwise-t3
         telegraft-7-kill-otherwise-t3 telegraft-5-kill-otherwise-t3";
     // The null system has no replica to kill, so it does not run that workload.
-    assert_eq!(ids(&suite), Vec::from_iter(expected.split_whitespace()));
+    assert_eq!(ids(&suite), expected.split_whitespace().collect::<Vec<_>>());
 }
 
 #[test]
 fn a_part_differs_from_the_suite_in_its_own_settings_only() {
     let (suite, configurations) = read(PARTS, &Overrides::default());
-    let own = named(&configurations, "telegraft-3-small");
+    let base = named(&configurations, "telegraft-3-small");
     let again = named(&configurations, "telegraft-3-small-again");
     let fifo = named(&configurations, "telegraft-3-small-fifo");
     let renamed = |configuration: &Configuration| Configuration {
-        name: own.name.clone(),
+        name: base.name.clone(),
         ..configuration.clone()
     };
     assert_eq!(
         renamed(again),
         Configuration {
             trials: 1,
-            ..own.clone()
+            ..base.clone()
         }
     );
     assert_eq!(
         renamed(fifo),
         Configuration {
             mailbox: Mailbox::Fifo,
-            ..own.clone()
+            ..base.clone()
         }
     );
     let otherwise = named(&configurations, "telegraft-5-read-only-otherwise");
@@ -143,7 +147,7 @@ fn a_part_differs_from_the_suite_in_its_own_settings_only() {
     assert_eq!(kill.workload.arrival, arrival);
     // The part's settings do not change the same workload in the suite.
     assert_eq!(
-        own.workload.arrival,
+        base.workload.arrival,
         Arrival::Closed {
             clients: 8,
             think: Think::None
@@ -185,13 +189,28 @@ fn overrides_replace_the_settings_of_parts() {
     };
     let (suite, configurations) = read(PARTS, &overrides);
     assert_eq!(suite.duration, Duration::from_secs(4));
-    for each in &configurations {
-        assert_eq!(each.trials, 5, "{}", each.name);
-        assert_eq!(each.durability, Durability::Fsync, "{}", each.name);
-        assert_eq!(each.mailbox, Mailbox::Fifo, "{}", each.name);
-        assert_eq!(each.workload.connections(), 3, "{}", each.name);
-        assert_eq!(each.workload.consistency, Consistency::Lease);
-        assert_eq!(each.workload.targets, Targets::RoundRobin);
+    for configuration in &configurations {
+        assert_eq!(configuration.trials, 5, "{}", configuration.name);
+        assert_eq!(
+            configuration.durability,
+            Durability::Fsync,
+            "{}",
+            configuration.name
+        );
+        assert_eq!(
+            configuration.mailbox,
+            Mailbox::Fifo,
+            "{}",
+            configuration.name
+        );
+        assert_eq!(
+            configuration.workload.connections(),
+            3,
+            "{}",
+            configuration.name
+        );
+        assert_eq!(configuration.workload.consistency, Consistency::Lease);
+        assert_eq!(configuration.workload.targets, Targets::RoundRobin);
     }
     // There is no override for the rate, so the part's own rate stays.
     let otherwise = named(&configurations, "telegraft-5-read-only-otherwise");
@@ -202,8 +221,13 @@ fn overrides_replace_the_settings_of_parts() {
         ..Overrides::default()
     };
     let (_, configurations) = read(PARTS, &rate);
-    for each in &configurations {
-        assert_eq!(each.workload.arrival.peak(), Some(70.0), "{}", each.name);
+    for configuration in &configurations {
+        assert_eq!(
+            configuration.workload.arrival.peak(),
+            Some(70.0),
+            "{}",
+            configuration.name
+        );
     }
     let otherwise = named(&configurations, "telegraft-5-read-only-otherwise");
     assert_eq!(otherwise.workload.connections(), 256);
@@ -227,28 +251,28 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
     let path = dir.path().join("all.toml");
     let load =
         |overrides: &Overrides| suite::load_with_note(path.to_str().unwrap(), overrides).unwrap();
-    let none = Overrides::default;
-    let (suite, note) = load(&none());
+    let defaults = Overrides::default;
+    let (suite, note) = load(&defaults());
     assert_eq!((suite.also.len(), note), (3, None));
-    let asked = [
+    let cases = [
         (
             Overrides {
                 systems: Some(vec![System::Null]),
-                ..none()
+                ..defaults()
             },
             "because of --systems,",
         ),
         (
             Overrides {
                 replicas: Some(vec![3]),
-                ..none()
+                ..defaults()
             },
             "because of --replicas,",
         ),
         (
             Overrides {
                 workloads: Some(vec!["chat".to_owned()]),
-                ..none()
+                ..defaults()
             },
             "because of --workload,",
         ),
@@ -256,21 +280,24 @@ fn overrides_of_systems_replicas_or_workloads_leave_the_parts_out() {
             Overrides {
                 trace: Some(PathBuf::from("day.csv")),
                 replicas: Some(vec![3]),
-                ..none()
+                ..defaults()
             },
             "because of --replicas, --replay,",
         ),
     ];
-    for (overrides, part) in asked {
+    for (overrides, expected) in cases {
         let (suite, note) = load(&overrides);
-        assert!(suite.also.is_empty(), "{part}");
+        assert!(suite.also.is_empty(), "{expected}");
         let note = note.unwrap();
-        assert!(note.starts_with(part) && note.contains("3 parts"), "{note}");
+        assert!(
+            note.starts_with(expected) && note.contains("3 parts"),
+            "{note}"
+        );
     }
     // Without parts there is no note.
     let overrides = Overrides {
         replicas: Some(vec![3]),
-        ..none()
+        ..defaults()
     };
     let (_, note) = suite::load_with_note("send-only", &overrides).unwrap();
     assert_eq!(note, None);

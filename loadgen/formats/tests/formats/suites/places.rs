@@ -1,4 +1,4 @@
-//! Tests sites, places and their floors.
+//! Tests geo-distribution: RTT tables, the placement of replicas, and the lower bounds on latency.
 
 use std::time::Duration;
 
@@ -120,8 +120,9 @@ fn wrong_places_are_refused_with_their_line() {
     }
 }
 
-/// Returns the places of three replicas in a suite with these lines. They come from the text that `--resume` reads.
-fn own_places(lines: &str) -> Result<Places, String> {
+/// Returns the places of three replicas in a suite with these lines. They come from the text that
+/// `--resume` reads.
+fn stored_places(lines: &str) -> Result<Places, String> {
     let suite = load(&format!("workloads = [\"small\"]\n{lines}"))?;
     let mut added = Added::default();
     for line in suite::resolved_text(&suite, "0badcafe").lines() {
@@ -139,7 +140,7 @@ fn pairs(places: &Places) -> Vec<String> {
     places.pairs().map(text).collect()
 }
 
-/// It has both directions, a diagonal, a gap, and a far site.
+/// A published RTT table with both directions, a diagonal, missing cells, and a distant site.
 const PUBLISHED: &str = "\
 | ms | us-east-1 | São Paulo | West Europe | moon |
 |---|---:|---:|---:|---:|
@@ -149,7 +150,7 @@ const PUBLISHED: &str = "\
 ";
 
 fn pasted(settings: &str, matrix: &str) -> Result<Places, String> {
-    own_places(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
+    stored_places(&format!("{settings}\nround_trips = \'\'\'\n{matrix}\'\'\'"))
 }
 
 #[test]
@@ -158,7 +159,7 @@ fn a_published_table_is_read_in_each_of_its_forms() {
 us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2.6s" }
 "São Paulo" = { us-east-1 = 112.5, "West Europe" = "150ms" }
 "West Europe" = { us-east-1 = 81, "São Paulo" = 200, "West Europe" = 1.5 }"#;
-    let places = own_places(nested).unwrap();
+    let places = stored_places(nested).unwrap();
     let means = [
         "us_east_1 Sao_Paulo 111.25ms",
         "us_east_1 West_Europe 80.5ms",
@@ -172,17 +173,17 @@ us-east-1 = { us-east-1 = 2, "São Paulo" = 110, "West Europe" = "80", moon = "2
     let decomposed = PUBLISHED.replace('ã', "a\u{303}");
     assert_eq!(pasted("", &decomposed).as_ref(), Ok(&places));
     for separator in ["\t", ";", ","] {
-        let line = |it: &str| it[1..it.len() - 1].replace('|', separator) + "\r\n";
-        let matrix: String = PUBLISHED.lines().map(line).collect();
+        let convert_row = |row: &str| row[1..row.len() - 1].replace('|', separator) + "\r\n";
+        let matrix: String = PUBLISHED.lines().map(convert_row).collect();
         assert_eq!(pasted("", &matrix).as_ref(), Ok(&places), "{matrix}");
     }
 }
 
 #[test]
-fn numbers_and_shapes_with_one_reading_are_read() {
+fn unambiguous_numbers_and_table_shapes_are_read() {
     let times = |matrix: &str| {
-        let places =
-            pasted("placement = 'a-b-c'", matrix).unwrap_or_else(|it| panic!("{matrix}: {it}"));
+        let places = pasted("placement = 'a-b-c'", matrix)
+            .unwrap_or_else(|error| panic!("{matrix}: {error}"));
         let mut times: Vec<_> = places
             .pairs()
             .map(|([x, y], time)| (x.min(y), x.max(y), time.as_micros()))
@@ -328,10 +329,8 @@ fn a_matrix_that_could_be_misread_is_refused() {
 
 #[test]
 fn a_long_name_becomes_its_regions_code_and_a_list_may_number_its_sites() {
-    let [tokyo, ireland] = [
-        "Asia Pacific (Tokyo) ap-northeast-1",
-        "EU (Ireland) eu-west-1",
-    ];
+    let tokyo = "Asia Pacific (Tokyo) ap-northeast-1";
+    let ireland = "EU (Ireland) eu-west-1";
     let table = format!(",{tokyo},{ireland}\n{tokyo},,201\n{ireland},201,\n");
     let places = pasted(
         &format!("placement = '{ireland}+{tokyo}+ap_northeast_1'"),
@@ -374,16 +373,20 @@ fn a_line_has_only_the_round_trips_in_use_and_keeps_the_name_of_their_table() {
         (3, Some((Setting::Placement, "x-x-x")), "c-x-2ms"),
     ] {
         let mut added = Added::default();
-        for (setting, text) in setting.into_iter().chain([(Setting::RoundTrips, table)]) {
+        if let Some((setting, text)) = setting {
             added.set(setting, text.to_owned());
         }
+        added.set(Setting::RoundTrips, table.to_owned());
         let row = RunRow {
             replicas,
             ..RunRow::default()
         };
         let whole = Places::of(&added, replicas).unwrap().unwrap();
         let line = RunLine::new(row, added);
-        let (_, cell) = line.added_cells().find(|it| it.0 == "round_trips").unwrap();
+        let (_, cell) = line
+            .added_cells()
+            .find(|&(column, _)| column == "round_trips")
+            .unwrap();
         assert_eq!(cell.unwrap(), format!("{name}-{pairs}"));
         assert_eq!(Setting::RoundTrips.amount(&line), name);
         let excerpt = line.places().unwrap();
@@ -406,8 +409,8 @@ fn a_placement_names_sites_with_hyphens() {
 
 #[test]
 fn only_the_sites_in_use_make_places_alike() {
-    let of = |table: &str| own_places(&format!("round_trips = {{ {table} }}")).unwrap();
-    let places = of("a = { b = 4, c = 9 }, b.c = 7");
+    let with_table = |table: &str| stored_places(&format!("round_trips = {{ {table} }}")).unwrap();
+    let places = with_table("a = { b = 4, c = 9 }, b.c = 7");
     for (table, is_like) in [
         ("a = { c = 9, b = 4 }, c.b = 7", true),
         ("a = { b = 3, c = 9, d = 500 }, b = { a = 5, c = 7 }", true),
@@ -415,7 +418,7 @@ fn only_the_sites_in_use_make_places_alike() {
         // The first site leads.
         ("b = { a = 4, c = 7 }, a.c = 9", false),
     ] {
-        assert_eq!(places.is_like(&of(table)), is_like, "{table}");
+        assert_eq!(places.is_like(&with_table(table)), is_like, "{table}");
     }
 }
 
@@ -426,15 +429,17 @@ fn a_longer_election_timeout_allows_longer_delays() {
         "rtt = '327ms'",
         "sync_time = '327ms'",
     ] {
-        let with = |timeout| {
+        let with_timeout = |timeout| {
             let suite = format!("workloads = ['small']\nelection_timeout = '{timeout}'\n{delay}");
-            load(&suite)?.configurations().map_err(|it| it.to_string())
+            load(&suite)?
+                .configurations()
+                .map_err(|error| error.to_string())
         };
         for short in ["default", "653ms"] {
-            let error = with(short).unwrap_err();
+            let error = with_timeout(short).unwrap_err();
             assert!(error.contains("use --election-timeout 1200ms"), "{error}");
         }
-        with("654ms").unwrap();
+        with_timeout("654ms").unwrap();
     }
 }
 
@@ -446,13 +451,15 @@ fn a_longer_election_timeout_is_advised_only_if_all_systems_take_it() {
         ("'telegraft', 'nats'", "can be set only without nats"),
     ] {
         let suite = format!("workloads = ['send-only']\nsystems = [{systems}]\nrtt = '327ms'");
-        let made = load(&suite).and_then(|it| it.configurations().map_err(|it| it.to_string()));
-        let error = made.unwrap_err();
+        let error = match load(&suite) {
+            Ok(suite) => suite.configurations().unwrap_err().to_string(),
+            Err(error) => error,
+        };
         assert!(error.ends_with(advice), "{error}");
     }
 }
 
-/// Returns the places of replicas in the built-in world.
+/// Returns the placement of replicas with the built-in RTT table `world`.
 fn places(replicas: usize, settings: &[(Setting, &str)]) -> Places {
     let mut added = Added::default();
     added.set(Setting::RoundTrips, "world".to_owned());
@@ -491,7 +498,7 @@ fn a_send_waits_for_the_fastest_majority() {
 }
 
 #[test]
-fn a_far_client_pays_for_its_way_and_for_the_freshness_of_a_read() {
+fn a_remote_clients_lower_bound_depends_on_its_target_and_the_read_consistency() {
     use Consistency::{Lease, Linearizable, Local};
     let places = places(
         3,
@@ -511,7 +518,8 @@ fn a_far_client_pays_for_its_way_and_for_the_freshness_of_a_read() {
     ] {
         let floor = |ms| Some(Duration::from_millis(ms));
         assert_eq!(places.send_floor(targets, EVEN), floor(send_ms));
-        let reads = [Linearizable, Lease, Local].map(|it| places.read_floor(it, targets, EVEN));
+        let reads = [Linearizable, Lease, Local]
+            .map(|consistency| places.read_floor(consistency, targets, EVEN));
         assert_eq!(reads, reads_ms.map(floor));
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use telegraft_formats::suite;
-use telegraft_formats::suite::{Assignment as Setting, Overrides};
+use telegraft_formats::suite::{Assignment, Overrides};
 
 use super::{SUITE, WORKLOAD, directory, load_in, replaced};
 
@@ -14,11 +14,12 @@ fn lengths(workload: &str, overrides: &Overrides) -> Vec<(u32, u128)> {
     let dir = directory(&format!("{SUITE}{SHORT}"), workload);
     let suite = load_in(dir.path(), overrides).unwrap();
     let configurations = suite.configurations().unwrap().into_iter();
-    let lengths = configurations.map(|each| (each.trials, each.duration.as_millis()));
+    let lengths = configurations
+        .map(|configuration| (configuration.trials, configuration.duration.as_millis()));
     lengths.collect()
 }
 
-fn with(settings: &[Setting]) -> Overrides {
+fn sweeping(settings: &[Assignment]) -> Overrides {
     let mut overrides = Overrides::default();
     overrides.sweep.add(settings.iter().copied());
     overrides
@@ -26,8 +27,8 @@ fn with(settings: &[Setting]) -> Overrides {
 
 #[test]
 fn only_closed_loops_that_are_steady_at_once_get_short_trials() {
-    let none = Overrides::default();
-    assert_eq!(lengths(WORKLOAD, &none), [(20, 400)]);
+    let defaults = Overrides::default();
+    assert_eq!(lengths(WORKLOAD, &defaults), [(20, 400)]);
     for (from, to) in [
         ("clients = 8", "clients = 8\nthink = \"1ms\""),
         ("clients = 8", "clients = 257"),
@@ -39,16 +40,19 @@ fn only_closed_loops_that_are_steady_at_once_get_short_trials() {
         ),
     ] {
         let workload = replaced(WORKLOAD, from, to);
-        assert_eq!(lengths(&workload, &none), [(3, 5_000)], "{to}");
+        assert_eq!(lengths(&workload, &defaults), [(3, 5_000)], "{to}");
     }
 }
 
 #[test]
 fn one_slow_configuration_gives_its_whole_workload_long_trials() {
-    let rtt = |ms| Setting::Rtt(Duration::from_millis(ms));
-    assert_eq!(lengths(WORKLOAD, &with(&[rtt(0), rtt(10)])), [(20, 400); 2]);
+    let rtt = |ms| Assignment::Rtt(Duration::from_millis(ms));
     assert_eq!(
-        lengths(WORKLOAD, &with(&[rtt(0), rtt(11)])),
+        lengths(WORKLOAD, &sweeping(&[rtt(0), rtt(10)])),
+        [(20, 400); 2]
+    );
+    assert_eq!(
+        lengths(WORKLOAD, &sweeping(&[rtt(0), rtt(11)])),
         [(3, 5_000); 2]
     );
 }
@@ -68,9 +72,14 @@ fn lengths_from_the_user_replace_the_short_trials() {
 #[test]
 fn the_open_loop_of_the_default_suite_has_few_long_trials() {
     let suite = suite::load("default", &Overrides::default()).unwrap();
-    for each in suite.configurations().unwrap() {
-        let is_long = each.duration > Duration::from_secs(1);
-        assert_eq!(is_long, each.workload.name == "chat", "{}", each.name);
-        assert_eq!(is_long, each.trials == 3, "{}", each.name);
+    for configuration in suite.configurations().unwrap() {
+        let is_long = configuration.duration > Duration::from_secs(1);
+        assert_eq!(
+            is_long,
+            configuration.workload.name == "chat",
+            "{}",
+            configuration.name
+        );
+        assert_eq!(is_long, configuration.trials == 3, "{}", configuration.name);
     }
 }

@@ -1,4 +1,4 @@
-//! Workloads as people spell and save them.
+//! Tests that workload files may vary in case, number format and encoding.
 
 use super::*;
 

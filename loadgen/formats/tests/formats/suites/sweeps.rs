@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use telegraft_cluster::log::Durability;
 use telegraft_formats::suite;
-use telegraft_formats::suite::{Assignment as Setting, Overrides, Suite, SuiteError};
+use telegraft_formats::suite::{Assignment, Overrides, Suite, SuiteError};
 use telegraft_formats::workload::Sizes;
 
 use super::{SUITE, WORKLOAD, directory, load_in};
@@ -38,10 +38,12 @@ fn load(text: &str, overrides: &Overrides) -> Result<Suite, SuiteError> {
 
 fn names(suite: &Suite) -> Vec<String> {
     let configurations = suite.configurations().unwrap().into_iter();
-    configurations.map(|each| each.name).collect()
+    configurations
+        .map(|configuration| configuration.name)
+        .collect()
 }
 
-fn sweeping(settings: impl IntoIterator<Item = Setting>) -> Overrides {
+fn sweeping(settings: impl IntoIterator<Item = Assignment>) -> Overrides {
     let mut overrides = Overrides::default();
     overrides.sweep.add(settings);
     overrides
@@ -68,32 +70,35 @@ fn lists_multiply_and_parts_inherit_those_that_they_do_not_replace() {
             "null-small-open-clients-8-rate-2000",
         ]
     );
-    let all = suite.configurations().unwrap();
-    let settings = |nth: usize| {
-        let (workload, cluster) = (&all[nth].workload, all[nth].conditions.cluster);
+    let configurations = suite.configurations().unwrap();
+    let settings = |index: usize| {
+        let workload = &configurations[index].workload;
+        let cluster = configurations[index].conditions.cluster;
         assert_eq!(workload.message_bytes, Sizes::Fixed(4096));
-        let delays = [cluster.network.round_trip, cluster.sync_time].map(|it| it.as_millis());
-        (workload.connections(), delays, all[nth].durability)
+        let delays = [cluster.network.round_trip, cluster.sync_time].map(|delay| delay.as_millis());
+        (
+            workload.connections(),
+            delays,
+            configurations[index].durability,
+        )
     };
     assert_eq!(settings(0), (1, [0, 1], Durability::Fsync));
     assert_eq!(settings(3), (8, [5, 1], Durability::Fsync));
     assert_eq!(settings(7), (1, [0, 0], Durability::None));
-    assert_eq!(all[11].workload.arrival.peak(), Some(2000.0));
-    assert_eq!(all[11].workload.connections(), 8);
+    assert_eq!(configurations[11].workload.arrival.peak(), Some(2000.0));
+    assert_eq!(configurations[11].workload.connections(), 8);
 }
 
 #[test]
 fn a_written_suite_has_the_same_sweeps() {
     let mut single = Overrides::default();
-    Setting::Rtt(Duration::from_millis(2)).set_in(&mut single);
-    let sizes = sweeping([64, 1024].map(Setting::MessageBytes));
+    Assignment::Rtt(Duration::from_millis(2)).set_in(&mut single);
+    let sizes = sweeping([64, 1024].map(Assignment::MessageBytes));
     for overrides in [Overrides::default(), single, sizes] {
         let suite = load(SWEPT, &overrides).unwrap();
         let dir = tempfile::tempdir().unwrap();
-        let (path, text) = (
-            dir.path().join("suite.toml"),
-            suite::resolved_text(&suite, "0badcafe"),
-        );
+        let path = dir.path().join("suite.toml");
+        let text = suite::resolved_text(&suite, "0badcafe");
         fs::write(&path, &text).unwrap();
         let reloaded = suite::load(path.to_str().unwrap(), &Overrides::default());
         assert_eq!(reloaded.expect(&text), suite, "{text}");
@@ -103,20 +108,24 @@ fn a_written_suite_has_the_same_sweeps() {
 #[test]
 fn an_option_replaces_the_list_of_its_setting() {
     let mut single = Overrides::default();
-    Setting::Clients(3).set_in(&mut single);
+    Assignment::Clients(3).set_in(&mut single);
     let suite = load(SWEPT, &single).unwrap();
-    let all = suite.configurations().unwrap();
-    assert_eq!(all.len(), 7);
-    assert!(all.iter().all(|each| each.workload.connections() == 3));
+    let configurations = suite.configurations().unwrap();
+    assert_eq!(configurations.len(), 7);
+    assert!(
+        configurations
+            .iter()
+            .all(|configuration| configuration.workload.connections() == 3)
+    );
 
     // A list is a new set of combinations, so the parts are left out.
-    let suite = load(SWEPT, &sweeping([2, 4].map(Setting::Clients))).unwrap();
+    let suite = load(SWEPT, &sweeping([2, 4].map(Assignment::Clients))).unwrap();
     assert_eq!(names(&suite)[0], "telegraft-3-small-clients-2-rtt-0s");
     assert_eq!(names(&suite).len(), 6);
 }
 
 #[test]
-fn wrong_lists_are_refused_with_their_place() {
+fn invalid_lists_are_refused_with_their_line() {
     for (line, error) in [
         (
             "clients = [1, 8, 1]",
@@ -134,8 +143,8 @@ fn wrong_lists_are_refused_with_their_place() {
         assert!(found.contains(error), "{found}");
     }
     for (settings, error) in [
-        ([4, 4].map(Setting::Clients), "--clients is named twice"),
-        ([64, 8].map(Setting::MessageBytes), "8 is out of bounds"),
+        ([4, 4].map(Assignment::Clients), "--clients is named twice"),
+        ([64, 8].map(Assignment::MessageBytes), "8 is out of bounds"),
     ] {
         let found = load(SUITE, &sweeping(settings)).unwrap_err().to_string();
         assert!(found.contains(error), "{found}");
@@ -144,9 +153,9 @@ fn wrong_lists_are_refused_with_their_place() {
 
 #[test]
 fn a_huge_product_is_refused_before_it_is_built() {
-    let clients = (1..=900).map(Setting::Clients);
-    let sizes = (101..=1000).map(Setting::MessageBytes);
-    let rates = (1..=900).map(|rate| Setting::Rate(rate.into()));
+    let clients = (1..=900).map(Assignment::Clients);
+    let sizes = (101..=1000).map(Assignment::MessageBytes);
+    let rates = (1..=900).map(|rate| Assignment::Rate(rate.into()));
     let suite = load(SUITE, &sweeping(clients.chain(sizes).chain(rates))).unwrap();
     let error = suite.configurations().unwrap_err().to_string();
     assert!(error.contains("729000000 runs"), "{error}");
@@ -160,8 +169,8 @@ fn a_given_number_of_clients_stays_fixed_at_every_rate() {
             clients,
             ..Overrides::default()
         };
-        let all = load(&text, &overrides).unwrap().configurations().unwrap();
-        all.last().unwrap().workload.fixed_connections()
+        let configurations = load(&text, &overrides).unwrap().configurations().unwrap();
+        configurations.last().unwrap().workload.fixed_connections()
     };
     let part = "[[also]]\nname = \"open\"\n";
     for text in [

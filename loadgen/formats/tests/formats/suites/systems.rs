@@ -1,4 +1,4 @@
-//! Tests which runs other systems than Telegraft have.
+//! Tests which workloads and settings are planned for systems other than Telegraft.
 
 use std::time::Duration;
 
@@ -16,9 +16,9 @@ fn other_systems_run_workloads_that_only_send_and_read() {
     };
     let suite = suite::load("default", &overrides).unwrap();
     let runs = suite.configurations().unwrap();
-    let of_etcd = runs.iter().filter(|run| run.system == System::Etcd);
-    let names: Vec<&str> = of_etcd.map(|run| run.name.as_str()).collect();
-    // The others read inboxes.
+    let etcd_runs = runs.iter().filter(|run| run.system == System::Etcd);
+    let names: Vec<&str> = etcd_runs.map(|run| run.name.as_str()).collect();
+    // The other workloads read inboxes, which etcd does not support.
     assert_eq!(names, ["etcd-1-write-heavy", "etcd-3-write-heavy"]);
     assert_eq!(runs.len(), 2 + 6);
 }
@@ -32,17 +32,17 @@ fn runs_of(suite: &str, overrides: &Overrides) -> Result<Vec<String>, String> {
 #[test]
 fn other_systems_can_have_a_slower_network_but_no_slower_disk() {
     let time = Some(Duration::from_millis(5));
-    let with = |conditions| Overrides {
+    let etcd_with = |conditions| Overrides {
         systems: Some(vec![System::Etcd]),
         conditions,
         ..Overrides::default()
     };
-    let far = with(ConditionOverrides {
+    let far = etcd_with(ConditionOverrides {
         rtt: time,
         ..ConditionOverrides::default()
     });
     assert_eq!(runs_of("peers", &far).unwrap()[0], "etcd-3-send-only");
-    let slow = with(ConditionOverrides {
+    let slow = etcd_with(ConditionOverrides {
         sync_time: time,
         ..ConditionOverrides::default()
     });
@@ -114,7 +114,7 @@ fn a_system_refuses_the_timing_that_it_cannot_have() {
     assert!(runs(Telegraft, 3, ElectionTimeout, "150ms-150ms").is_ok());
     assert!(runs(Etcd, 3, ElectionTimeout, "150ms").is_ok());
     assert!(runs(Nats, 3, ElectionTimeout, "default").is_ok());
-    for (system, replicas, setting, text, words) in [
+    for (system, replicas, setting, text, expected) in [
         (Etcd, 3, ElectionTimeout, "150ms-155ms", "leave etcd out"),
         (Nats, 3, ElectionTimeout, "150ms", "leave out nats"),
         (Etcd, 3, Elections, "1", "leave out etcd"),
@@ -122,6 +122,6 @@ fn a_system_refuses_the_timing_that_it_cannot_have() {
         (Telegraft, 3, Heartbeat, "600ms", "must be below"),
     ] {
         let error = runs(system, replicas, setting, text).unwrap_err();
-        assert!(error.contains(words), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
 }
