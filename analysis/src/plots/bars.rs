@@ -1,21 +1,21 @@
-//! Plots one quantity of named things, with a row for each, so that every name has room.
+//! Draws a horizontal bar chart, with a row for each name so that long names have room.
 
 use super::canvas::{Canvas, WIDTH, line};
 use super::drawing::Anchor;
-use super::panel::{Frame, NAMED_FOOT, Panel};
+use super::panel::{Frame, Panel, X_AXIS_HEIGHT};
 use super::scale::{Scale, extent};
 use super::style::{Marker, Paint, Role};
-use super::sweep::{BAR_OPACITY, DrawnEstimate, LOGARITHMIC};
+use super::sweep::{BAR_OPACITY, DrawnEstimate, LOG_AXIS_RATIO};
 use super::text::{LINE_HEIGHT, fit, float, three_digits, width, with_interval};
 use super::{Colour, Heading, Plot};
 
-/// The most rows of a plot. It then fills half a page.
+/// The maximum number of rows. The plot then fills half a page.
 pub(crate) const MOST_BARS: usize = 24;
 
-/// The most width of a name, in pixels.
+/// The maximum width of a name, in pixels.
 const NAME_WIDTH: f64 = 290.0;
 
-/// The most lines of a name.
+/// The maximum number of lines of a name.
 const NAME_LINES: usize = 4;
 
 /// The space between two rows.
@@ -24,34 +24,39 @@ const ROW_GAP: f64 = 8.0;
 /// Half the thickness of a bar.
 const HALF_BAR: f64 = 8.0;
 
-/// Draws the plot. Values that differ widely get dots on a logarithmic axis, where the length of a bar would mean nothing.
+/// Draws the plot. Values that differ widely get dots on a logarithmic axis, where the length of a
+/// bar would mean nothing.
 ///
-/// `quantity` names the horizontal axis, with the unit. `bars` has the names with their values, from the top down.
+/// `quantity` names the horizontal axis, with the unit. `bars` has the names with their values,
+/// from the top down.
 pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEstimate)]) -> Plot {
-    let bars = bars.iter();
-    let bars = Vec::from_iter(bars.filter_map(|(name, it)| Some((name, it.sane()?))));
-    let values = || bars.iter().map(|it| it.1.value);
-    let (least, most) = extent(values()).unwrap_or_default();
-    let is_log = least > 0.0 && most > least * LOGARITHMIC;
-    let ends = bars
+    let bars: Vec<_> = bars
         .iter()
-        .filter_map(|it| it.1.interval)
-        .flat_map(<[f64; 2]>::from);
-    // A wide interval must not shrink the bars.
-    let amounts = values().chain(ends.filter(|it| (least / 2.0..most * 2.0).contains(it)));
+        .filter_map(|(name, estimate)| Some((name, estimate.finite()?)))
+        .collect();
+    let values = || bars.iter().map(|(_, estimate)| estimate.value);
+    let (min, max) = extent(values()).unwrap_or_default();
+    let is_log = min > 0.0 && max > min * LOG_AXIS_RATIO;
+    // A wide CI must not shrink the bars, so only bounds near the values extend the axis.
+    let nearby_bounds = bars
+        .iter()
+        .filter_map(|(_, estimate)| estimate.interval)
+        .flat_map(<[f64; 2]>::from)
+        .filter(|bound| (min / 2.0..max * 2.0).contains(bound));
+    let axis_values = values().chain(nearby_bounds);
     let x = if is_log {
-        Scale::log(amounts)
+        Scale::log(axis_values)
     } else {
-        Scale::linear(amounts, 4)
+        Scale::linear(axis_values, 4)
     };
-    let names = Vec::from_iter(bars.iter().map(|it| name_lines(it.0)));
+    let names: Vec<_> = bars.iter().map(|(name, _)| name_lines(name)).collect();
     let height = |name: &Vec<String>| float(name.len()) * LINE_HEIGHT + ROW_GAP;
     let widest_name = names
         .iter()
         .flatten()
-        .map(|it| width(it))
+        .map(|text| width(text))
         .fold(0.0, f64::max);
-    let widths = values().map(|it| width(&three_digits(it)));
+    let widths = values().map(|value| width(&three_digits(value)));
     let frame = Frame {
         edge: 0.0,
         left: widest_name + 12.0,
@@ -59,39 +64,43 @@ pub(crate) fn draw(heading: &Heading, quantity: &str, bars: &[(String, DrawnEsti
         top: ROW_GAP,
         bottom: ROW_GAP + names.iter().map(height).sum::<f64>().max(LINE_HEIGHT),
     };
-    let canvas = Canvas::new(frame.bottom + NAMED_FOOT);
+    let canvas = Canvas::new(frame.bottom + X_AXIS_HEIGHT);
     let axis = format!("{quantity}{}", x.suffix());
     let panel = Panel::new(&canvas, frame, x, Scale::named(&[]));
     panel.x_axis(Some(&axis));
-    let (mut top, mut described) = (frame.top, Vec::new());
+    let mut top = frame.top;
+    let mut described = Vec::new();
     for ((name, estimate), lines) in bars.iter().zip(&names) {
         let y = top + height(lines) / 2.0;
-        for (nth, text) in lines.iter().enumerate() {
-            let y = top + ROW_GAP / 2.0 + (float(nth) + 0.5) * LINE_HEIGHT;
-            canvas.text((frame.left - 8.0, y), text, Anchor::Left);
+        for (index, text) in lines.iter().enumerate() {
+            let y = top + ROW_GAP / 2.0 + (float(index) + 0.5) * LINE_HEIGHT;
+            canvas.text((frame.left - 8.0, y), text, Anchor::End);
         }
         draw_row(&panel, y, *estimate, is_log);
         let text = format!(
             "{name}: {}",
             with_interval(estimate.value, estimate.interval)
         );
-        canvas.tip_within((0.0, y - HALF_BAR), (WIDTH, y + HALF_BAR), text.clone());
+        canvas.tooltip_within((0.0, y - HALF_BAR), (WIDTH, y + HALF_BAR), text.clone());
         described.push(text);
         top += height(lines);
     }
     if bars.is_empty() {
         panel.empty();
     }
-    let has_intervals = bars.iter().any(|it| it.1.interval.is_some());
-    let caption = has_intervals.then(|| "Error bars are 95 % CIs.".to_owned());
+    let mut caption = Vec::new();
+    if bars.iter().any(|(_, estimate)| estimate.interval.is_some()) {
+        caption.push("Error bars are 95 % CIs.".to_owned());
+    }
     let alt = format!("{}: {quantity}. {}.", heading.title, described.join("; "));
-    heading.plot(canvas, alt, caption.as_slice())
+    heading.plot(canvas, alt, &caption)
 }
 
 fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {
-    let (canvas, frame) = (panel.canvas, panel.frame);
+    let canvas = panel.canvas;
+    let frame = panel.frame;
     let paint = Paint::from(Role::Data(Colour::Hue(0)));
-    let x = |value: f64| panel.at(value, 0.0).0;
+    let x = |value: f64| panel.pixel_x(value);
     if is_log {
         canvas.path(
             &[(frame.left, y), (frame.right, y)],
@@ -99,29 +108,23 @@ fn draw_row(panel: &Panel, y: f64, estimate: DrawnEstimate, is_log: bool) {
         );
         canvas.marker((x(estimate.value), y), Marker::Circle, paint, false, 4.6);
     } else {
-        let (one, other) = (
-            (frame.left, y - HALF_BAR),
-            (x(estimate.value), y + HALF_BAR),
-        );
-        canvas.rect(one, other, paint.faint(BAR_OPACITY));
-        canvas.rim(one, other, line(paint, 1.3));
+        let top_left = (frame.left, y - HALF_BAR);
+        let bottom_right = (x(estimate.value), y + HALF_BAR);
+        canvas.rect(top_left, bottom_right, paint.faint(BAR_OPACITY));
+        canvas.draw_rect(top_left, bottom_right, line(paint, 1.3));
     }
     if let Some((low, high)) = estimate.interval {
         let ink = line(Role::Ink.into(), 1.3);
         canvas.path(&[(x(low), y), (x(high), y)], ink);
-        for end in [low, high].into_iter().filter(|it| panel.x.contains(*it)) {
+        for end in [low, high].into_iter().filter(|end| panel.x.contains(*end)) {
             canvas.path(&[(x(end), y - 4.0), (x(end), y + 4.0)], ink);
         }
     }
-    canvas.text(
-        (WIDTH - 2.0, y),
-        &three_digits(estimate.value),
-        Anchor::Left,
-    );
+    canvas.text((WIDTH - 2.0, y), &three_digits(estimate.value), Anchor::End);
 }
 
-/// Breaks a name after spaces and slashes, or anywhere if it has none. A very long name loses its middle, because names
-/// often differ only at their ends.
+/// Breaks a name after spaces and slashes, or anywhere if it has none. A very long name loses its
+/// middle, because names often differ only at their ends.
 fn name_lines(name: &str) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in name.split_inclusive([' ', '/']) {
@@ -141,5 +144,8 @@ fn name_lines(name: &str) -> Vec<String> {
         lines.drain(NAME_LINES / 2..lines.len() - NAME_LINES / 2);
         lines[NAME_LINES / 2 - 1].push('…');
     }
-    Vec::from_iter(lines.iter().map(|it| fit(it.trim_end(), NAME_WIDTH + 1.0)))
+    lines
+        .iter()
+        .map(|text| fit(text.trim_end(), NAME_WIDTH + 1.0))
+        .collect()
 }

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 
 use super::drawing::{self, Anchor, Drawing, Element, Ink, Label, Position, TENTHS};
 use super::style::{Marker, Paint, Role};
-use super::text::{FontStyle, LINE_HEIGHT, SIZE, float};
+use super::text::{FONT_SIZE, FontStyle, LINE_HEIGHT, float};
 
-/// The default width of a plot, in pixels. Text of [`SIZE`] stays readable if the plot is scaled down to
-/// 390.
+/// The default width of a plot, in pixels. Text of [`FONT_SIZE`] stays readable if the plot is
+/// scaled down to 390 pixels.
 pub(crate) const WIDTH: f64 = 600.0;
 
-/// A tip appears while the pointer is within so many pixels of its mark.
-const TIP_REACH: f64 = 7.0;
+/// A tooltip appears while the pointer is within this many pixels of its mark.
+const TOOLTIP_RADIUS: f64 = 7.0;
 
 /// A plot in progress. Coordinates are pixels from the upper left corner.
 pub(super) struct Canvas {
@@ -25,13 +25,13 @@ pub(super) fn tenths(pixels: f64) -> i32 {
     (pixels.clamp(-1e5, 1e5) * TENTHS).round() as i32
 }
 
-fn lengths(pixels: f64) -> u32 {
+fn length_in_tenths(pixels: f64) -> u32 {
     u32::try_from(tenths(pixels)).unwrap_or(0)
 }
 
 /// Returns the style of a line with a width of `width` pixels.
 pub(super) fn line(paint: Paint, width: f64) -> Ink {
-    Ink::Stroke(paint, lengths(width))
+    Ink::Stroke(paint, length_in_tenths(width))
 }
 
 impl Canvas {
@@ -69,23 +69,23 @@ impl Canvas {
     }
 
     /// Draws text that is vertically centred at `at`.
-    pub(super) fn text(&self, at: (f64, f64), text: &str, side: Anchor) {
-        self.styled(at, text, side, Role::Ink, FontStyle::Normal);
+    pub(super) fn text(&self, at: (f64, f64), text: &str, anchor: Anchor) {
+        self.styled(at, text, anchor, Role::Ink, FontStyle::Normal);
     }
 
     /// Draws text around `at` on a coloured area, which stays visible behind it.
     pub(super) fn text_on_area(&self, at: (f64, f64), text: &str) {
         self.text(at, text, Anchor::Middle);
         if let Some(Element::Text(label)) = self.elements.borrow_mut().last_mut() {
-            label.has_rim = false;
+            label.has_halo = false;
         }
     }
 
     /// Draws lines of text below each other. The first begins at `(x, y)`.
     pub(super) fn lines(&self, (x, y): (f64, f64), lines: &[String], font: FontStyle) {
-        for (nth, text) in lines.iter().enumerate() {
-            let at = (x, y + float(nth) * LINE_HEIGHT);
-            self.styled(at, text, Anchor::Right, Role::Ink, font);
+        for (index, text) in lines.iter().enumerate() {
+            let at = (x, y + float(index) * LINE_HEIGHT);
+            self.styled(at, text, Anchor::Start, Role::Ink, font);
         }
     }
 
@@ -94,7 +94,7 @@ impl Canvas {
         &self,
         at: (f64, f64),
         text: &str,
-        side: Anchor,
+        anchor: Anchor,
         role: Role,
         font: FontStyle,
     ) {
@@ -102,10 +102,10 @@ impl Canvas {
             text: text.to_owned(),
             x: tenths(at.0),
             // This centres the text: the baseline is half a capital letter below `at`.
-            baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * SIZE,
-            side,
+            baseline: f64::from(tenths(at.1)) / TENTHS + 0.36 * FONT_SIZE,
+            anchor,
             bold: font == FontStyle::Bold,
-            has_rim: true,
+            has_halo: true,
             paint: role.into(),
         }));
     }
@@ -118,11 +118,11 @@ impl Canvas {
 
     /// Fills the rectangle between two corners.
     pub(super) fn rect(&self, one: (f64, f64), other: (f64, f64), paint: Paint) {
-        self.rim(one, other, Ink::Fill(paint));
+        self.draw_rect(one, other, Ink::Fill(paint));
     }
 
     /// Draws the rectangle between two corners, usually as an outline.
-    pub(super) fn rim(&self, one: (f64, f64), other: (f64, f64), ink: Ink) {
+    pub(super) fn draw_rect(&self, one: (f64, f64), other: (f64, f64), ink: Ink) {
         let first = self.position((one.0.min(other.0), one.1.min(other.1)));
         let last = self.position((one.0.max(other.0), one.1.max(other.1)));
         self.draw(drawing::Shape::Rect(first, last), ink);
@@ -142,7 +142,7 @@ impl Canvas {
         let inside = Ink::Fill(if hollow { Role::Paper.into() } else { paint });
         let corners: Vec<(f64, f64)> = match shape {
             Marker::Circle => {
-                let circle = drawing::Shape::Circle(self.position(at), lengths(size));
+                let circle = drawing::Shape::Circle(self.position(at), length_in_tenths(size));
                 self.draw(circle.clone(), inside);
                 if hollow {
                     self.draw(circle, line(paint, 1.6));
@@ -151,10 +151,10 @@ impl Canvas {
             }
             Marker::Cross => {
                 let size = size * 0.95;
-                for side in [-1.0, 1.0] {
+                for slope in [-1.0, 1.0] {
                     let ends = [
-                        (at.0 - size, at.1 - side * size),
-                        (at.0 + size, at.1 + side * size),
+                        (at.0 - size, at.1 - slope * size),
+                        (at.0 + size, at.1 + slope * size),
                     ];
                     self.path(&ends, line(paint, 2.2));
                 }
@@ -176,16 +176,17 @@ impl Canvas {
         }
     }
 
-    /// Gives the mark at `(x, y)` a text that appears when readers point at it.
-    pub(super) fn tip(&self, (x, y): (f64, f64), text: String) {
-        let [one, other] = [-TIP_REACH, TIP_REACH].map(|reach| (x + reach, y + reach));
-        self.tip_within(one, other, text);
+    /// Gives the mark at `(x, y)` a tooltip.
+    pub(super) fn tooltip(&self, (x, y): (f64, f64), text: String) {
+        let top_left = (x - TOOLTIP_RADIUS, y - TOOLTIP_RADIUS);
+        let bottom_right = (x + TOOLTIP_RADIUS, y + TOOLTIP_RADIUS);
+        self.tooltip_within(top_left, bottom_right, text);
     }
 
-    /// Like [`Canvas::tip`], for the rectangle between two corners.
-    pub(super) fn tip_within(&self, one: (f64, f64), other: (f64, f64), text: String) {
-        let tip = Element::Tip(self.position(one), self.position(other), text);
-        self.elements.borrow_mut().push(tip);
+    /// Like [`Canvas::tooltip`], for the rectangle between two corners.
+    pub(super) fn tooltip_within(&self, one: (f64, f64), other: (f64, f64), text: String) {
+        let tooltip = Element::Tooltip(self.position(one), self.position(other), text);
+        self.elements.borrow_mut().push(tooltip);
     }
 
     /// Returns everything that was drawn, in order.

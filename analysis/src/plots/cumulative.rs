@@ -1,9 +1,8 @@
-//! Plots cumulative distributions: the share of the operations or elections that had ended after
-//! each time.
+//! Plots CDFs of the durations of operations or elections.
 
 use super::custom::{Custom, axis_name};
-use super::legend::{MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, Runs};
+use super::legend::{MOST_SERIES, series_entries};
+use super::panel::{Frame, Panel, Segments, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::looks;
 use super::text::{float, labelled, list, three_digits};
@@ -24,7 +23,7 @@ pub(crate) struct Series {
     pub(crate) limit_ms: f64,
 }
 
-/// The data for a plot of any distributions.
+/// The data for a CDF plot.
 pub(crate) struct Distributions {
     /// The names of the horizontal and the vertical axis.
     pub(crate) axes: [String; 2],
@@ -45,14 +44,24 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
         curves: series.iter().map(Series::curve).collect(),
     };
     let shown = &series[..series.len().min(MOST_SERIES)];
-    let describe = |one: &Series| format!("{}: {} of {}", one.label, one.ended_ms.len(), one.count);
+    let describe = |series: &Series| {
+        format!(
+            "{}: {} of {}",
+            series.label,
+            series.ended_ms.len(),
+            series.count
+        )
+    };
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(
         "CDF of the election time after a leader kill. Completed: {}.",
         list(&described, MOST_SERIES)
     );
     let mut caption = Vec::new();
-    if shown.iter().any(|one| one.ended_ms.len() < one.count) {
+    if shown
+        .iter()
+        .any(|series| series.ended_ms.len() < series.count)
+    {
         caption.push("A line that stays below 100 % ends at the time limit.".to_owned());
     }
     heading.plot_drawing(drawing(&input, &Custom::default()), alt, &caption)
@@ -72,13 +81,16 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     let shown = &input.curves[..input.curves.len().min(MOST_SERIES)];
     let looks = looks((0..shown.len()).map(Colour::Hue));
     let labels = input.curves.iter().map(|curve| curve.label.as_str());
-    let header = custom.header(of_series(labels, &looks));
-    let top = header.height() + HEAD + 4.0;
-    let bottom = top + custom.panel_height(top + NAMED_FOOT, 1).unwrap_or(HEIGHT);
-    let canvas = header.canvas(bottom + NAMED_FOOT);
+    let header = custom.header(series_entries(labels, &looks));
+    let top = header.height() + Y_NAME_HEIGHT + 4.0;
+    let bottom = top
+        + custom
+            .panel_height(top + X_AXIS_HEIGHT, 1)
+            .unwrap_or(HEIGHT);
+    let canvas = header.canvas(bottom + X_AXIS_HEIGHT);
 
-    let lines: Vec<Runs> = shown.iter().map(|curve| vec![curve.corners()]).collect();
-    let times = lines.iter().flatten().flatten().map(|point| point.0);
+    let lines: Vec<Segments> = shown.iter().map(|curve| vec![curve.corners()]).collect();
+    let times = lines.iter().flatten().flatten().map(|&(ms, _)| ms);
     let x = match custom.log {
         Some([false, _]) => Scale::linear(times, 6),
         _ => Scale::tight_log(times),
@@ -89,7 +101,7 @@ fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
     let x_name = axis_name(&input.axes[0], &x, frame.right - frame.left);
     let panel = Panel::new(&canvas, frame, x, y);
     panel.axes(Some(&x_name), &input.axes[1]);
-    panel.lines(&lines, &looks, |nth| &shown[nth].label, ["ms", "%"]);
+    panel.lines(&lines, &looks, |index| &shown[index].label, ["ms", "%"]);
     custom.finish(canvas)
 }
 
@@ -112,10 +124,10 @@ impl Curve {
     /// Returns the corners of a line that rises by one step at each point.
     fn corners(&self) -> Vec<(f64, f64)> {
         let mut corners = Vec::new();
-        let mut before = 0.0;
+        let mut previous_percent = 0.0;
         for &(ms, percent) in &self.points {
-            corners.extend([(ms, before), (ms, percent)]);
-            before = percent;
+            corners.extend([(ms, previous_percent), (ms, percent)]);
+            previous_percent = percent;
         }
         corners.dedup();
         corners

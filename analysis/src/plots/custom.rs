@@ -1,4 +1,4 @@
-//! The size, the titles and the scales that a user chooses, for each kind of plot that has them.
+//! Applies the size, titles and scales that a user chooses with `telegraft plot`.
 
 use super::canvas::{Canvas, WIDTH};
 use super::legend::{Legend, Symbol};
@@ -7,8 +7,8 @@ use super::text::{FontStyle, LINE_HEIGHT, fit, float, width, wrap};
 use super::{Drawing, REPORT_PRODUCER};
 use crate::lists::text_if;
 
-/// The least height of a panel in a plot of a given size.
-const LEAST_HEIGHT: f64 = 60.0;
+/// The minimum height of a panel in a plot of a given size, in pixels.
+const MIN_PANEL_HEIGHT: f64 = 60.0;
 
 /// The choices of `telegraft plot`. The plots of a report have the default.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +27,7 @@ pub(crate) struct Custom {
     pub(crate) svg_size: Option<[String; 2]>,
     /// Whether x and y are logarithmic. By default, the values decide.
     pub(crate) log: Option<[bool; 2]>,
-    /// Whether x is a metric. Each point then has its own place, and a line joins the places in
+    /// Whether x is a metric. Each point then has its own x value, and a line joins the points in
     /// their order.
     pub(crate) is_x_measured: bool,
     /// Whether the plot is not part of a report, so that no report replaces its file.
@@ -46,7 +46,9 @@ impl Custom {
     pub(super) fn header(&self, mut entries: Vec<(Symbol, String)>) -> Header {
         let width = self.width.unwrap_or(WIDTH);
         entries.retain(|(_, label)| !label.is_empty());
-        entries.extend(self.warning.clone().map(|text| (Symbol::None, text)));
+        if let Some(warning) = &self.warning {
+            entries.push((Symbol::None, warning.clone()));
+        }
         Header {
             title: wrap(&self.title, width - 4.0, FontStyle::Bold),
             subtitle: wrap(&self.subtitle, width - 4.0, FontStyle::Normal),
@@ -56,9 +58,9 @@ impl Custom {
     }
 
     /// Returns the height of each of `rows` panels, if the plot's height is given. Everything but
-    /// the panels is `taken` pixels high.
-    pub(super) fn panel_height(&self, taken: f64, rows: usize) -> Option<f64> {
-        Some(((self.height? - taken) / float(rows)).max(LEAST_HEIGHT))
+    /// the panels is `reserved` pixels high.
+    pub(super) fn panel_height(&self, reserved: f64, rows: usize) -> Option<f64> {
+        Some(((self.height? - reserved) / float(rows)).max(MIN_PANEL_HEIGHT))
     }
 
     pub(super) fn finish(&self, canvas: Canvas) -> Drawing {
@@ -95,9 +97,9 @@ fn text_height(lines: &[String]) -> f64 {
     float(lines.len()) * (LINE_HEIGHT + 4.0)
 }
 
-/// Marks the name of a logarithmic axis. The mark survives if the name is cut to its `room`, and
-/// suits a name in any language.
-pub(super) fn axis_name(name: &str, scale: &Scale, room: f64) -> String {
-    let mark = text_if(!scale.suffix().is_empty(), " [log]");
-    fit(name, room - width(&mark)) + &mark
+/// Appends `[log]` to the name of a logarithmic axis. This mark survives if the name is cut to
+/// `max_width`, and suits a name in any language.
+pub(super) fn axis_name(name: &str, scale: &Scale, max_width: f64) -> String {
+    let mark = text_if(scale.is_log(), " [log]");
+    fit(name, max_width - width(&mark)) + &mark
 }

@@ -5,8 +5,9 @@ use super::style::Paint;
 /// Coordinates are whole tenths of a pixel, so that equal inputs give equal bytes.
 pub(super) const TENTHS: f64 = 10.0;
 
-/// The printed size of a pixel. A plot of the default width then fills a line of LaTeX's `article`, 345 points, and its text has
-/// 8.6 points. If it is scaled to a column of 8.6 cm, its text has 6 points.
+/// The printed size of a pixel. A plot of the default width then fills a line of LaTeX's `article`,
+/// 345 points, and its text has 8.6 points. If it is scaled to a column of 8.6 cm, its text has 6
+/// points.
 pub(super) const POINTS_PER_PIXEL: f64 = 0.575;
 
 pub(crate) const PIXELS_PER_CM: f64 = 72.0 / 2.54 / POINTS_PER_PIXEL;
@@ -30,9 +31,9 @@ pub(super) type Position = (i32, i32);
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(super) enum Anchor {
     /// The text begins at the point.
-    Right,
+    Start,
     /// The text ends at the point.
-    Left,
+    End,
     Middle,
 }
 
@@ -41,8 +42,8 @@ pub(super) enum Anchor {
 pub(super) enum Element {
     Shape(Shape, Ink),
     Text(Label),
-    /// An unseen rectangle between two corners, and the text that appears when readers point at it.
-    Tip(Position, Position, String),
+    /// An invisible rectangle between two corners, and the text of its tooltip.
+    Tooltip(Position, Position, String),
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -69,9 +70,10 @@ pub(super) struct Label {
     pub(super) x: i32,
     /// The baseline, in pixels of the plot.
     pub(super) baseline: f64,
-    pub(super) side: Anchor,
+    pub(super) anchor: Anchor,
     pub(super) bold: bool,
-    /// Whether the text has an outline in the background colour, which separates it from lines behind it.
-    pub(super) has_rim: bool,
+    /// Whether the text has an outline in the background colour, which separates it from lines
+    /// behind it.
+    pub(super) has_halo: bool,
     pub(super) paint: Paint,
 }

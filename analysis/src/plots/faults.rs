@@ -2,29 +2,29 @@
 
 use super::canvas::{WIDTH, line};
 use super::drawing::Anchor;
-use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{Frame, HEAD, Panel, Runs, values};
+use super::legend::{Legend, MOST_SERIES, Symbol, series_entries};
+use super::panel::{Frame, Panel, Segments, Y_NAME_HEIGHT, values};
 use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
 use super::stack::{SECONDS, Stack};
 use super::style::{Marker, Paint, Role, looks};
-use super::text::{fit, float, list, sane, three_digits, width};
-use super::time::{COARSE, FINE, describe_rates, extent, rate};
+use super::text::{finite, fit, float, list, three_digits, width};
+use super::time::{SECONDS_CAPTION, TENTHS_CAPTION, describe_rates, extent, rate};
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
 use crate::number::all_digits;
 
 /// The height of the lane for one kind of fault, in pixels.
-const LANE: f64 = 22.0;
+const LANE_HEIGHT: f64 = 22.0;
 
-/// The most lanes for kinds of faults. This exceeds the number of kinds that exist.
-const MOST_LANES: usize = 16;
+/// The maximum number of fault lanes. This exceeds the number of kinds of faults.
+const MAX_LANES: usize = 16;
 
 /// The maximum number of faults per kind, and of leader changes.
-const MOST_BANDS: usize = 400;
+const MAX_BANDS: usize = 400;
 
 /// The maximum width of a lane's name, in pixels.
-const MOST_LABEL: f64 = 110.0;
+const MAX_LABEL_WIDTH: f64 = 110.0;
 
 /// The data for the plot of a stress run.
 #[derive(Clone, Debug, Default)]
@@ -51,7 +51,8 @@ pub(crate) struct Series {
     /// The time and the successful operations of each second. The line has a gap where a second is
     /// missing.
     pub(crate) seconds: Vec<(f64, f64)>,
-    /// The time and the rate of successes of each tenth of a second. If there are any, they are drawn instead of `seconds`.
+    /// The time and the rate of successes of each tenth of a second. If there are any, they are
+    /// drawn instead of `seconds`.
     pub(crate) tenths: Vec<(f64, f64)>,
 }
 
@@ -67,33 +68,39 @@ pub(crate) struct Lane {
 pub(crate) fn draw(input: &Faults) -> Plot {
     let shown = &input.series[..input.series.len().min(MOST_SERIES)];
     let replicas = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
-    let lanes = input.lanes.iter().take(MOST_LANES);
+    let lanes = input.lanes.iter().take(MAX_LANES);
     let lanes: Vec<_> = lanes.map(|lane| (lane, drawable(&lane.bands_s))).collect();
-    let leaders = input.leaders_s.iter().copied().filter_map(sane);
-    let leaders: Vec<f64> = leaders.take(MOST_BANDS).collect();
+    let leaders = input.leaders_s.iter().copied().filter_map(finite);
+    let leaders: Vec<f64> = leaders.take(MAX_BANDS).collect();
     let seconds = shown.iter().flat_map(|series| &series.seconds);
-    let (length, end_s) = extent(seconds.map(|second| second.0));
-    let ends = lanes.iter().flat_map(|(_, bands)| bands).map(|band| band.1);
+    let (bucket_s, end_s) = extent(seconds.map(|&(at_s, _)| at_s));
+    let ends = lanes
+        .iter()
+        .flat_map(|(_, bands)| bands)
+        .map(|&(_, to_s)| to_s);
     let end = ends
-        .chain(sane(input.end_s))
+        .chain(finite(input.end_s))
         .chain(leaders.iter().copied())
         .fold(end_s, f64::max);
-    let lines: Vec<Runs> = shown
+    let lines: Vec<Segments> = shown
         .iter()
         .map(|series| {
             let seconds = series.seconds.iter().map(|(at_s, ok)| (*at_s, Some(*ok)));
-            rate(seconds, &series.tenths, length)
+            rate(seconds, &series.tenths, bucket_s)
         })
         .collect();
     let ops = Scale::linear(values(&lines), 4);
 
-    let mut labels: Vec<String> = replicas.iter().map(|it| it.label.clone()).collect();
+    let mut labels: Vec<String> = replicas
+        .iter()
+        .map(|replica| replica.label.clone())
+        .collect();
     labels.extend(lanes.iter().map(|(lane, _)| lane.label.clone()));
     if !leaders.is_empty() {
         labels.push("new leader".to_owned());
     }
     for label in &mut labels {
-        *label = fit(label, MOST_LABEL);
+        *label = fit(label, MAX_LABEL_WIDTH);
     }
     let widest = labels.iter().map(|label| width(label)).fold(0.0, f64::max);
 
@@ -101,52 +108,64 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     let mut entries = replica_lanes::legend(replicas);
     if input.series.len() > 1 {
         let names = input.series.iter().map(|series| &*series.label);
-        entries.extend(of_series(names, &looks));
+        entries.extend(series_entries(names, &looks));
     }
     let band = Paint::from(Role::Ink);
     if lanes.iter().any(|(_, bands)| !bands.is_empty())
-        || replicas.iter().any(|it| !it.faults.is_empty())
+        || replicas.iter().any(|replica| !replica.faults.is_empty())
     {
-        let (fill, outline) = (band.faint(0.3), band);
-        entries.push((Symbol::Area { fill, outline }, "fault".to_owned()));
+        let symbol = Symbol::Area {
+            fill: band.faint(0.3),
+            outline: band,
+        };
+        entries.push((symbol, "fault".to_owned()));
     }
-    entries.extend(input.letters.iter().map(|it| (Symbol::None, it.clone())));
+    entries.extend(
+        input
+            .letters
+            .iter()
+            .map(|letter| (Symbol::None, letter.clone())),
+    );
     let mut sides = Frame::beside(&[&ops], 0.0, 0.0);
     sides.left = sides.left.max(widest + 12.0);
     if !replicas.is_empty() {
         sides.right = WIDTH - replica_lanes::SCALE_WIDTH;
     }
-    let of_replicas = float(replicas.len()) * replica_lanes::HEIGHT;
-    let of_others = float(labels.len() - replicas.len()) * LANE;
-    let heights = [(of_replicas + of_others).max(LANE), HEAD, 130.0];
+    let replicas_height = float(replicas.len()) * replica_lanes::HEIGHT;
+    let others_height = float(labels.len() - replicas.len()) * LANE_HEIGHT;
+    let heights = [
+        (replicas_height + others_height).max(LANE_HEIGHT),
+        Y_NAME_HEIGHT,
+        130.0,
+    ];
     let stack = Stack::new(&Legend::new(entries), sides, heights, end, &[]);
     let [upper, lower] = stack.panels([Scale::linear(std::iter::empty(), 1), ops]);
     upper.x_axis(None);
-    let [most_lag, most_unapplied] = replica_lanes::most(replicas);
-    if most_unapplied >= 1.0 {
+    let [max_lag, max_unapplied] = replica_lanes::max_backlog(replicas);
+    if max_unapplied >= 1.0 {
         let at = (WIDTH - 2.0, upper.frame.top - 14.0);
-        stack.canvas.text(at, "lag (entries)", Anchor::Left);
+        stack.canvas.text(at, "lag (entries)", Anchor::End);
     }
-    for (nth, replica) in replicas.iter().enumerate() {
-        let top = upper.frame.top + float(nth) * replica_lanes::HEIGHT;
+    for (index, replica) in replicas.iter().enumerate() {
+        let top = upper.frame.top + float(index) * replica_lanes::HEIGHT;
         let middle = top + replica_lanes::HEIGHT / 2.0 - 4.0;
-        name(&upper, middle, labels.get(nth));
-        replica_lanes::draw(&upper, top, replica, most_unapplied);
+        draw_lane_name(&upper, middle, labels.get(index));
+        replica_lanes::draw(&upper, top, replica, max_unapplied);
     }
-    let below = upper.frame.top + of_replicas;
+    let below = upper.frame.top + replicas_height;
     draw_lanes(&upper, below, &lanes, &leaders, &labels[replicas.len()..]);
-    let what = match shown {
+    let y_name = match shown {
         [only] => format!("successful {}s/s", only.label),
         _ => "successful ops/s".to_owned(),
     };
-    lower.axes(Some(SECONDS), &what);
-    let label = |nth: usize| shown[nth].label.as_str();
+    lower.axes(Some(SECONDS), &y_name);
+    let label = |index: usize| shown[index].label.as_str();
     lower.lines(&lines, &looks, label, ["s", "ops/s"]);
 
-    let caption = caption(input, length);
+    let caption = caption(input, bucket_s);
     let mut alt = alt(shown, &lanes, leaders.len());
     if !replicas.is_empty() {
-        let [lag, unapplied] = [most_lag, most_unapplied].map(three_digits);
+        let [lag, unapplied] = [max_lag, max_unapplied].map(three_digits);
         alt += &format!(
             " Above it are role, term, faults and lag of each replica; the highest lag is {lag} entries, and up to {unapplied} were not applied."
         );
@@ -154,22 +173,29 @@ pub(crate) fn draw(input: &Faults) -> Plot {
     input.heading.plot(stack.canvas, alt, &caption)
 }
 
-fn caption(input: &Faults, length: f64) -> Vec<String> {
+fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
     let mut shown = input.series.iter().take(MOST_SERIES);
-    let fine = shown.any(|series| !series.tenths.is_empty());
-    let mut caption = vec![if fine { FINE } else { COARSE }.to_owned()];
-    if length > 1.0 && !fine {
+    let has_tenths = shown.any(|series| !series.tenths.is_empty());
+    let mut caption = vec![
+        if has_tenths {
+            TENTHS_CAPTION
+        } else {
+            SECONDS_CAPTION
+        }
+        .to_owned(),
+    ];
+    if bucket_s > 1.0 && !has_tenths {
         caption.push(format!(
             "Each point is the mean over {} s.",
-            all_digits(length)
+            all_digits(bucket_s)
         ));
     }
-    if input.leaders_s.iter().any(|at_s| sane(*at_s).is_some()) {
+    if input.leaders_s.iter().any(|at_s| finite(*at_s).is_some()) {
         caption.push("◆: observed leader change.".to_owned());
     }
     let lanes = input.lanes.iter();
-    let left_out = lanes.map(|lane| lane.bands_s.len().saturating_sub(MOST_BANDS));
-    let left_out = left_out.sum::<usize>() + input.leaders_s.len().saturating_sub(MOST_BANDS);
+    let left_out = lanes.map(|lane| lane.bands_s.len().saturating_sub(MAX_BANDS));
+    let left_out = left_out.sum::<usize>() + input.leaders_s.len().saturating_sub(MAX_BANDS);
     if left_out > 0 {
         caption.push(format!("{left_out} later faults or changes are not drawn."));
     }
@@ -185,23 +211,27 @@ fn draw_lanes(
     labels: &[String],
 ) {
     let band = Paint::from(Role::Ink);
-    let mut y = top + LANE / 2.0;
+    let mut y = top + LANE_HEIGHT / 2.0;
     let mut labels = labels.iter();
     for (_, bands) in lanes {
-        name(panel, y, labels.next());
+        draw_lane_name(panel, y, labels.next());
         for (from, to) in bands {
-            let (left, right) = (panel.at(*from, 0.0).0, panel.at(*to, 0.0).0);
+            let left = panel.pixel_x(*from);
+            let right = panel.pixel_x(*to);
             // Even very short faults must be visible.
-            let corners = ((left, y - 7.0), (right.max(left + 2.0), y + 7.0));
-            panel.canvas.rect(corners.0, corners.1, band.faint(0.3));
-            panel.canvas.rim(corners.0, corners.1, line(band, 1.0));
+            let top_left = (left, y - 7.0);
+            let bottom_right = (right.max(left + 2.0), y + 7.0);
+            panel.canvas.rect(top_left, bottom_right, band.faint(0.3));
+            panel
+                .canvas
+                .draw_rect(top_left, bottom_right, line(band, 1.0));
         }
-        y += LANE;
+        y += LANE_HEIGHT;
     }
     if let Some(label) = labels.next() {
-        name(panel, y, Some(label));
+        draw_lane_name(panel, y, Some(label));
         for at_s in leaders_s {
-            let at = (panel.at(*at_s, 0.0).0, y);
+            let at = (panel.pixel_x(*at_s), y);
             let paint = Role::Ink.into();
             panel.canvas.marker(at, Marker::Diamond, paint, false, 4.6);
         }
@@ -209,19 +239,20 @@ fn draw_lanes(
 }
 
 /// Writes the name of a lane to its left.
-fn name(panel: &Panel<'_>, y: f64, label: Option<&String>) {
+fn draw_lane_name(panel: &Panel<'_>, y: f64, label: Option<&String>) {
     let label = label.map_or("", String::as_str);
     let at = (panel.frame.left - 7.0, y);
-    panel.canvas.text(at, label, Anchor::Left);
+    panel.canvas.text(at, label, Anchor::End);
 }
 
 /// Returns the bands with finite ends, in the right order.
 fn drawable(bands: &[(f64, f64)]) -> Vec<(f64, f64)> {
     let bands = bands.iter().filter_map(|(from, to)| {
-        let (from, to) = (sane(*from)?.max(0.0), sane(*to)?.max(0.0));
+        let from = finite(*from)?.max(0.0);
+        let to = finite(*to)?.max(0.0);
         Some((from.min(to), from.max(to)))
     });
-    bands.take(MOST_BANDS).collect()
+    bands.take(MAX_BANDS).collect()
 }
 
 fn times(count: usize) -> String {
@@ -231,18 +262,23 @@ fn times(count: usize) -> String {
     }
 }
 
-fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> String {
-    let describe = |series: &Series| {
-        let points = match series.tenths.as_slice() {
-            [] => &series.seconds,
-            _ => &series.tenths,
-        };
-        let ok = points.iter().filter_map(|point| sane(point.1));
-        let rates = describe_rates(&ok.collect::<Vec<f64>>());
-        let rates = rates.as_deref().unwrap_or("no throughput data");
-        format!("{}: {rates}", series.label)
+fn describe_series(series: &Series) -> String {
+    let points = if series.tenths.is_empty() {
+        &series.seconds
+    } else {
+        &series.tenths
     };
-    let described: Vec<String> = shown.iter().map(describe).collect();
+    let rates: Vec<f64> = points
+        .iter()
+        .filter_map(|&(_, rate)| finite(rate))
+        .collect();
+    let summary = describe_rates(&rates);
+    let summary = summary.as_deref().unwrap_or("no throughput data");
+    format!("{}: {summary}", series.label)
+}
+
+fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> String {
+    let described: Vec<String> = shown.iter().map(describe_series).collect();
     let described = if described.is_empty() {
         "no data".to_owned()
     } else {
@@ -250,14 +286,15 @@ fn alt(shown: &[Series], lanes: &[(&Lane, Vec<(f64, f64)>)], leaders: usize) -> 
     };
     let bands = lanes.iter().map(|(lane, bands)| {
         let seconds: f64 = bands.iter().map(|(from, to)| to - from).sum();
-        let (times, seconds) = (times(bands.len()), three_digits(seconds));
+        let times = times(bands.len());
+        let seconds = three_digits(seconds);
         format!("{} {times}, {seconds} s in total", lane.label)
     });
     let mut bands: Vec<String> = bands.collect();
     if leaders > 0 {
         bands.push(format!("leader changed {}", times(leaders)));
     }
-    let meanwhile = format!(" Events: {}.", list(&bands, MOST_LANES));
-    let bands = text_if(!bands.is_empty(), meanwhile);
-    format!("Throughput during a stress run. {described}.{bands}")
+    let events = format!(" Events: {}.", list(&bands, MAX_LANES));
+    let events = text_if(!bands.is_empty(), events);
+    format!("Throughput during a stress run. {described}.{events}")
 }

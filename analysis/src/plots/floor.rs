@@ -1,11 +1,12 @@
-//! Plots the response time and throughput of writes against their lower bound: the time that network and disk alone take.
+//! Plots the response time and throughput of writes against their lower bound: the time that
+//! network and disk alone take.
 
 use super::canvas::WIDTH;
-use super::legend::{Legend, MOST_SERIES, Symbol, of_series};
-use super::panel::{Frame, HEAD, Panel, runs};
+use super::legend::{Legend, MOST_SERIES, Symbol, series_entries};
+use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::{Scale, extent};
 use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
-use super::text::{labelled, list, not_drawn, sane, three_digits};
+use super::text::{finite, labelled, list, not_drawn, three_digits};
 use super::{Heading, Latency, Plot};
 
 /// The height of the panels, in pixels.
@@ -17,7 +18,7 @@ pub(crate) type Series = super::Series<Point>;
 /// The measurements of one configuration.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Point {
-    /// The time that network and disk take at least for a write, in milliseconds.
+    /// The lower bound on write latency from network and disk, in milliseconds.
     pub(crate) floor_ms: f64,
     /// The median response time, if it is known.
     pub(crate) p50_ms: Option<f64>,
@@ -28,40 +29,40 @@ pub(crate) struct Point {
 pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
     let shown = &all[..all.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
-    let floor = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-    let mut entries = of_series(all.iter().map(|series| &*series.label), &looks);
+    let bound_paint = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
+    let mut entries = series_entries(all.iter().map(|series| &*series.label), &looks);
     if !shown.is_empty() {
         let label = "lower bound (network + disk)".to_owned();
-        entries.push((Symbol::Line(floor, None), label));
+        entries.push((Symbol::Line(bound_paint, None), label));
     }
     let legend = Legend::new(entries);
-    let top = legend.height + HEAD + 4.0;
+    let top = legend.height + Y_NAME_HEIGHT + 4.0;
     let bottom = top + HEIGHT;
     let canvas = legend.canvas(bottom);
 
     let points = || shown.iter().flat_map(|series| &series.points);
-    let floors = || points().filter_map(|point| sane(point.floor_ms));
+    let lower_bounds = || points().filter_map(|point| finite(point.floor_ms));
     let panel = |values: Vec<f64>, left: f64, name: &str| {
         let y = Scale::log(values.into_iter());
         let frame = Frame::column(&[&y], top, bottom, left, left + WIDTH / 2.0);
-        let panel = Panel::new(&canvas, frame, Scale::log(floors()), y);
+        let panel = Panel::new(&canvas, frame, Scale::log(lower_bounds()), y);
         panel.axes(Some("lower bound (ms)"), name);
         panel
     };
-    let medians = points().filter_map(|point| point.p50_ms.and_then(sane));
-    let times_ms = medians.chain(floors()).collect();
-    let times = panel(times_ms, 0.0, "p50 latency (ms)");
-    if let Some((low, high)) = extent(floors()) {
-        times.curve(&[vec![(low, low), (high, high)]], floor, 1.6);
+    let medians = points().filter_map(|point| point.p50_ms.and_then(finite));
+    let times_ms = medians.chain(lower_bounds()).collect();
+    let latency = panel(times_ms, 0.0, "p50 latency (ms)");
+    if let Some((low, high)) = extent(lower_bounds()) {
+        latency.curve(&[vec![(low, low), (high, high)]], bound_paint, 1.6);
     }
-    let rates = points().filter_map(|point| point.ok_per_s.and_then(sane));
+    let rates = points().filter_map(|point| point.ok_per_s.and_then(finite));
     let throughput = panel(rates.collect(), WIDTH / 2.0, "throughput (ops/s)");
     for (series, look) in shown.iter().zip(&looks) {
-        draw_series(&times, series, *look, "ms", |point| point.p50_ms);
+        draw_series(&latency, series, *look, "ms", |point| point.p50_ms);
         draw_series(&throughput, series, *look, "ops/s", |point| point.ok_per_s);
     }
     if points().next().is_none() {
-        times.empty();
+        latency.empty();
         throughput.empty();
     }
     let alt = alt(shown, all.len() - shown.len());
@@ -78,13 +79,13 @@ fn draw_series(
 ) {
     let points = series.points.iter();
     let points = points.map(|point| (point.floor_ms, value(point)));
-    panel.marked_curve(&runs(points, f64::INFINITY), look, |floor, value| {
-        let [floor, value] = [floor, value].map(three_digits);
-        labelled(&series.label, &format!("{value} {unit} at {floor} ms"))
+    panel.marked_curve(&segments(points, f64::INFINITY), look, |bound, value| {
+        let [bound, value] = [bound, value].map(three_digits);
+        labelled(&series.label, &format!("{value} {unit} at {bound} ms"))
     });
 }
 
-fn alt(shown: &[Series], more: usize) -> String {
+fn alt(shown: &[Series], omitted: usize) -> String {
     if shown.is_empty() {
         return "Write latency against its lower bound: no data.".to_owned();
     }
@@ -97,7 +98,7 @@ fn alt(shown: &[Series], more: usize) -> String {
         format!("{}: {}", series.label, points.join(", "))
     };
     let described: Vec<String> = shown.iter().map(describe).collect();
-    let left_out = not_drawn(more);
+    let left_out = not_drawn(omitted);
     format!(
         "p50 latency against its lower bound from network and disk. {}.{left_out}",
         list(&described, 6)

@@ -1,4 +1,5 @@
-//! Invented inputs for every kind of plot: for tests, and to look at after the drawing code has changed.
+//! Synthetic inputs for every kind of plot: for tests, and to look at after the drawing code has
+//! changed.
 
 use std::path::Path;
 
@@ -27,58 +28,49 @@ pub(super) fn noise(seed: u32) -> f64 {
 }
 
 /// Returns the quantiles of a long-tailed distribution, in ascending order. As in HdrHistogram's
-/// output, steps become smaller towards 100 %. They end when at most `smallest_rest`, as a fraction,
-/// of the operations is slower.
+/// output, steps become smaller towards 100 %. They end when at most `smallest_rest`, as a
+/// fraction, of the operations is slower.
 fn quantiles(scale_ms: f64, tail: f64, smallest_rest: f64) -> Vec<(f64, f64)> {
     let mut points = Vec::new();
-    let (mut rest, mut nth) = (1.0_f64, 0);
+    let mut rest = 1.0_f64;
+    let mut index = 0;
     // A higher quantile is never faster.
     let mut slowest: f64 = 0.0;
     while rest > smallest_rest {
         let nines = -rest.log10();
-        let wobble = 1.0 + 0.04 * noise(nth);
-        slowest = slowest.max(scale_ms * (0.35 + nines.powf(1.3) * tail) * wobble);
+        let jitter = 1.0 + 0.04 * noise(index);
+        slowest = slowest.max(scale_ms * (0.35 + nines.powf(1.3) * tail) * jitter);
         points.push((1.0 - rest, slowest));
         rest *= 0.93;
-        nth += 1;
+        index += 1;
     }
     points
 }
 
 pub(super) fn percentiles_input() -> Percentiles {
-    let series = [
-        ("telegraft ×1", Colour::Shade(0), 2.4, 0.55, 1e-5, false),
-        ("telegraft ×3", Colour::Shade(1), 3.2, 0.5, 1e-5, false),
-        (
-            "telegraft ×5, leader killed",
-            Colour::Shade(2),
-            4.1,
-            1.6,
-            8e-4,
-            true,
-        ),
-        ("null", Colour::Baseline, 1.4, 0.8, 4e-6, false),
-    ];
+    let series = |label: &str, colour, points| percentiles::Series {
+        label: label.to_owned(),
+        colour,
+        points,
+        beyond_timeout: false,
+    };
+    let mut killed = series(
+        "telegraft ×5, leader killed",
+        Colour::Shade(2),
+        quantiles(4.1, 1.6, 8e-4),
+    );
+    killed.beyond_timeout = true;
     Percentiles {
         heading: heading(
             "percentiles-write-heavy-send",
             "Response times of send, write-heavy",
         ),
-        panels: vec![
-            series
-                .into_iter()
-                .map(
-                    |(label, colour, scale_ms, tail, smallest_rest, beyond_timeout)| {
-                        percentiles::Series {
-                            label: label.to_owned(),
-                            colour,
-                            points: quantiles(scale_ms, tail, smallest_rest),
-                            beyond_timeout,
-                        }
-                    },
-                )
-                .collect(),
-        ],
+        panels: vec![vec![
+            series("telegraft ×1", Colour::Shade(0), quantiles(2.4, 0.55, 1e-5)),
+            series("telegraft ×3", Colour::Shade(1), quantiles(3.2, 0.5, 1e-5)),
+            killed,
+            series("null", Colour::Baseline, quantiles(1.4, 0.8, 4e-6)),
+        ]],
     }
 }
 
@@ -98,7 +90,7 @@ fn replica_point(replicas: usize, trials: [f64; 3], spread: f64) -> sweep::Point
 fn workloads(names: &[&str]) -> Vec<(String, Colour)> {
     let names = names.iter().enumerate();
     names
-        .map(|(nth, name)| ((*name).to_owned(), Colour::Hue(nth)))
+        .map(|(index, name)| ((*name).to_owned(), Colour::Hue(index)))
         .collect()
 }
 
@@ -233,7 +225,7 @@ fn marks() -> Vec<Mark> {
 
 /// Returns the throughput in this second of the run, as a fraction of the usual one; 0 without a
 /// leader.
-fn health(second: u32) -> f64 {
+fn relative_throughput(second: u32) -> f64 {
     match second {
         15 | 48 => 0.0,
         16..=18 | 49..=51 => 0.6,
@@ -252,13 +244,13 @@ pub(super) fn timeline_input(seconds: u32) -> TimelinePlot {
             .filter(|second| *second != 40)
             .map(|second| {
                 let noise = noise(second.wrapping_mul(7).wrapping_add(seed));
-                let health = health(second);
+                let relative_throughput = relative_throughput(second);
                 timeline::Second {
                     p50: Latency::Unknown,
                     at_s: f64::from(second),
-                    ops_per_s: Some(ops * health * (0.94 + 0.12 * noise)),
-                    p99: if health > 0.0 {
-                        Latency::Ms(p99 * (0.8 + 0.5 * noise) / health.powi(4))
+                    ops_per_s: Some(ops * relative_throughput * (0.94 + 0.12 * noise)),
+                    p99: if relative_throughput > 0.0 {
+                        Latency::Ms(p99 * (0.8 + 0.5 * noise) / relative_throughput.powi(4))
                     } else {
                         Latency::BeyondTimeout
                     },
@@ -410,9 +402,9 @@ pub(super) fn faults_input() -> Faults {
 }
 
 fn floor_plot() -> Plot {
-    let series = |label: &str, nth, above_ms, ok_per_s: f64| floor::Series {
+    let series = |label: &str, index, above_ms, ok_per_s: f64| floor::Series {
         label: label.to_owned(),
-        colour: Colour::Hue(nth),
+        colour: Colour::Hue(index),
         points: [0.2, 1.2, 5.2, 20.2, 80.2]
             .map(|floor_ms| floor::Point {
                 floor_ms,
@@ -451,10 +443,10 @@ pub(super) fn all() -> Vec<Plot> {
 /// Plots of extreme inputs.
 pub(super) fn extremes() -> Vec<Plot> {
     let long = "a label that is far longer than anyone would write, ".repeat(8);
-    let series = |nth: u8| percentiles::Series {
-        label: format!("series {nth}"),
-        colour: Colour::Hue(usize::from(nth)),
-        points: quantiles(1.0 + f64::from(nth) / 3.0, 0.5, 1e-2),
+    let series = |index: u8| percentiles::Series {
+        label: format!("series {index}"),
+        colour: Colour::Hue(usize::from(index)),
+        points: quantiles(1.0 + f64::from(index) / 3.0, 0.5, 1e-2),
         beyond_timeout: false,
     };
     let crowd = Percentiles {

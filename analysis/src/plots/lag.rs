@@ -1,12 +1,12 @@
 //! Plots how far followers are behind the leader over time: entries missing in their logs, and
 //! committed entries that they have not applied.
 
-use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, Runs, runs, values, widest};
+use super::legend::{Legend, MOST_SERIES, series_entries};
+use super::panel::{Frame, Segments, Y_NAME_HEIGHT, segments, values, widest};
 use super::scale::Scale;
 use super::stack::Stack;
 use super::style::looks;
-use super::text::{list, not_drawn, sane, three_digits};
+use super::text::{finite, list, not_drawn, three_digits};
 use super::time::{Marks, extent, greatest, in_buckets, mean};
 use super::{Colour, Heading, Mark, Plot};
 use crate::number::all_digits;
@@ -41,59 +41,75 @@ pub(crate) struct Second {
     pub(crate) stale_entries: Option<f64>,
 }
 
+/// Returns a line for each replica, with the maximum of `metric` in each bucket.
+fn worst_per_bucket(
+    replicas: &[Replica],
+    bucket_s: f64,
+    metric: fn(&Second) -> Option<f64>,
+) -> Vec<Segments> {
+    let mut lines = Vec::new();
+    for replica in replicas {
+        let points = replica
+            .seconds
+            .iter()
+            .map(|second| (second.at_s, metric(second)));
+        let worst = in_buckets(points, bucket_s, greatest);
+        lines.push(segments(worst.into_iter(), bucket_s * 1.5));
+    }
+    lines
+}
+
 /// Draws the plot.
 pub(crate) fn draw(input: &Lag) -> Plot {
     let shown = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
     let looks = looks(shown.iter().map(|replica| replica.colour));
     let seconds = shown.iter().flat_map(|replica| &replica.seconds);
-    let (length, end_s) = extent(seconds.map(|second| second.at_s));
-    let lines = |of: fn(&Second) -> Option<f64>| -> Vec<Runs> {
-        let line = |replica: &Replica| {
-            let points = replica.seconds.iter().map(|it| (it.at_s, of(it)));
-            let worst = in_buckets(points, length, greatest);
-            runs(worst.into_iter(), length * 1.5)
-        };
-        shown.iter().map(line).collect()
-    };
+    let (bucket_s, end_s) = extent(seconds.map(|second| second.at_s));
     let lines = [
-        lines(|second| second.lag_entries),
-        lines(|second| second.stale_entries),
+        worst_per_bucket(shown, bucket_s, |second| second.lag_entries),
+        worst_per_bucket(shown, bucket_s, |second| second.stale_entries),
     ];
     let scales = lines
         .each_ref()
         .map(|lines| Scale::counts(values(lines), 7));
-    let rate = input.commits_per_s.and_then(sane);
+    let rate = input.commits_per_s.and_then(finite);
     let rate = rate.filter(|rate| *rate > 1e-3);
-    let right = scales.each_ref().map(|scale| {
-        rate.map(|rate| scale.ticks_times(1000.0 / rate))
+    let ms_ticks = scales.each_ref().map(|scale| {
+        rate.map(|rate| scale.scaled_ticks(1000.0 / rate))
             .unwrap_or_default()
     });
 
     let labels = input.replicas.iter().map(|replica| &*replica.label);
-    let legend = Legend::new(of_series(labels, &looks));
+    let legend = Legend::new(series_entries(labels, &looks));
     let mut frame = Frame::beside(&[&scales[0], &scales[1]], 0.0, 0.0);
-    let widest = widest(right.iter().flatten());
+    let widest = widest(ms_ticks.iter().flatten());
     frame.right = frame.right.min(super::canvas::WIDTH - widest - 12.0);
-    let stack = Stack::new(&legend, frame, [150.0, HEAD, 150.0], end_s, &input.marks);
-    let name = |what: &str, at: usize| format!("{what} (entries{})", scales[at].suffix());
-    let names = [name("lag", 0), name("staleness", 1)];
+    let stack = Stack::new(
+        &legend,
+        frame,
+        [150.0, Y_NAME_HEIGHT, 150.0],
+        end_s,
+        &input.marks,
+    );
+    let lag_name = format!("lag (entries{})", scales[0].suffix());
+    let staleness_name = format!("staleness (entries{})", scales[1].suffix());
     let panels = stack.panels(scales);
-    stack.axes(&panels, [&names[0], &names[1]]);
+    stack.axes(&panels, [&lag_name, &staleness_name]);
     if rate.is_some() {
         let name = "ms at the run's commit rate";
-        panels[0].right_axis(stack.head, &right[0], name);
-        panels[1].right_axis(panels[1].frame.top, &right[1], name);
+        panels[0].right_axis(stack.labels_top, &ms_ticks[0], name);
+        panels[1].right_axis(panels[1].frame.top, &ms_ticks[1], name);
     }
     for (panel, lines) in panels.iter().zip(&lines) {
-        panel.lines(lines, &looks, |nth| &shown[nth].label, ["s", "entries"]);
+        panel.lines(lines, &looks, |index| &shown[index].label, ["s", "entries"]);
     }
 
-    let caption = caption(rate, length, &stack.marks);
+    let caption = caption(rate, bucket_s, &stack.marks);
     let alt = alt(shown, input.replicas.len(), rate, &stack.marks);
     input.heading.plot(stack.canvas, alt, &caption)
 }
 
-fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
+fn caption(rate: Option<f64>, bucket_s: f64, marks: &Marks) -> Vec<String> {
     let mut caption = vec![
         "Lag: entries of the leader's log that a replica lacks. Staleness: committed entries that it \
          has not applied."
@@ -105,42 +121,59 @@ fn caption(rate: Option<f64>, length: f64, marks: &Marks) -> Vec<String> {
             three_digits(rate)
         ));
     }
-    if length > 1.0 {
-        let length = all_digits(length);
-        caption.push(format!("Each point is the maximum over {length} s."));
+    if bucket_s > 1.0 {
+        let bucket_s = all_digits(bucket_s);
+        caption.push(format!("Each point is the maximum over {bucket_s} s."));
     }
     caption.extend(marks.caption());
     caption
 }
 
-fn alt(shown: &[Replica], all: usize, rate: Option<f64>, marks: &Marks) -> String {
-    let amount = |name: &str, values: Vec<f64>| {
-        if values.is_empty() {
-            return format!("no {name} data");
-        }
-        let most = greatest(&values).max(0.0);
-        let ms = rate.map_or(String::new(), |rate| {
-            format!(" ({} ms)", three_digits(most * 1000.0 / rate))
-        });
-        let mean = three_digits(mean(&values));
-        let most = all_digits(most);
-        let entries = if most == "1" { "entry" } else { "entries" };
-        format!("{name} at most {most} {entries}{ms}, mean {mean}")
+/// Describes the maximum and the mean of a metric that is measured in entries.
+fn describe_metric(
+    name: &str,
+    values: impl Iterator<Item = f64>,
+    commits_per_s: Option<f64>,
+) -> String {
+    let values: Vec<f64> = values.filter_map(finite).collect();
+    if values.is_empty() {
+        return format!("no {name} data");
+    }
+    let max = greatest(&values).max(0.0);
+    let ms = match commits_per_s {
+        Some(rate) => format!(" ({} ms)", three_digits(max * 1000.0 / rate)),
+        None => String::new(),
     };
-    let describe = |replica: &Replica| {
-        let of = |value: fn(&Second) -> Option<f64>| {
-            let values = replica.seconds.iter().filter_map(value);
-            values.filter_map(sane).collect::<Vec<f64>>()
-        };
-        let lag = amount("lag", of(|second| second.lag_entries));
-        let staleness = amount("staleness", of(|second| second.stale_entries));
-        format!("{}: {lag}, {staleness}", replica.label)
-    };
-    let described: Vec<String> = shown.iter().map(describe).collect();
-    let (marks, text) = (marks.alt(), list(&described, 6));
+    let mean = three_digits(mean(&values));
+    let max = all_digits(max);
+    // The noun agrees with the number as it is printed.
+    let entries = if max == "1" { "entry" } else { "entries" };
+    format!("{name} at most {max} {entries}{ms}, mean {mean}")
+}
+
+fn alt(shown: &[Replica], total: usize, rate: Option<f64>, marks: &Marks) -> String {
+    let mut described = Vec::new();
+    for replica in shown {
+        let lag = replica
+            .seconds
+            .iter()
+            .filter_map(|second| second.lag_entries);
+        let staleness = replica
+            .seconds
+            .iter()
+            .filter_map(|second| second.stale_entries);
+        described.push(format!(
+            "{}: {}, {}",
+            replica.label,
+            describe_metric("lag", lag, rate),
+            describe_metric("staleness", staleness, rate)
+        ));
+    }
+    let marks = marks.alt();
+    let text = list(&described, 6);
     if described.is_empty() {
         return format!("Replication lag and staleness over time: no data.{marks}");
     }
-    let left_out = not_drawn(all - shown.len());
+    let left_out = not_drawn(total - shown.len());
     format!("Replication lag and staleness during a run. {text}.{marks}{left_out}")
 }

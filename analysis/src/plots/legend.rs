@@ -1,7 +1,7 @@
 //! The legend, which is above the panels so that it covers no data.
 
 use super::canvas::{Canvas, WIDTH, line};
-use super::panel::NAMED_FOOT;
+use super::panel::X_AXIS_HEIGHT;
 use super::style::{Look, Marker, Paint, Role};
 use super::text::{FontStyle, float, width, wrap};
 
@@ -32,7 +32,7 @@ pub(super) enum Symbol {
         fill: Paint,
         outline: Paint,
     },
-    /// An interval.
+    /// The error bar of a confidence interval.
     Whisker,
     None,
 }
@@ -68,15 +68,24 @@ impl Symbol {
     }
 }
 
+/// A legend entry with its position.
+struct PlacedEntry {
+    /// The row of the label's first line, from 0.
+    row: f64,
+    left: f64,
+    symbol: Symbol,
+    lines: Vec<String>,
+}
+
 /// The entries, arranged in rows.
 pub(super) struct Legend {
-    /// For each entry: the row, counted from 0, the distance from the left, the symbol and the lines of the label.
-    entries: Vec<(f64, f64, Symbol, Vec<String>)>,
+    entries: Vec<PlacedEntry>,
     pub(super) height: f64,
 }
 
-/// Returns a legend entry for each series that is drawn. If some are not drawn, a last entry gives their number.
-pub(super) fn of_series<'a>(
+/// Returns a legend entry for each series that is drawn. If some are not drawn, a last entry gives
+/// their number.
+pub(super) fn series_entries<'a>(
     labels: impl Iterator<Item = &'a str>,
     looks: &[Look],
 ) -> Vec<(Symbol, String)> {
@@ -100,22 +109,30 @@ impl Legend {
     }
 
     pub(super) fn within(plot_width: f64, entries: Vec<(Symbol, String)>) -> Legend {
-        let (mut x, mut row) = (MARGIN, 0.0);
+        let mut x = MARGIN;
+        let mut row = 0.0;
         let mut placed = Vec::new();
         for (symbol, label) in entries {
-            let most = plot_width - LINE_WIDTH - LABEL_GAP - 2.0 * MARGIN;
-            let lines = wrap(&label, most, FontStyle::Normal);
-            let wide = match lines.as_slice() {
+            let max_label_width = plot_width - LINE_WIDTH - LABEL_GAP - 2.0 * MARGIN;
+            let lines = wrap(&label, max_label_width, FontStyle::Normal);
+            let entry_width = match lines.as_slice() {
                 [] => symbol.width(),
                 [only] => symbol.width() + width(only),
                 _ => plot_width,
             };
-            if x > MARGIN && x + wide > plot_width - MARGIN {
-                (x, row) = (MARGIN, row + 1.0);
+            if x > MARGIN && x + entry_width > plot_width - MARGIN {
+                x = MARGIN;
+                row += 1.0;
             }
             let further_rows = float(lines.len().saturating_sub(1));
-            placed.push((row, x, symbol, lines));
-            (x, row) = (x + wide + ENTRY_GAP, row + further_rows);
+            placed.push(PlacedEntry {
+                row,
+                left: x,
+                symbol,
+                lines,
+            });
+            x = x + entry_width + ENTRY_GAP;
+            row += further_rows;
         }
         let height = if placed.is_empty() {
             0.0
@@ -130,18 +147,19 @@ impl Legend {
 
     /// Returns a canvas with this legend at its top, and with room for a named axis below `bottom`.
     pub(super) fn canvas(&self, bottom: f64) -> Canvas {
-        let canvas = Canvas::new(bottom + NAMED_FOOT);
+        let canvas = Canvas::new(bottom + X_AXIS_HEIGHT);
         self.draw(&canvas, 2.0);
         canvas
     }
 
     pub(super) fn draw(&self, canvas: &Canvas, top: f64) {
-        for (row, x, symbol, label) in &self.entries {
-            let y = top + (row + 0.5) * ROW_HEIGHT;
-            let label_x = x + symbol.width();
-            let (left, right) = (*x, label_x - LABEL_GAP);
+        for entry in &self.entries {
+            let y = top + (entry.row + 0.5) * ROW_HEIGHT;
+            let left = entry.left;
+            let label_x = left + entry.symbol.width();
+            let right = label_x - LABEL_GAP;
             let middle = (f64::midpoint(left, right), y);
-            match *symbol {
+            match entry.symbol {
                 Symbol::Line(paint, shape) => {
                     canvas.path(&[(left, y), (right, y)], line(paint, 2.2));
                     if let Some(shape) = shape {
@@ -156,14 +174,17 @@ impl Legend {
                     canvas.marker(middle, shape, paint, hollow, 5.0);
                 }
                 Symbol::Area { fill, outline } => {
-                    let (one, other) = ((left, y - 6.5), (right - 2.0, y + 6.5));
+                    let top_left = (left, y - 6.5);
+                    let bottom_right = (right - 2.0, y + 6.5);
                     // A translucent fill needs the plot's background behind it.
-                    canvas.rect(one, other, Role::Paper.into());
-                    canvas.rect(one, other, fill);
-                    canvas.rim(one, other, line(outline, 1.3));
+                    canvas.rect(top_left, bottom_right, Role::Paper.into());
+                    canvas.rect(top_left, bottom_right, fill);
+                    canvas.draw_rect(top_left, bottom_right, line(outline, 1.3));
                 }
                 Symbol::Whisker => {
-                    let (ink, [top, bottom]) = (line(Role::Axis.into(), 1.6), [y - 7.0, y + 7.0]);
+                    let ink = line(Role::Axis.into(), 1.6);
+                    let top = y - 7.0;
+                    let bottom = y + 7.0;
                     canvas.path(&[(middle.0, top), (middle.0, bottom)], ink);
                     for end in [top, bottom] {
                         canvas.path(&[(left, end), (right, end)], ink);
@@ -171,7 +192,7 @@ impl Legend {
                 }
                 Symbol::None => {}
             }
-            canvas.lines((label_x, y), label, FontStyle::Normal);
+            canvas.lines((label_x, y), &entry.lines, FontStyle::Normal);
         }
     }
 }

@@ -6,13 +6,14 @@
 //! Unknown values are `None`; numbers that are not finite count as unknown. Every input can be
 //! drawn: an empty plot says that there is no data.
 //!
-//! A plot is drawn once, on a [`canvas::Canvas`]. It records the elements of `drawing.rs`, from which
-//! `svg.rs`, `pdf.rs` and `png.rs` write the formats. In the SVG, a mark has a *tip*: its value, which appears when readers point at it.
+//! A plot is drawn once, on a [`canvas::Canvas`]. It records the elements of `drawing.rs`, from
+//! which `svg.rs`, `pdf.rs` and `png.rs` write the formats. In the SVG, a mark has a tooltip with
+//! its value.
 //!
-//! A [`Plot::svg`] works alone or within an HTML page. Its colours adapt
-//! to light and dark pages; pages can set their own colours through the variables that
-//! `style::sheet` names. A [`Colour`] has one meaning in all plots of a report. Series also differ in
-//! markers and dashes, so that readers need not see colours. Equal inputs produce equal bytes.
+//! A [`Plot::svg`] works alone or within an HTML page. Its colours adapt to light and dark pages;
+//! pages can set their own colours through the variables that `style::sheet` names. A [`Colour`]
+//! has one meaning in all plots of a report. Series also differ in markers and dashes, so that
+//! readers need not see colours. Equal inputs produce equal bytes.
 
 mod canvas;
 mod custom;
@@ -76,7 +77,8 @@ pub(crate) struct Plot {
     /// ids in the SVG begin with it, so plots on one page need different names.
     pub(crate) name: String,
     pub(crate) title: String,
-    /// The first sentence says what the plot shows, and the others give its data. The SVG contains this text, too.
+    /// The first sentence says what the plot shows, and the others give its data. The SVG contains
+    /// this text, too.
     pub(crate) alt: String,
     /// Complete sentences that readers need to understand the plot: how it was drawn, and what was
     /// left out. May be empty.
@@ -112,7 +114,7 @@ impl Latency {
     /// The latency in milliseconds, if it is a finite number.
     fn ms(self) -> Option<f64> {
         match self {
-            Latency::Ms(ms) => text::sane(ms),
+            Latency::Ms(ms) => text::finite(ms),
             Latency::BeyondTimeout | Latency::Unknown => None,
         }
     }

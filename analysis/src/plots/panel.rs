@@ -4,18 +4,19 @@ use super::canvas::{Canvas, WIDTH, line, tenths};
 use super::drawing::{Anchor, Ink, TENTHS};
 use super::scale::{Scale, Tick};
 use super::style::{Look, Marker, Paint, Role};
-use super::text::{FontStyle, SIZE, fit, float, labelled, three_digits, width};
+use super::text::{FONT_SIZE, FontStyle, fit, float, labelled, three_digits, width};
 
 /// The height of the name above a panel's vertical axis.
-pub(super) const HEAD: f64 = 30.0;
+pub(super) const Y_NAME_HEIGHT: f64 = 30.0;
 
 /// The height of the tick labels below a panel.
-pub(super) const FOOT: f64 = 24.0;
+pub(super) const X_TICKS_HEIGHT: f64 = 24.0;
 /// The height of the tick labels and the name of the horizontal axis.
-pub(super) const NAMED_FOOT: f64 = 46.0;
+pub(super) const X_AXIS_HEIGHT: f64 = 46.0;
 
-/// If the curves of a panel have more points than this, only their markers get tips, which keeps the file small.
-const MOST_TIPS: usize = 60;
+/// If the curves of a panel have more points than this, only their markers get tooltips, which
+/// keeps the file small.
+const MAX_TOOLTIPS: usize = 60;
 
 /// The position of a panel, in pixels.
 #[derive(Clone, Copy, Debug)]
@@ -62,6 +63,13 @@ fn grid(tick: &Tick) -> Ink {
     }
 }
 
+/// Returns the pixel at `fraction` of the way between two pixels, rounded to a tenth.
+fn interpolate(from: f64, to: f64, fraction: f64) -> f64 {
+    let from = f64::from(tenths(from));
+    let to = f64::from(tenths(to));
+    (from + (fraction * (to - from)).round()) / TENTHS
+}
+
 /// A panel on a canvas.
 pub(super) struct Panel<'a> {
     pub(super) canvas: &'a Canvas,
@@ -82,15 +90,15 @@ impl<'a> Panel<'a> {
 
     /// Returns the position of a data point, in pixels.
     pub(super) fn at(&self, x: f64, y: f64) -> (f64, f64) {
-        let between = |from: f64, to: f64, share: f64| {
-            let (from, to) = (f64::from(tenths(from)), f64::from(tenths(to)));
-            (from + (share * (to - from)).round()) / TENTHS
-        };
-        let frame = self.frame;
-        (
-            between(frame.left, frame.right, self.x.place(x)),
-            between(frame.bottom, frame.top, self.y.place(y)),
-        )
+        (self.pixel_x(x), self.pixel_y(y))
+    }
+
+    pub(super) fn pixel_x(&self, value: f64) -> f64 {
+        interpolate(self.frame.left, self.frame.right, self.x.fraction_at(value))
+    }
+
+    pub(super) fn pixel_y(&self, value: f64) -> f64 {
+        interpolate(self.frame.bottom, self.frame.top, self.y.fraction_at(value))
     }
 
     /// Draws the grid, ticks and labels. The name of the vertical axis is above it, so that it need
@@ -99,28 +107,28 @@ impl<'a> Panel<'a> {
         self.axes_below(self.frame.top, x_name, y_name);
     }
 
-    /// Like [`Panel::axes`], but puts the name above `head`, which leaves room for labels between
-    /// name and panel.
-    pub(super) fn axes_below(&self, head: f64, x_name: Option<&str>, y_name: &str) {
+    /// Like [`Panel::axes`], but puts the name above `labels_top`, which leaves room for labels
+    /// between name and panel.
+    pub(super) fn axes_below(&self, labels_top: f64, x_name: Option<&str>, y_name: &str) {
         let Frame {
             edge, left, right, ..
         } = self.frame;
         for tick in &self.y.ticks {
-            let y = self.at(0.0, tick.at).1;
+            let y = self.pixel_y(tick.at);
             self.canvas.path(&[(left, y), (right, y)], grid(tick));
         }
-        let mut free = f64::INFINITY;
+        let mut last_label_y = f64::INFINITY;
         for tick in self.y.ticks.iter().filter(|tick| tick.label.is_some()) {
-            let y = self.at(0.0, tick.at).1;
-            if free - y >= SIZE * 0.95 {
-                self.tick_label((left - 7.0, y), tick, Anchor::Left);
-                free = y;
+            let y = self.pixel_y(tick.at);
+            if last_label_y - y >= FONT_SIZE * 0.95 {
+                self.tick_label((left - 7.0, y), tick, Anchor::End);
+                last_label_y = y;
             }
         }
         self.x_axis(x_name);
         let name = fit(y_name, right + 22.0 - edge);
-        let at = (edge + 2.0, head - 19.0);
-        self.canvas.text(at, &name, Anchor::Right);
+        let at = (edge + 2.0, labels_top - 19.0);
+        self.canvas.text(at, &name, Anchor::Start);
     }
 
     /// Draws only the horizontal axis.
@@ -133,19 +141,19 @@ impl<'a> Panel<'a> {
             ..
         } = self.frame;
         let axis = line(Role::Axis.into(), 1.2);
-        let mut free = f64::NEG_INFINITY;
+        let mut last_label_end = f64::NEG_INFINITY;
         for tick in &self.x.ticks {
-            let x = self.at(tick.at, 0.0).0;
+            let x = self.pixel_x(tick.at);
             self.canvas.path(&[(x, top), (x, bottom)], grid(tick));
             self.canvas.path(&[(x, bottom), (x, bottom + 5.0)], axis);
             let Some(label) = &tick.label else { continue };
             let half = width(label) / 2.0;
             // Positions are rounded to tenths of a pixel, so keep a tenth as a margin.
-            let least = half + 0.1;
-            let x = x.clamp(least, (self.canvas.width - half - 2.0).max(least));
-            if x - half >= free + 6.0 {
+            let min_x = half + 0.1;
+            let x = x.clamp(min_x, (self.canvas.width - half - 2.0).max(min_x));
+            if x - half >= last_label_end + 6.0 {
                 self.tick_label((x, bottom + 15.0), tick, Anchor::Middle);
-                free = x + half;
+                last_label_end = x + half;
             }
         }
         self.canvas.path(&[(left, bottom), (right, bottom)], axis);
@@ -156,79 +164,81 @@ impl<'a> Panel<'a> {
         }
     }
 
-    fn tick_label(&self, at: (f64, f64), tick: &Tick, side: Anchor) {
+    fn tick_label(&self, at: (f64, f64), tick: &Tick, anchor: Anchor) {
         let label = tick.label.as_deref().unwrap_or_default();
         self.canvas
-            .styled(at, label, side, Role::Axis, FontStyle::Normal);
+            .styled(at, label, anchor, Role::Axis, FontStyle::Normal);
     }
 
     /// Draws a second vertical axis on the right. Its ticks have values of the left axis.
-    /// The name stands above `head`.
-    pub(super) fn right_axis(&self, head: f64, ticks: &[Tick], name: &str) {
-        let mut free = f64::INFINITY;
+    /// The name stands above `labels_top`.
+    pub(super) fn right_axis(&self, labels_top: f64, ticks: &[Tick], name: &str) {
+        let mut last_label_y = f64::INFINITY;
         let right = self.frame.right;
         for tick in ticks {
-            let y = self.at(0.0, tick.at).1;
-            if free - y >= SIZE * 1.05 && y >= self.frame.top - 1.0 {
+            let y = self.pixel_y(tick.at);
+            if last_label_y - y >= FONT_SIZE * 1.05 && y >= self.frame.top - 1.0 {
                 let axis = line(Role::Axis.into(), 1.2);
                 self.canvas.path(&[(right, y), (right + 5.0, y)], axis);
-                self.tick_label((right + 8.0, y), tick, Anchor::Right);
-                free = y;
+                self.tick_label((right + 8.0, y), tick, Anchor::Start);
+                last_label_y = y;
             }
         }
         self.canvas
-            .text((WIDTH - 2.0, head - 19.0), name, Anchor::Left);
+            .text((WIDTH - 2.0, labels_top - 19.0), name, Anchor::End);
     }
 
-    /// Draws a line for each run of points. Single points become dots.
-    pub(super) fn curve(&self, runs: &[Vec<(f64, f64)>], paint: Paint, thick: f64) {
-        for run in runs {
-            match run[..] {
+    /// Draws a line for each segment. Single points become dots.
+    pub(super) fn curve(&self, segments: &[Vec<(f64, f64)>], paint: Paint, thickness: f64) {
+        for segment in segments {
+            match segment[..] {
                 [] => {}
                 [(x, y)] => {
                     let at = self.at(x, y);
-                    self.canvas.marker(at, Marker::Circle, paint, false, thick);
+                    self.canvas
+                        .marker(at, Marker::Circle, paint, false, thickness);
                 }
                 _ => {
-                    let points: Vec<_> = run.iter().map(|(x, y)| self.at(*x, *y)).collect();
-                    self.canvas.path(&points, line(paint, thick));
+                    let points: Vec<_> = segment.iter().map(|(x, y)| self.at(*x, *y)).collect();
+                    self.canvas.path(&points, line(paint, thickness));
                 }
             }
         }
     }
 
-    /// Draws a curve with a marker at each point. `tip` describes a point.
+    /// Draws a curve with a marker at each point. `tooltip` describes a point.
     pub(super) fn marked_curve(
         &self,
-        runs: &[Vec<(f64, f64)>],
+        segments: &[Vec<(f64, f64)>],
         look: Look,
-        tip: impl Fn(f64, f64) -> String,
+        tooltip: impl Fn(f64, f64) -> String,
     ) {
-        self.curve(runs, look.line, 2.2);
-        for &(x, y) in runs.iter().flatten() {
+        self.curve(segments, look.line, 2.2);
+        for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
             self.canvas.marker(at, look.shape, look.line, false, 4.6);
-            self.canvas.tip(at, tip(x, y));
+            self.canvas.tooltip(at, tooltip(x, y));
         }
     }
 
-    /// Draws a few markers along a curve. The series is number `nth` of `of`. Each series has its markers at different
-    /// positions, so that they do not overlap.
+    /// Draws a few markers along a curve. The series is number `index` of `series_count`. Each
+    /// series has its markers at different positions, so that they do not overlap.
     fn marks_along(
         &self,
-        runs: &[Vec<(f64, f64)>],
+        segments: &[Vec<(f64, f64)>],
         look: Look,
-        (nth, of): (usize, usize),
-        tip: impl Fn(f64, f64) -> String,
+        index: usize,
+        series_count: usize,
+        tooltip: impl Fn(f64, f64) -> String,
     ) {
         let spacing = (self.frame.right - self.frame.left) / 5.0;
-        let shift = spacing * (float(nth) + 0.5) / float(of.max(1));
+        let shift = spacing * (float(index) + 0.5) / float(series_count.max(1));
         let mut next = self.frame.left + shift;
-        let is_short = runs.iter().flatten().count() * of <= MOST_TIPS;
-        for &(x, y) in runs.iter().flatten() {
+        let is_short = segments.iter().flatten().count() * series_count <= MAX_TOOLTIPS;
+        for &(x, y) in segments.iter().flatten() {
             let at = self.at(x, y);
             if at.0 >= next || is_short {
-                self.canvas.tip(at, tip(x, y));
+                self.canvas.tooltip(at, tooltip(x, y));
             }
             if at.0 >= next {
                 self.canvas.marker(at, look.shape, look.line, false, 4.2);
@@ -239,43 +249,43 @@ impl<'a> Panel<'a> {
         }
     }
 
-    /// Draws a curve with markers for each series. If none has a point, it says so. `label` names the `nth` series, and
-    /// `units` are those of the horizontal and the vertical axis.
+    /// Draws a curve with markers for each series, or "no data" if none has a point. `label` names
+    /// a series by its index, and the units are those of the horizontal and the vertical axis.
     pub(super) fn lines<'l>(
         &self,
-        lines: &[Runs],
+        lines: &[Segments],
         looks: &[Look],
         label: impl Fn(usize) -> &'l str,
         [x_unit, y_unit]: [&str; 2],
     ) {
-        for (nth, (runs, look)) in lines.iter().zip(looks).enumerate() {
-            let tip = |x, y| {
+        for (index, (segments, look)) in lines.iter().zip(looks).enumerate() {
+            let tooltip = |x, y| {
                 let [x, y] = [x, y].map(three_digits);
-                labelled(label(nth), &format!("{y} {y_unit} at {x} {x_unit}"))
+                labelled(label(index), &format!("{y} {y_unit} at {x} {x_unit}"))
             };
-            self.curve(runs, look.line, 1.8);
-            self.marks_along(runs, *look, (nth, lines.len()), tip);
+            self.curve(segments, look.line, 1.8);
+            self.marks_along(segments, *look, index, lines.len(), tooltip);
         }
         if lines.iter().all(Vec::is_empty) {
             self.empty();
         }
     }
 
-    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the label below its left end,
-    /// because another line is close above it.
-    pub(super) fn level(&self, value: f64, label: &str, paint: Paint, is_crowded: bool) {
+    /// Draws a horizontal line at a value, with a label at its right end. `is_crowded` puts the
+    /// label below its left end, because another line is close above it.
+    pub(super) fn reference_line(&self, value: f64, label: &str, paint: Paint, is_crowded: bool) {
         let Frame {
             left, right, top, ..
         } = self.frame;
-        let y = self.at(0.0, value).1;
+        let y = self.pixel_y(value);
         self.canvas.path(&[(left, y), (right, y)], line(paint, 1.6));
         let label = fit(label, right - left - 8.0);
         let below = is_crowded || y - top < 16.0;
         let y = if below { y + 11.0 } else { y - 10.0 };
         if is_crowded {
-            self.canvas.text((left + 6.0, y), &label, Anchor::Right);
+            self.canvas.text((left + 6.0, y), &label, Anchor::Start);
         } else {
-            self.canvas.text((right - 4.0, y), &label, Anchor::Left);
+            self.canvas.text((right - 4.0, y), &label, Anchor::End);
         }
     }
 
@@ -288,32 +298,34 @@ impl<'a> Panel<'a> {
 }
 
 /// The parts of a curve, separated by gaps.
-pub(super) type Runs = Vec<Vec<(f64, f64)>>;
+pub(super) type Segments = Vec<Vec<(f64, f64)>>;
 
 /// Returns the values of all points of the curves.
-pub(super) fn values(lines: &[Runs]) -> impl Iterator<Item = f64> + Clone {
-    lines.iter().flatten().flatten().map(|point| point.1)
+pub(super) fn values(lines: &[Segments]) -> impl Iterator<Item = f64> + Clone {
+    lines.iter().flatten().flatten().map(|&(_, y)| y)
 }
 
 /// Sorts points by x and drops those that cannot be drawn. Splits the curve where a value is
 /// unknown, or where two points are more than `gap` apart.
-pub(super) fn runs(points: impl Iterator<Item = (f64, Option<f64>)>, gap: f64) -> Runs {
+pub(super) fn segments(points: impl Iterator<Item = (f64, Option<f64>)>, gap: f64) -> Segments {
     let mut points: Vec<(f64, Option<f64>)> = points
-        .filter(|(x, _)| super::text::sane(*x).is_some())
+        .filter(|(x, _)| super::text::finite(*x).is_some())
         .collect();
     points.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let mut runs: Runs = Vec::new();
-    let mut run: Vec<(f64, f64)> = Vec::new();
+    let mut segments: Segments = Vec::new();
+    let mut segment: Vec<(f64, f64)> = Vec::new();
     for (x, y) in points {
-        let y = y.and_then(super::text::sane);
-        if y.is_none() || run.last().is_some_and(|(last, _)| x - last > gap) {
-            runs.push(std::mem::take(&mut run));
+        let y = y.and_then(super::text::finite);
+        if y.is_none() || segment.last().is_some_and(|(last, _)| x - last > gap) {
+            segments.push(std::mem::take(&mut segment));
         }
-        run.extend(y.map(|y| (x, y)));
+        if let Some(y) = y {
+            segment.push((x, y));
+        }
     }
-    runs.push(run);
-    runs.retain(|run| !run.is_empty());
-    runs
+    segments.push(segment);
+    segments.retain(|segment| !segment.is_empty());
+    segments
 }
 
 #[cfg(test)]
@@ -332,7 +344,7 @@ mod tests {
             (f64::INFINITY, Some(1.0)),
         ];
         assert_eq!(
-            runs(points.into_iter(), 1.5),
+            segments(points.into_iter(), 1.5),
             [
                 vec![(0.0, 1.0), (1.0, 2.0)],
                 vec![(3.0, 4.0)],

@@ -1,8 +1,8 @@
 //! Writes drawings as PDF for papers, in light colours.
 //!
-//! Text stays text, and the file contains its fonts (`pdf/font.rs`). Colours are mixed with the paper instead of being
-//! translucent, because some publishers refuse translucent pictures. The file has no date: equal
-//! plots produce equal bytes.
+//! Text stays text, and the file contains its fonts (`pdf/font.rs`). Colours are mixed with the
+//! paper instead of being translucent, because some publishers refuse translucent pictures. The
+//! file has no date: equal plots produce equal bytes.
 
 pub(super) mod font;
 #[cfg(test)]
@@ -24,11 +24,12 @@ const CONTENT: Ref = Ref::new(5);
 
 /// The distance from the ends of a quarter circle to the control points of its Bézier curve, as a
 /// fraction of the radius.
-const QUARTER: f64 = 0.552_285;
+const BEZIER_KAPPA: f64 = 0.552_285;
 
 /// Returns the complete PDF.
 pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
-    let (width, height, scale) = (drawing.width, drawing.height, POINTS_PER_PIXEL);
+    let Drawing { width, height, .. } = *drawing;
+    let scale = POINTS_PER_PIXEL;
     let mut pdf = Pdf::new();
     // pdfLaTeX warns of pictures with a later version than its own.
     pdf.set_version(1, 4);
@@ -40,18 +41,18 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
     pdf.catalog(CATALOG).pages(PAGES);
     pdf.pages(PAGES).kids([PAGE]).count(1);
     let mut page = pdf.page(PAGE);
-    let size = Rect::new(0.0, 0.0, short(width * scale), short(height * scale));
+    let size = Rect::new(0.0, 0.0, to_f32(width * scale), to_f32(height * scale));
     page.parent(PAGES).contents(CONTENT).media_box(size);
-    let is_used = |font: &Font| {
-        let has_it = |it: &Element| matches!(it, Element::Text(text) if Font::of(text) == *font);
-        drawing.elements.iter().any(has_it)
-    };
     let mut used = vec![Font::Regular, Font::Bold];
-    used.retain(is_used);
+    used.retain(|font| uses_font(drawing, *font));
     let mut resources = page.resources();
     let mut fonts = resources.fonts();
     let mut next = Ref::new(CONTENT.get() + 1);
-    let objects: Vec<[Ref; 3]> = used.iter().map(|_| [(); 3].map(|()| next.bump())).collect();
+    // Each font needs three objects: the font, its descriptor and its file.
+    let objects: Vec<[Ref; 3]> = used
+        .iter()
+        .map(|_| [next.bump(), next.bump(), next.bump()])
+        .collect();
     for (font, [id, ..]) in used.iter().zip(&objects) {
         fonts.pair(font.name(), *id);
     }
@@ -66,7 +67,7 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
         content: Content::new(),
         height,
     };
-    let scale = short(scale);
+    let scale = to_f32(scale);
     page.content
         .transform([scale, 0.0, 0.0, scale, 0.0, 0.0])
         .set_line_join(LineJoinStyle::RoundJoin);
@@ -74,14 +75,21 @@ pub(super) fn pdf(drawing: &Drawing, title: &str, alt: &str) -> Vec<u8> {
         match element {
             Element::Shape(shape, ink) => page.shape(shape, *ink),
             Element::Text(text) => page.text(text),
-            Element::Tip(..) => {}
+            Element::Tooltip(..) => {}
         }
     }
     pdf.stream(CONTENT, &page.content.finish());
     pdf.finish()
 }
 
-fn short(value: f64) -> f32 {
+fn uses_font(drawing: &Drawing, font: Font) -> bool {
+    drawing
+        .elements
+        .iter()
+        .any(|element| matches!(element, Element::Text(label) if Font::for_label(label) == font))
+}
+
+fn to_f32(value: f64) -> f32 {
     value as f32
 }
 
@@ -93,11 +101,12 @@ pub(super) fn rgb(paint: Paint) -> [f32; 3] {
         let [_, rgb @ ..] = colour.to_be_bytes();
         rgb.map(|channel| f64::from(channel) / 255.0)
     };
-    let (own, paper) = (channels(paint.role), channels(Role::Paper));
+    let foreground = channels(paint.role);
+    let paper = channels(Role::Paper);
     let opacity = paint.opacity.clamp(0.0, 1.0);
-    [0, 1, 2].map(|at| {
-        let mixed = own[at] * opacity + paper[at] * (1.0 - opacity);
-        short((mixed * 1000.0).round() / 1000.0)
+    [0, 1, 2].map(|channel| {
+        let mixed = foreground[channel] * opacity + paper[channel] * (1.0 - opacity);
+        to_f32((mixed * 1000.0).round() / 1000.0)
     })
 }
 
@@ -109,10 +118,10 @@ struct Page {
 
 impl Page {
     /// Converts a position to PDF coordinates, whose origin is at the lower edge.
-    fn place(&self, (x, y): Position) -> (f32, f32) {
+    fn to_pdf(&self, (x, y): Position) -> (f32, f32) {
         (
-            short(f64::from(x) / TENTHS),
-            short(self.height - f64::from(y) / TENTHS),
+            to_f32(f64::from(x) / TENTHS),
+            to_f32(self.height - f64::from(y) / TENTHS),
         )
     }
 
@@ -125,7 +134,7 @@ impl Page {
                 let dashes = paint.dashes().iter().map(|length| f32::from(*length));
                 self.content
                     .set_stroke_rgb(red, green, blue)
-                    .set_line_width(short(f64::from(width) / TENTHS))
+                    .set_line_width(to_f32(f64::from(width) / TENTHS))
                     .set_dash_pattern(dashes, 0.0)
             }
         };
@@ -136,7 +145,8 @@ impl Page {
                 self.content.close_path();
             }
             Shape::Rect(one, other) => {
-                let ((x, y), (x2, y2)) = (self.place(*one), self.place(*other));
+                let (x, y) = self.to_pdf(*one);
+                let (x2, y2) = self.to_pdf(*other);
                 self.content.rect(x, y, x2 - x, y2 - y);
             }
             Shape::Circle(centre, radius) => self.circle(*centre, *radius),
@@ -148,9 +158,9 @@ impl Page {
     }
 
     fn path(&mut self, points: &[Position]) {
-        for (nth, point) in points.iter().enumerate() {
-            let (x, y) = self.place(*point);
-            if nth == 0 {
+        for (index, point) in points.iter().enumerate() {
+            let (x, y) = self.to_pdf(*point);
+            if index == 0 {
                 self.content.move_to(x, y);
             } else {
                 self.content.line_to(x, y);
@@ -159,20 +169,22 @@ impl Page {
     }
 
     fn circle(&mut self, (x, y): Position, radius: u32) {
-        let (x, y) = (f64::from(x) / TENTHS, self.height - f64::from(y) / TENTHS);
+        let x = f64::from(x) / TENTHS;
+        let y = self.height - f64::from(y) / TENTHS;
         let radius = f64::from(radius) / TENTHS;
-        let at = |across: f64, up: f64| (short(x + across * radius), short(y + up * radius));
+        let at = |across: f64, up: f64| (to_f32(x + across * radius), to_f32(y + up * radius));
         let (right, middle) = at(1.0, 0.0);
         self.content.move_to(right, middle);
         // The directions of the quarters' ends, counterclockwise.
         let ends = [(1.0, 0.0), (0.0, 1.0), (-1.0, 0.0), (0.0, -1.0), (1.0, 0.0)];
         for quarter in ends.windows(2) {
-            let ((x1, y1), (x2, y2)) = (quarter[0], quarter[1]);
-            let one = at(x1 + x2 * QUARTER, y1 + y2 * QUARTER);
-            let other = at(x2 + x1 * QUARTER, y2 + y1 * QUARTER);
+            let (x1, y1) = quarter[0];
+            let (x2, y2) = quarter[1];
+            let control1 = at(x1 + x2 * BEZIER_KAPPA, y1 + y2 * BEZIER_KAPPA);
+            let control2 = at(x2 + x1 * BEZIER_KAPPA, y2 + y1 * BEZIER_KAPPA);
             let end = at(x2, y2);
             self.content
-                .cubic_to(one.0, one.1, other.0, other.1, end.0, end.1);
+                .cubic_to(control1.0, control1.1, control2.0, control2.1, end.0, end.1);
         }
         self.content.close_path();
     }
@@ -187,15 +199,15 @@ impl Page {
         } = TextLayout::new(text);
         let baseline = self.height - text.baseline;
 
-        if text.has_rim {
+        if text.has_halo {
             let [red, green, blue] = rgb(Role::Paper.into());
             self.content
                 .set_fill_rgb(red, green, blue)
                 .rect(
-                    short(left - 1.5),
-                    short(baseline - 0.22 * text::SIZE),
-                    short(width + 3.0),
-                    short(0.96 * text::SIZE),
+                    to_f32(left - 1.5),
+                    to_f32(baseline - 0.22 * text::FONT_SIZE),
+                    to_f32(width + 3.0),
+                    to_f32(0.96 * text::FONT_SIZE),
                 )
                 .fill_nonzero();
         }
@@ -203,9 +215,9 @@ impl Page {
         self.content
             .set_fill_rgb(red, green, blue)
             .begin_text()
-            .set_font(font.name(), short(text::SIZE))
-            .set_horizontal_scaling(short(squeeze * 100.0))
-            .next_line(short(left), short(baseline))
+            .set_font(font.name(), to_f32(text::FONT_SIZE))
+            .set_horizontal_scaling(to_f32(squeeze * 100.0))
+            .next_line(to_f32(left), to_f32(baseline))
             .show(Str(&encoded))
             .end_text();
     }

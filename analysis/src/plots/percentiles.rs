@@ -1,12 +1,12 @@
-//! Plots latency by percentile. As in HdrHistogram's plots, the way from 90 % to 99 % is as wide as
-//! that from 99 % to 99.9 %.
+//! Plots latency by percentile. As in HdrHistogram's plots, the step from 90 % to 99 % is as wide
+//! as that from 99 % to 99.9 %.
 
 use super::canvas::Canvas;
-use super::legend::{Legend, Symbol, of_series};
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel, runs};
+use super::legend::{Legend, Symbol, series_entries};
+use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT, segments};
 use super::scale::Scale;
 use super::style::{Look, Marker, looks};
-use super::text::{labelled, list, sane, three_digits};
+use super::text::{finite, labelled, list, three_digits};
 use super::{Colour, Heading, Plot};
 use crate::lists::{present, text_if};
 
@@ -14,7 +14,8 @@ use crate::lists::{present, text_if};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Percentiles {
     pub(crate) heading: Heading,
-    /// The series of each panel. Panels are below each other, with equal axes and their own legends.
+    /// The series of each panel. Panels are below each other, with equal axes and their own
+    /// legends.
     pub(crate) panels: Vec<Vec<Series>>,
 }
 
@@ -23,8 +24,8 @@ pub(crate) struct Percentiles {
 pub(crate) struct Series {
     pub(crate) label: String,
     pub(crate) colour: Colour,
-    /// Quantiles from 0 to below 1, in any order, each with the milliseconds within which that
-    /// fraction of all due operations was answered. Unknown percentiles have no point.
+    /// Quantiles of all scheduled operations, from 0 to below 1 and in any order, each with its
+    /// latency in milliseconds. Unknown percentiles have no point.
     pub(crate) points: Vec<(f64, f64)>,
     /// Whether there are operations beyond the last point. They have no latency and count as slower
     /// than the timeout.
@@ -47,36 +48,44 @@ const GAP: f64 = 16.0;
 
 /// Draws the plot.
 pub(crate) fn draw(input: &Percentiles) -> Plot {
-    let nothing = [Vec::new()];
+    let placeholder = [Vec::new()];
     let panels = match &input.panels[..] {
-        [] => &nothing[..],
-        some => some,
+        [] => &placeholder[..],
+        panels => panels,
     };
     let all: Vec<&Series> = panels.iter().flatten().collect();
     let lines: Vec<Vec<(f64, f64)>> = all.iter().copied().map(line).collect();
     let ends = lines.iter().filter_map(|line| line.last());
-    let x = Scale::nines(ends.map(|end| end.0).fold(0.0, f64::max));
-    let y = Scale::log(lines.iter().flatten().map(|point| point.1));
+    let x = Scale::nines(ends.map(|&(quantile, _)| quantile).fold(0.0, f64::max));
+    let y = Scale::log(lines.iter().flatten().map(|&(_, ms)| ms));
 
-    let high = if panels.len() > 1 { 190.0 } else { 270.0 };
+    let panel_height = if panels.len() > 1 { 190.0 } else { 270.0 };
     let legends: Vec<Legend> = panels.iter().map(|series| legend(series)).collect();
-    let height = |legend: &Legend| legend.height + HEAD + 4.0 + high + NAMED_FOOT;
-    let canvas = Canvas::new(legends.iter().map(|it| height(it) + GAP).sum::<f64>() - GAP);
-    let (mut above, mut rest) = (0.0, &lines[..]);
+    let height =
+        |legend: &Legend| legend.height + Y_NAME_HEIGHT + 4.0 + panel_height + X_AXIS_HEIGHT;
+    let canvas = Canvas::new(
+        legends
+            .iter()
+            .map(|legend| height(legend) + GAP)
+            .sum::<f64>()
+            - GAP,
+    );
+    let mut top = 0.0;
+    let mut remaining_lines = &lines[..];
     for (series, legend) in panels.iter().zip(&legends) {
-        legend.draw(&canvas, above + 2.0);
-        let bottom = above + height(legend) - NAMED_FOOT;
-        let frame = Frame::beside(&[&y], bottom - high, bottom);
-        let own;
-        (own, rest) = rest.split_at(series.len());
+        legend.draw(&canvas, top + 2.0);
+        let bottom = top + height(legend) - X_AXIS_HEIGHT;
+        let frame = Frame::beside(&[&y], bottom - panel_height, bottom);
+        let (panel_lines, rest) = remaining_lines.split_at(series.len());
+        remaining_lines = rest;
         let panel = Panel::new(&canvas, frame, x.clone(), y.clone());
-        draw_panel(&panel, series, own);
-        above += height(legend) + GAP;
+        draw_panel(&panel, series, panel_lines);
+        top += height(legend) + GAP;
     }
-    let beyond = all.iter().any(|series| series.beyond_timeout);
+    let has_timeouts = all.iter().any(|series| series.beyond_timeout);
     input
         .heading
-        .plot(canvas, alt(&all, &lines), &caption(beyond))
+        .plot(canvas, alt(&all, &lines), &caption(has_timeouts))
 }
 
 fn looks_of(series: &[Series]) -> Vec<Look> {
@@ -85,7 +94,7 @@ fn looks_of(series: &[Series]) -> Vec<Look> {
 
 fn legend(series: &[Series]) -> Legend {
     let labels = series.iter().map(|series| &*series.label);
-    let mut entries = of_series(labels, &looks_of(series));
+    let mut entries = series_entries(labels, &looks_of(series));
     if series.iter().any(|series| series.beyond_timeout) {
         entries.push((
             Symbol::beyond_timeout(),
@@ -99,20 +108,22 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     let y_name = "latency (ms), log scale";
     panel.axes(Some("percentile"), y_name);
     for ((line, look), series) in lines.iter().zip(looks_of(series)).zip(series) {
-        panel.curve(&[thin(line, panel)], look.line, 2.2);
+        panel.curve(&[downsample(line, panel)], look.line, 2.2);
         for (quantile, name) in MARKED {
             if let Some(ms) = value_at(line, quantile, &panel.x) {
                 let at_point = panel.at(quantile, ms);
                 panel
                     .canvas
                     .marker(at_point, look.shape, look.line, false, 4.4);
-                // The line slopes between its points, and the tables have the next point's value.
-                let ms = three_digits(at_least(line, quantile).unwrap_or(ms));
-                let tip = labelled(&series.label, &format!("{name} {ms} ms"));
-                panel.canvas.tip(at_point, tip);
+                // The line is interpolated, but the tooltip must agree with the tables.
+                let ms = three_digits(nearest_rank(line, quantile).unwrap_or(ms));
+                let tooltip = labelled(&series.label, &format!("{name} {ms} ms"));
+                panel.canvas.tooltip(at_point, tooltip);
             }
         }
-        if let (Some((quantile, ms)), true) = (line.last(), series.beyond_timeout) {
+        if series.beyond_timeout
+            && let Some((quantile, ms)) = line.last()
+        {
             let end = panel.at(*quantile, *ms);
             panel.canvas.marker(end, Marker::Up, look.line, true, 6.5);
         }
@@ -122,13 +133,13 @@ fn draw_panel(panel: &Panel, series: &[Series], lines: &[Vec<(f64, f64)>]) {
     }
 }
 
-fn caption(beyond: bool) -> Vec<String> {
+fn caption(has_timeouts: bool) -> Vec<String> {
     let mut caption = vec![
         "Percentiles cover all scheduled operations. The x axis expands the tail: p90, p99 and p99.9 \
          are evenly spaced."
             .to_owned(),
     ];
-    if beyond {
+    if has_timeouts {
         caption.push(
             "△: beyond this percentile operations failed, have an unknown outcome or never \
              finished, and count as slower than the timeout."
@@ -142,23 +153,24 @@ fn caption(beyond: bool) -> Vec<String> {
 fn line(series: &Series) -> Vec<(f64, f64)> {
     let points = series.points.iter().copied();
     let points = points.filter(|(quantile, _)| (0.0..1.0).contains(quantile));
-    let points = points.filter_map(|(quantile, ms)| Some((quantile, Some(sane(ms)?))));
+    let points = points.filter_map(|(quantile, ms)| Some((quantile, Some(finite(ms)?))));
     // This sorts the points. They are one line without gaps.
-    runs(points, f64::INFINITY).concat()
+    segments(points, f64::INFINITY).concat()
 }
 
-/// Keeps only the first and the last point in each column that is half a pixel wide. For a line that
-/// never falls, these are also the column's lowest and highest points, which is enough to draw it
-/// (Jugel et al., "M4: A Visualization-Oriented Time Series Data Aggregation", VLDB 2014).
-fn thin(line: &[(f64, f64)], panel: &Panel) -> Vec<(f64, f64)> {
-    let column = |point: &(f64, f64)| (panel.at(point.0, point.1).0 * 2.0) as i64;
-    let columns = line.chunk_by(|one, other| column(one) == column(other));
-    columns
-        .flat_map(|column| {
-            let last = (column.len() > 1).then(|| column[column.len() - 1]);
-            std::iter::once(column[0]).chain(last)
-        })
-        .collect()
+/// Keeps only the first and the last point in each column that is half a pixel wide. For a line
+/// that never falls, these are also the column's lowest and highest points, which is enough to draw
+/// it (Jugel et al., "M4: A Visualization-Oriented Time Series Data Aggregation", VLDB 2014).
+fn downsample(line: &[(f64, f64)], panel: &Panel) -> Vec<(f64, f64)> {
+    let column = |&(quantile, _): &(f64, f64)| (panel.pixel_x(quantile) * 2.0) as i64;
+    let mut kept = Vec::new();
+    for points in line.chunk_by(|one, other| column(one) == column(other)) {
+        kept.push(points[0]);
+        if let [_, .., last] = points {
+            kept.push(*last);
+        }
+    }
+    kept
 }
 
 /// Returns the value of a drawn line at a quantile; `None` beyond its ends.
@@ -170,41 +182,49 @@ fn value_at(line: &[(f64, f64)], quantile: f64, x: &Scale) -> Option<f64> {
         return Some(right_ms);
     }
     let (left, left_ms) = *line.get(after.checked_sub(1)?)?;
-    let (from, to, here) = (x.place(left), x.place(right), x.place(quantile));
-    let share = if to > from {
+    let from = x.fraction_at(left);
+    let to = x.fraction_at(right);
+    let here = x.fraction_at(quantile);
+    let fraction = if to > from {
         (here - from) / (to - from)
     } else {
         1.0
     };
     // Interpolate logarithmically, because the axis is logarithmic.
-    let (left_ms, right_ms) = (left_ms.max(1e-9), right_ms.max(1e-9));
-    Some(left_ms * (right_ms / left_ms).powf(share))
+    let left_ms = left_ms.max(1e-9);
+    let right_ms = right_ms.max(1e-9);
+    Some(left_ms * (right_ms / left_ms).powf(fraction))
 }
 
-/// Returns the shortest known time within which at least this fraction was answered.
-fn at_least(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
-    line.get(line.partition_point(|point| point.0 < quantile))
-        .map(|point| point.1)
+/// Returns the latency of the first point at or above `quantile`.
+fn nearest_rank(line: &[(f64, f64)], quantile: f64) -> Option<f64> {
+    let index = line.partition_point(|&(at, _)| at < quantile);
+    line.get(index).map(|&(_, ms)| ms)
+}
+
+fn describe_series(series: &Series, line: &[(f64, f64)]) -> String {
+    let at = |name: &str, quantile| {
+        nearest_rank(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
+    };
+    let described = present([at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]);
+    let described = if described.is_empty() {
+        "no percentiles".to_owned()
+    } else {
+        described.join(", ")
+    };
+    let end = text_if(series.beyond_timeout, ", then beyond the timeout");
+    format!("{}: {described}{end}", series.label)
 }
 
 fn alt(shown: &[&Series], lines: &[Vec<(f64, f64)>]) -> String {
     if lines.iter().all(Vec::is_empty) {
         return "Latency by percentile: no data.".to_owned();
     }
-    let describe = |(series, line): (&&Series, &Vec<(f64, f64)>)| {
-        let at = |name: &str, quantile| {
-            at_least(line, quantile).map(|ms| format!("{name} {} ms", three_digits(ms)))
-        };
-        let described = present([at("p50", 0.5), at("p99", 0.99), at("p99.9", 0.999)]);
-        let described = if described.is_empty() {
-            "no percentiles".to_owned()
-        } else {
-            described.join(", ")
-        };
-        let end = text_if(series.beyond_timeout, ", then beyond the timeout");
-        format!("{}: {described}{end}", series.label)
-    };
-    let described: Vec<String> = shown.iter().zip(lines).map(describe).collect();
+    let described: Vec<String> = shown
+        .iter()
+        .zip(lines)
+        .map(|(series, line)| describe_series(series, line))
+        .collect();
     format!(
         "Latency by percentile, with a line for each configuration. {}.",
         list(&described, 6)

@@ -12,7 +12,7 @@ use super::drawing::{Drawing, Element, Ink, Label, PIXELS_PER_CM, Position, Shap
 use super::pdf::font::TextLayout;
 use super::pdf::rgb;
 use super::style::{Paint, Role};
-use super::text::SIZE;
+use super::text::FONT_SIZE;
 
 /// The default number of PNG pixels for one pixel of a plot. It gives 376 dpi.
 pub(crate) const PNG_SCALE: f64 = 3.0;
@@ -30,7 +30,7 @@ impl Drawing {
             match element {
                 Element::Shape(shape, ink) => raster.draw(outline(shape), *ink),
                 Element::Text(label) => raster.text(label),
-                Element::Tip(..) => {}
+                Element::Tooltip(..) => {}
             }
         }
         let per_metre = (PIXELS_PER_CM * 100.0 * scale).round() as u32;
@@ -73,16 +73,16 @@ impl Raster {
             let mut glyph = Glyph(PathBuilder::new());
             layout.font.outline(code, &mut glyph);
             // Glyphs count thousandths of the font size, and their y axis points up.
-            let unit = SIZE / 1000.0;
+            let unit = FONT_SIZE / 1000.0;
             let placement = Transform::from_scale((unit * layout.squeeze) as f32, -unit as f32)
                 .post_translate(left as f32, label.baseline as f32);
             if let Some(path) = glyph.0.finish().and_then(|path| path.transform(placement)) {
                 text.push_path(&path);
             }
-            left += layout.font.width(&[code]) * SIZE * layout.squeeze;
+            left += layout.font.width(&[code]) * FONT_SIZE * layout.squeeze;
         }
         let text = text.finish();
-        if label.has_rim {
+        if label.has_halo {
             self.draw(text.clone(), super::canvas::line(Role::Paper.into(), 4.0));
         }
         self.draw(text, Ink::Fill(label.paint));
@@ -148,7 +148,8 @@ impl ttf_parser::OutlineBuilder for Glyph {
     }
 }
 
-/// Writes the chunks of the file. The crate `png` would add two more implementations of deflate to the build.
+/// Writes the chunks of the file. The crate `png` would add two more implementations of deflate to
+/// the build.
 fn encode(pixmap: &Pixmap, pixels_per_metre: u32, producer: &str) -> Vec<u8> {
     const RGBA_8_BITS: &[u8] = &[8, 6, 0, 0, 0];
     const NO_FILTER: &[u8] = &[0];
@@ -195,7 +196,7 @@ mod tests {
         let pixels = |text| {
             let canvas = Canvas::sized(40.0, 20.0);
             canvas.rect((0.0, 0.0), (10.0, 10.0), Role::Data(Colour::Hue(0)).into());
-            canvas.text((20.0, 10.0), text, Anchor::Right);
+            canvas.text((20.0, 10.0), text, Anchor::Start);
             let png = canvas.finish("").png(2.0);
             assert!(png.ends_with(b"IEND\xae\x42\x60\x82"));
             let data = png.windows(4).position(|name| name == b"IDAT").unwrap() + 4;

@@ -6,14 +6,14 @@ use super::drawing::Anchor;
 use super::legend::Symbol;
 use super::panel::Panel;
 use super::style::{Paint, Role};
-use super::text::{decimal, fit, sane, three_digits, width};
+use super::text::{decimal, finite, fit, three_digits, width};
 
 /// The height of a lane, in pixels.
-pub(super) const HEIGHT: f64 = 2.0 * STRIP + BARS + 10.0;
+pub(super) const HEIGHT: f64 = 2.0 * STRIP_HEIGHT + MAX_BAR_HEIGHT + 10.0;
 
 /// The height of the strips for role and for faults, and that of the highest lag below them.
-const STRIP: f64 = 17.0;
-const BARS: f64 = 36.0;
+const STRIP_HEIGHT: f64 = 17.0;
+const MAX_BAR_HEIGHT: f64 = 36.0;
 
 /// The room on the right of the lanes for the scale of the lag, in pixels.
 pub(super) const SCALE_WIDTH: f64 = 68.0;
@@ -22,9 +22,10 @@ pub(super) const SCALE_WIDTH: f64 = 68.0;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Replica {
     pub(crate) label: String,
-    /// The seconds in which it answered, in order.
+    /// The seconds in which the replica responded, in order.
     pub(crate) seconds: Vec<Second>,
-    /// The beginning and the end of each fault of this replica in seconds, and the letter of its kind.
+    /// The beginning and the end of each fault of this replica in seconds, and the letter of its
+    /// kind.
     pub(crate) faults: Vec<(f64, f64, char)>,
 }
 
@@ -41,7 +42,11 @@ pub(crate) struct Second {
 }
 
 fn role_paint(leads: bool) -> Paint {
-    Paint::from(Role::Data(Colour::Hue(usize::from(leads)))).faint(if leads { 0.5 } else { 0.18 })
+    if leads {
+        Paint::from(Role::Data(Colour::Hue(1))).faint(0.5)
+    } else {
+        Paint::from(Role::Data(Colour::Hue(0))).faint(0.18)
+    }
 }
 
 fn lag_paint() -> Paint {
@@ -53,13 +58,11 @@ fn unapplied_paint() -> Paint {
 }
 
 /// Returns the highest lag, and the most entries that a replica had not applied.
-pub(super) fn most(replicas: &[Replica]) -> [f64; 2] {
+pub(super) fn max_backlog(replicas: &[Replica]) -> [f64; 2] {
     let seconds = replicas.iter().flat_map(|replica| &replica.seconds);
-    let most = |of: fn(&Second) -> f64| {
-        let values = seconds.clone().filter_map(|it| sane(of(it)));
-        values.fold(0.0, f64::max)
-    };
-    [most(|it| it.lag), most(|it| it.unapplied)]
+    let lags = seconds.clone().filter_map(|second| finite(second.lag));
+    let unapplied = seconds.filter_map(|second| finite(second.unapplied));
+    [lags.fold(0.0, f64::max), unapplied.fold(0.0, f64::max)]
 }
 
 /// Returns the entries of the legend.
@@ -68,7 +71,7 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
         let outline = fill;
         (Symbol::Area { fill, outline }, label)
     };
-    let [lag, unapplied] = most(replicas).map(three_digits);
+    let [lag, unapplied] = max_backlog(replicas).map(three_digits);
     match replicas {
         [] => Vec::new(),
         _ => vec![
@@ -80,86 +83,125 @@ pub(super) fn legend(replicas: &[Replica]) -> Vec<(Symbol, String)> {
     }
 }
 
-/// Returns the numbers of entries that get a line: the highest power of ten up to `most`, and one about half as high.
-fn ticks(most: f64) -> Vec<f64> {
-    match most.log10().floor() {
+/// Returns the numbers of entries that get a line: the highest power of ten up to `max_entries`,
+/// and one about half as high.
+fn ticks(max_entries: f64) -> Vec<f64> {
+    match max_entries.log10().floor() {
         ..0.0 => Vec::new(),
         digits @ ..2.0 => vec![10_f64.powf(digits)],
         digits => vec![10_f64.powf(digits), 10_f64.powf((digits / 2.0).floor())],
     }
 }
 
-/// Draws the lane of a replica from `top` on. `most` entries get the highest bar. The scale is
-/// logarithmic, because the replay after a restart would dwarf the lag of a partition.
-pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, most: f64) {
-    let x = |at_s: f64| panel.at(sane(at_s).unwrap_or(0.0), 0.0).0;
-    let (canvas, floor) = (panel.canvas, top + 2.0 * STRIP + 3.0 + BARS);
+/// Draws the lane of a replica from `top` on. `max_entries` entries get the highest bar. The scale
+/// is logarithmic, because the replay after a restart would dwarf the lag of a partition.
+pub(super) fn draw(panel: &Panel<'_>, top: f64, replica: &Replica, max_entries: f64) {
+    let x = |at_s: f64| time_to_x(panel, at_s);
+    let canvas = panel.canvas;
+    let bottom = top + 2.0 * STRIP_HEIGHT + 3.0 + MAX_BAR_HEIGHT;
     let grid = line(Role::Grid.into(), 1.0);
-    let base = [(panel.frame.left, floor), (panel.frame.right, floor)];
+    let base = [(panel.frame.left, bottom), (panel.frame.right, bottom)];
     canvas.path(&base, grid);
-    let height = |entries: f64| sane(entries.ln_1p() / most.ln_1p()).unwrap_or(0.0) * BARS;
-    for entries in ticks(most) {
-        let (right, y) = (panel.frame.right, floor - height(entries));
+    let height = |entries: f64| {
+        finite(entries.ln_1p() / max_entries.ln_1p()).unwrap_or(0.0) * MAX_BAR_HEIGHT
+    };
+    for entries in ticks(max_entries) {
+        let right = panel.frame.right;
+        let y = bottom - height(entries);
         canvas.path(&[(panel.frame.left, y), (right + 4.0, y)], grid);
         let label = fit(&decimal(entries, 0), SCALE_WIDTH - 8.0);
-        canvas.text((right + 6.0, y), &label, Anchor::Right);
+        canvas.text((right + 6.0, y), &label, Anchor::Start);
     }
-    let bars = replica.seconds.iter().flat_map(|it| {
-        [
-            (it, it.unapplied, unapplied_paint()),
-            (it, it.lag, lag_paint()),
-        ]
-    });
-    for (second, entries, paint) in bars {
-        let high = height(entries);
-        if high >= 0.5 {
-            let (left, right) = (x(second.begins_s), x(second.begins_s + 1.0));
-            canvas.rect((left, floor - high), (right.max(left + 1.0), floor), paint);
+    for second in &replica.seconds {
+        for (entries, paint) in [
+            (second.unapplied, unapplied_paint()),
+            (second.lag, lag_paint()),
+        ] {
+            let bar_height = height(entries);
+            if bar_height >= 0.5 {
+                let left = x(second.begins_s);
+                let right = x(second.begins_s + 1.0);
+                canvas.rect(
+                    (left, bottom - bar_height),
+                    (right.max(left + 1.0), bottom),
+                    paint,
+                );
+            }
         }
     }
-    let goes_on = |one: &Second, next: &Second| {
+    draw_roles(panel, top, replica);
+    draw_faults(panel, top, replica);
+}
+
+fn time_to_x(panel: &Panel<'_>, at_s: f64) -> f64 {
+    panel.pixel_x(finite(at_s).unwrap_or(0.0))
+}
+
+/// Draws a box for each span of consecutive seconds with the same role and term.
+fn draw_roles(panel: &Panel<'_>, top: f64, replica: &Replica) {
+    let canvas = panel.canvas;
+    let is_same_span = |one: &Second, next: &Second| {
         (one.leads, one.term) == (next.leads, next.term) && next.begins_s - one.begins_s < 1.5
     };
-    for span in replica.seconds.chunk_by(goes_on) {
-        let (first, last) = (span[0], span[span.len() - 1]);
-        let (left, right) = (x(first.begins_s), x(last.begins_s + 1.0));
-        let corners = ((left, top), ((right - 1.0).max(left + 1.0), top + STRIP));
-        canvas.rect(corners.0, corners.1, role_paint(first.leads));
+    for span in replica.seconds.chunk_by(is_same_span) {
+        let first = span[0];
+        let last = span[span.len() - 1];
+        let left = time_to_x(panel, first.begins_s);
+        let right = time_to_x(panel, last.begins_s + 1.0);
+        let top_left = (left, top);
+        let bottom_right = ((right - 1.0).max(left + 1.0), top + STRIP_HEIGHT);
+        canvas.rect(top_left, bottom_right, role_paint(first.leads));
         let term = first.term.to_string();
         let role = if first.leads { "leads" } else { "is in" };
-        canvas.tip_within(
-            corners.0,
-            corners.1,
+        canvas.tooltip_within(
+            top_left,
+            bottom_right,
             format!("{} {role} term {term}", replica.label),
         );
         if width(&term) + 3.0 <= right - left {
-            canvas.text_on_area((f64::midpoint(left, right), top + STRIP / 2.0), &term);
+            canvas.text_on_area(
+                (f64::midpoint(left, right), top + STRIP_HEIGHT / 2.0),
+                &term,
+            );
         }
     }
-    let mut free = panel.frame.left;
+}
+
+/// Draws a band for each fault below the roles, with its letter if there is room.
+fn draw_faults(panel: &Panel<'_>, top: f64, replica: &Replica) {
+    let canvas = panel.canvas;
+    let mut last_letter_end = panel.frame.left;
     for (from, to, letter) in &replica.faults {
-        let (left, right) = (x(*from), x(*to).max(x(*from) + 2.0));
+        let left = time_to_x(panel, *from);
+        let right = time_to_x(panel, *to).max(left + 2.0);
         let band = Paint::from(Role::Ink);
-        let corners = ((left, top + STRIP + 1.5), (right, top + 2.0 * STRIP + 1.5));
-        canvas.rect(corners.0, corners.1, band.faint(0.3));
-        canvas.rim(corners.0, corners.1, line(band, 1.0));
-        let tip = format!(
+        let top_left = (left, top + STRIP_HEIGHT + 1.5);
+        let bottom_right = (right, top + 2.0 * STRIP_HEIGHT + 1.5);
+        canvas.rect(top_left, bottom_right, band.faint(0.3));
+        canvas.draw_rect(top_left, bottom_right, line(band, 1.0));
+        let tooltip = format!(
             "{letter}: {} to {} s",
             three_digits(*from),
             three_digits(*to)
         );
-        canvas.tip_within(corners.0, corners.1, tip);
+        canvas.tooltip_within(top_left, bottom_right, tooltip);
         // The letter is in the band if it fits, and else before it.
         let letter = letter.to_string();
-        let wide = width(&letter) + 2.0;
-        let begins = if wide <= right - left {
-            (left + right - wide) / 2.0
+        let letter_width = width(&letter) + 2.0;
+        let letter_left = if letter_width <= right - left {
+            (left + right - letter_width) / 2.0
         } else {
-            left - wide
+            left - letter_width
         };
-        if begins >= free {
-            canvas.text_on_area((begins + wide / 2.0, top + 1.5 * STRIP + 1.5), &letter);
-            free = begins + wide;
+        if letter_left >= last_letter_end {
+            canvas.text_on_area(
+                (
+                    letter_left + letter_width / 2.0,
+                    top + 1.5 * STRIP_HEIGHT + 1.5,
+                ),
+                &letter,
+            );
+            last_letter_end = letter_left + letter_width;
         }
     }
 }

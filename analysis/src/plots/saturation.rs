@@ -1,12 +1,12 @@
-//! Plots the median response time against the throughput, as the clients of closed loops grow.
+//! Plots p50 latency against throughput for closed loops with a growing number of clients.
 
 use super::canvas::WIDTH;
 use super::drawing::Anchor;
-use super::legend::{Legend, MOST_SERIES, of_series};
-use super::panel::{Frame, HEAD, Panel};
+use super::legend::{Legend, MOST_SERIES, series_entries};
+use super::panel::{Frame, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::looks;
-use super::text::{decimal, float, labelled, list, sane, three_digits, width};
+use super::text::{decimal, finite, float, labelled, list, three_digits, width};
 use super::{Heading, Plot};
 
 /// The height of the panel, in pixels.
@@ -29,40 +29,46 @@ pub(crate) struct Point {
 impl Series {
     fn drawable(&self) -> impl Iterator<Item = &Point> {
         let points = self.points.iter();
-        points.filter(|it| sane(it.ok_per_s).is_some() && sane(it.p50_ms).is_some())
+        points.filter(|point| finite(point.ok_per_s).is_some() && finite(point.p50_ms).is_some())
     }
 }
 
 /// Draws the plot.
 pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let shown = &series[..series.len().min(MOST_SERIES)];
-    let looks = looks(shown.iter().map(|it| it.colour));
-    let legend = Legend::new(of_series(series.iter().map(|it| &*it.label), &looks));
-    let top = legend.height + HEAD + 4.0;
+    let looks = looks(shown.iter().map(|series| series.colour));
+    let legend = Legend::new(series_entries(
+        series.iter().map(|series| &*series.label),
+        &looks,
+    ));
+    let top = legend.height + Y_NAME_HEIGHT + 4.0;
     let canvas = legend.canvas(top + HEIGHT);
 
     let points = || shown.iter().flat_map(Series::drawable);
-    let x = Scale::linear(points().map(|it| it.ok_per_s * HEADROOM), 6);
-    let y = Scale::log(points().map(|it| it.p50_ms));
+    let x = Scale::linear(points().map(|point| point.ok_per_s * HEADROOM), 6);
+    let y = Scale::log(points().map(|point| point.p50_ms));
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, top + HEIGHT), x, y);
     let y_name = "p50 latency (ms), log scale";
     panel.axes(Some("throughput (ops/s)"), y_name);
     for (series, look) in shown.iter().zip(&looks) {
-        let line = series.drawable().map(|it| (it.ok_per_s, it.p50_ms));
+        let line = series
+            .drawable()
+            .map(|point| (point.ok_per_s, point.p50_ms));
         panel.marked_curve(&[line.collect()], *look, |rate, p50| {
             let [rate, p50] = [rate, p50].map(three_digits);
             labelled(&series.label, &format!("{p50} ms at {rate} ops/s"))
         });
     }
     // If several points have the same number of clients, only the fastest gets a label.
-    let is_slower =
-        |one: &Point| points().any(|it| it.clients == one.clients && it.ok_per_s > one.ok_per_s);
-    for point in points().filter(|it| !is_slower(it)) {
+    let is_slower = |point: &Point| {
+        points().any(|other| other.clients == point.clients && other.ok_per_s > point.ok_per_s)
+    };
+    for point in points().filter(|point| !is_slower(point)) {
         let (x, y) = panel.at(point.ok_per_s, point.p50_ms);
         let label = decimal(float(point.clients), 0);
         let x = (x + 7.0).min(WIDTH - 2.0 - width(&label));
         let y = (y + 9.0).min(panel.frame.bottom - 9.0);
-        canvas.text((x, y), &label, Anchor::Right);
+        canvas.text((x, y), &label, Anchor::Start);
     }
     if points().next().is_none() {
         panel.empty();
@@ -73,10 +79,14 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
 
 fn alt(shown: &[Series]) -> String {
     let describe = |series: &Series| {
-        let points = series.drawable().map(|it| {
-            let [p50, rate] = [it.p50_ms, it.ok_per_s].map(three_digits);
-            let noun = if it.clients == 1 { "client" } else { "clients" };
-            format!("{p50} ms at {rate}/s with {} {noun}", it.clients)
+        let points = series.drawable().map(|point| {
+            let [p50, rate] = [point.p50_ms, point.ok_per_s].map(three_digits);
+            let noun = if point.clients == 1 {
+                "client"
+            } else {
+                "clients"
+            };
+            format!("{p50} ms at {rate}/s with {} {noun}", point.clients)
         });
         let points: Vec<String> = points.collect();
         format!("{}: {}", series.label, points.join(", "))

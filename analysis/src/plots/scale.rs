@@ -1,18 +1,18 @@
 //! Scales convert values to positions on an axis, and choose its ticks.
 
-use super::text::{decimal, fit, fit_distinct, float, sane};
+use super::text::{decimal, finite, fit, fit_distinct, float};
 
-/// The most width of a name on an axis, in pixels.
-pub(super) const LONGEST_NAME: f64 = 200.0;
+/// The maximum width of a name on an axis, in pixels.
+pub(super) const MAX_NAME_WIDTH: f64 = 200.0;
 
 /// The margin at each end of a setting's axis, as a fraction of the range of its values.
 const MARGIN: f64 = 0.08;
 
-/// The most values of a setting that get their own ticks.
-const MOST_LABELLED_VALUES: usize = 10;
+/// Up to this many values of a setting get their own ticks.
+const MAX_LABELLED_VALUES: usize = 10;
 
-/// The least ratio of a setting's last value to its first for which the axis may be logarithmic.
-const LEAST_LOG_RANGE: f64 = 16.0;
+/// The minimum ratio of a setting's last value to its first for which the axis may be logarithmic.
+const MIN_LOG_RANGE: f64 = 16.0;
 
 /// How an axis maps values to positions.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -51,14 +51,15 @@ pub(super) struct Scale {
 
 /// Returns the smallest and the largest of the values that can be drawn.
 pub(super) fn extent(values: impl Iterator<Item = f64>) -> Option<(f64, f64)> {
-    values.filter_map(sane).fold(None, |extent, value| {
+    values.filter_map(finite).fold(None, |extent, value| {
         let (low, high) = extent.unwrap_or((value, value));
         Some((low.min(value), high.max(value)))
     })
 }
 
-/// Whether ascending values grow by factors: they span a wide range, and their logarithms are spread more evenly than they are.
-pub(super) fn grows_by_factors(values: &[f64]) -> bool {
+/// Whether ascending values grow geometrically: they span a wide range, and are more evenly spaced
+/// on a log axis than on a linear one.
+pub(super) fn grows_geometrically(values: &[f64]) -> bool {
     let [first, _, .., last] = *values else {
         return false;
     };
@@ -68,17 +69,17 @@ pub(super) fn grows_by_factors(values: &[f64]) -> bool {
             .map(|pair| scale(pair[1]) - scale(pair[0]));
         gaps.fold(0.0, f64::max) / (scale(last) - scale(first))
     };
-    first > 0.0 && last >= first * LEAST_LOG_RANGE && widest_gap(f64::ln) < widest_gap(|x| x)
+    first > 0.0 && last >= first * MIN_LOG_RANGE && widest_gap(f64::ln) < widest_gap(|x| x)
 }
 
-/// Returns the smallest 1, 2 or 5 times a power of ten that is at least `least`.
-fn nice_step(least: f64) -> f64 {
-    let power = 10f64.powf(least.log10().floor());
-    // Powers of ten are not exact in floating point, so `least` may be slightly above an equal
+/// Returns the smallest 1, 2 or 5 times a power of ten that is at least `min_step`.
+fn nice_step(min_step: f64) -> f64 {
+    let power_of_ten = 10f64.powf(min_step.log10().floor());
+    // Powers of ten are not exact in floating point, so `min_step` may be slightly above an equal
     // step.
-    let steps = [1.0, 2.0, 5.0].map(|step| step * power);
-    let fits = |step: &f64| *step >= least * (1.0 - 1e-9);
-    steps.into_iter().find(fits).unwrap_or(10.0 * power)
+    let steps = [1.0, 2.0, 5.0].map(|step| step * power_of_ten);
+    let fits = |step: &f64| *step >= min_step * (1.0 - 1e-9);
+    steps.into_iter().find(fits).unwrap_or(10.0 * power_of_ten)
 }
 
 fn decimals(step: f64) -> usize {
@@ -91,8 +92,8 @@ fn decimals(step: f64) -> usize {
 fn multiples(low: f64, high: f64, step: f64) -> Vec<Tick> {
     let mut ticks = Vec::new();
     let first = (low / step - 1e-9).ceil();
-    for nth in 0..100 {
-        let at = (first + f64::from(nth)) * step;
+    for index in 0..100 {
+        let at = (first + f64::from(index)) * step;
         if at > high + step * 1e-9 {
             break;
         }
@@ -112,29 +113,28 @@ impl Scale {
     }
 
     /// Creates a linear scale from zero (or the smallest negative value) to a round number above
-    /// the largest value, with about `most` labels.
-    pub(super) fn linear(values: impl Iterator<Item = f64>, most: u32) -> Scale {
+    /// the largest value, with about `label_count` labels.
+    pub(super) fn linear(values: impl Iterator<Item = f64>, label_count: u32) -> Scale {
         let (low, high) = extent(values).unwrap_or((0.0, 1.0));
-        let (low, high) = (low.min(0.0), high.max(0.0));
+        let low = low.min(0.0);
+        let high = high.max(0.0);
         let high = if high - low < 1e-6 { low + 1.0 } else { high };
-        let step = nice_step((high - low) / f64::from(most.max(1)));
-        let (low, high) = (
-            (low / step).floor() * step,
-            (high / step - 1e-9).ceil() * step,
-        );
+        let step = nice_step((high - low) / f64::from(label_count.max(1)));
+        let low = (low / step).floor() * step;
+        let high = (high / step - 1e-9).ceil() * step;
         Scale::new(Spacing::Linear, low, high, multiples(low, high, step))
     }
 
     /// Creates a scale from 0 to `end` seconds, with labels at round seconds and minutes.
-    pub(super) fn seconds(end: f64, most: u32) -> Scale {
-        let end = sane(end).unwrap_or(1.0).max(1.0);
+    pub(super) fn seconds(end: f64, label_count: u32) -> Scale {
+        let end = finite(end).unwrap_or(1.0).max(1.0);
         let round = [
             1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 900.0, 1_200.0,
             1_800.0, 3_600.0,
         ];
-        let least = end / f64::from(most.max(1));
-        let step = round.into_iter().find(|step| *step >= least);
-        let step = step.unwrap_or_else(|| nice_step(least));
+        let min_step = end / f64::from(label_count.max(1));
+        let step = round.into_iter().find(|step| *step >= min_step);
+        let step = step.unwrap_or_else(|| nice_step(min_step));
         Scale::new(Spacing::Linear, 0.0, end, multiples(0.0, end, step))
     }
 
@@ -143,7 +143,7 @@ impl Scale {
         let (low, high) = extent(places.iter().copied()).unwrap_or((0.0, 1.0));
         let margin = ((high - low) * 0.12).max(0.5);
         let mut ticks: Vec<Tick> = Vec::new();
-        for at in places.iter().copied().filter_map(sane) {
+        for at in places.iter().copied().filter_map(finite) {
             // Close neighbours share one label.
             let is_apart = |tick: &Tick| (tick.at - at).abs() > (high - low) / 20.0;
             if ticks.iter().all(is_apart) {
@@ -153,8 +153,8 @@ impl Scale {
         Scale::new(Spacing::Linear, low - margin, high + margin, ticks)
     }
 
-    /// Creates a scale with a small margin around the `values` of a setting. A few values get their own `labels`, and many get
-    /// labels at round numbers.
+    /// Creates a scale with a small margin around the `values` of a setting. A few values get their
+    /// own `labels`, and many get labels at round numbers.
     pub(super) fn around(values: &[f64], labels: &[String], is_log: bool) -> Scale {
         let (low, high) = extent(values.iter().copied()).unwrap_or((0.0, 1.0));
         let mut scale = if is_log {
@@ -163,11 +163,13 @@ impl Scale {
             Scale::new(Spacing::Log, low / margin, high * margin, ticks)
         } else {
             let span = (high - low).max(1e-6);
-            let (margin, ticks) = (MARGIN * span, multiples(low, high, nice_step(span / 5.0)));
+            let margin = MARGIN * span;
+            let ticks = multiples(low, high, nice_step(span / 5.0));
             Scale::new(Spacing::Linear, low - margin, high + margin, ticks)
         };
-        if values.len() <= MOST_LABELLED_VALUES {
-            let tick = |(at, label): (&f64, &String)| Tick::labelled(*at, fit(label, LONGEST_NAME));
+        if values.len() <= MAX_LABELLED_VALUES {
+            let tick =
+                |(at, label): (&f64, &String)| Tick::labelled(*at, fit(label, MAX_NAME_WIDTH));
             scale.ticks = values.iter().zip(labels).map(tick).collect();
         }
         scale
@@ -178,7 +180,7 @@ impl Scale {
 
     /// Creates a scale with a label at each of the values 0, 1, 2 and so on.
     pub(super) fn named(labels: &[String]) -> Scale {
-        let names = fit_distinct(labels, LONGEST_NAME).into_iter().enumerate();
+        let names = fit_distinct(labels, MAX_NAME_WIDTH).into_iter().enumerate();
         let ticks = names
             .map(|(at, name)| Tick::labelled(float(at), name))
             .collect();
@@ -192,14 +194,14 @@ impl Scale {
         let positive = values
             .filter(|value| *value > 0.0)
             .map(|value| value.max(1e-6));
-        let (least, most) = extent(positive).unwrap_or((1.0, 10.0));
-        let fine = (most / least).log10() < 2.3;
-        let steps: &[f64] = if fine { &[1.0, 2.0, 5.0] } else { &[1.0] };
+        let (min, max) = extent(positive).unwrap_or((1.0, 10.0));
+        let is_narrow = (max / min).log10() < 2.3;
+        let steps: &[f64] = if is_narrow { &[1.0, 2.0, 5.0] } else { &[1.0] };
         let grid: Vec<f64> = (-7..=13)
-            .flat_map(|decade| steps.iter().map(move |step| step * power(decade)))
+            .flat_map(|decade| steps.iter().map(move |step| step * power_of_ten(decade)))
             .collect();
-        let below = grid.iter().rposition(|at| *at <= least * (1.0 + 1e-9));
-        let above = grid.iter().position(|at| *at >= most * (1.0 - 1e-9));
+        let below = grid.iter().rposition(|at| *at <= min * (1.0 + 1e-9));
+        let above = grid.iter().position(|at| *at >= max * (1.0 - 1e-9));
         let below = below.unwrap_or(0);
         let above = above.unwrap_or(grid.len() - 1);
         // The scale needs at least two values.
@@ -208,19 +210,25 @@ impl Scale {
         } else {
             (below.saturating_sub(1), (below + 1).min(grid.len() - 1))
         };
-        let (low, high) = (grid[below], grid[above]);
+        let low = grid[below];
+        let high = grid[above];
         let shown = &grid[below..=above];
         // Only some of many powers of ten have labels.
-        let every = if fine { 1 } else { (shown.len() - 1) / 7 + 1 };
-        let tick = |(nth, at): (usize, &f64)| Tick {
+        let stride = if is_narrow {
+            1
+        } else {
+            (shown.len() - 1) / 7 + 1
+        };
+        let tick = |(index, at): (usize, &f64)| Tick {
             at: *at,
-            label: (nth % every == 0).then(|| log_label(*at)),
+            label: (index % stride == 0).then(|| log_label(*at)),
         };
         let mut ticks: Vec<Tick> = shown.iter().enumerate().map(tick).collect();
+        // Minor ticks fit only if the axis spans few decades.
         if (high / low).log10() < 4.5 {
             for decade in -7..=13 {
                 for digit in 2..=9 {
-                    let at = f64::from(digit) * power(decade);
+                    let at = f64::from(digit) * power_of_ten(decade);
                     let known = shown.iter().any(|tick| (tick / at - 1.0).abs() < 1e-6);
                     if at > low && at < high && !known {
                         // With only two labels, there is room for more.
@@ -238,9 +246,9 @@ impl Scale {
     /// whole power of ten.
     pub(super) fn tight_log(values: impl Iterator<Item = f64> + Clone) -> Scale {
         let mut scale = Scale::log(values.clone());
-        if let Some((least, most)) = extent(values.filter(|value| scale.contains(*value))) {
-            scale.low = scale.low.max(least / 2.5);
-            scale.high = scale.high.min(most * 2.5);
+        if let Some((min, max)) = extent(values.filter(|value| scale.contains(*value))) {
+            scale.low = scale.low.max(min / 2.5);
+            scale.high = scale.high.min(max * 2.5);
             scale
                 .ticks
                 .retain(|tick| (scale.low..=scale.high).contains(&tick.at));
@@ -251,24 +259,24 @@ impl Scale {
     /// Creates a scale from zero. It is linear if the largest value is below 50; otherwise it uses
     /// the logarithm of the value plus one, which includes zero and shows small values next to
     /// thousands.
-    pub(super) fn counts(values: impl Iterator<Item = f64>, most: u32) -> Scale {
+    pub(super) fn counts(values: impl Iterator<Item = f64>, label_count: u32) -> Scale {
         let greatest = extent(values).map_or(0.0, |(_, high)| high.max(0.0));
         if greatest < 50.0 {
-            return Scale::linear([0.0, greatest.max(4.0)].into_iter(), most);
+            return Scale::linear([0.0, greatest.max(4.0)].into_iter(), label_count);
         }
-        let decades: Vec<f64> = (0..=12).map(power).collect();
+        let decades: Vec<f64> = (0..=12).map(power_of_ten).collect();
         let above = decades.iter().position(|at| *at >= greatest).unwrap_or(12);
 
         let mut ticks = vec![log_tick(0.0)];
-        let every = above / (usize::try_from(most.max(2)).unwrap_or(5)) + 1;
-        ticks.extend((0..=above).step_by(every).map(|at| log_tick(decades[at])));
+        let stride = above / (usize::try_from(label_count.max(2)).unwrap_or(5)) + 1;
+        ticks.extend((0..=above).step_by(stride).map(|at| log_tick(decades[at])));
         let high = decades[above].max(greatest);
         Scale::new(Spacing::LogFromZero, 0.0, high, ticks)
     }
 
     /// Creates a scale for quantiles from 0 to `highest`, with the same width for each nine.
     pub(super) fn nines(highest: f64) -> Scale {
-        let highest = sane(highest).unwrap_or(0.0).clamp(0.9, 1.0 - 1e-9);
+        let highest = finite(highest).unwrap_or(0.0).clamp(0.9, 1.0 - 1e-9);
         let names = [
             (0.0, "0 %"),
             (0.5, "50 %"),
@@ -292,38 +300,39 @@ impl Scale {
     }
 
     /// Returns ticks for a second axis, whose values are `factor` times those of this one.
-    pub(super) fn ticks_times(&self, factor: f64) -> Vec<Tick> {
+    pub(super) fn scaled_ticks(&self, factor: f64) -> Vec<Tick> {
         let highest = self.high * factor;
         if !highest.is_finite() || highest <= 0.0 || factor <= 0.0 {
             return Vec::new();
         }
         let ticks = match self.kind {
             Spacing::LogFromZero => {
-                let decades = (-6..=12).map(power).filter(|at| *at <= highest);
+                let decades = (-6..=12).map(power_of_ten).filter(|at| *at <= highest);
                 // Below one entry the axis is linear, and powers of ten would overlap.
                 let shown = decades.filter(|at| *at / factor >= 0.9);
                 std::iter::once(0.0).chain(shown).map(log_tick).collect()
             }
             _ => multiples(0.0, highest, nice_step(highest / 4.0)),
         };
-        let back = |tick: Tick| Tick {
+        let to_this_axis = |tick: Tick| Tick {
             at: tick.at / factor,
             ..tick
         };
-        ticks.into_iter().map(back).collect()
+        ticks.into_iter().map(to_this_axis).collect()
     }
 
     /// Returns the position of a value on the axis, from 0 to 1. Values beyond an end are drawn at
     /// that end, as is zero on a logarithmic axis.
-    pub(super) fn place(&self, value: f64) -> f64 {
-        let spread = |value: f64| match self.kind {
+    pub(super) fn fraction_at(&self, value: f64) -> f64 {
+        let transform = |value: f64| match self.kind {
             Spacing::Linear => value,
             Spacing::Log => value.max(1e-9).log10(),
             Spacing::LogFromZero => value.max(0.0).ln_1p(),
             Spacing::Nines => -(1.0 - value.clamp(0.0, 1.0 - 1e-12)).log10(),
         };
-        let (low, high) = (spread(self.low), spread(self.high));
-        let place = (spread(value.clamp(self.low, self.high)) - low) / (high - low);
+        let low = transform(self.low);
+        let high = transform(self.high);
+        let place = (transform(value.clamp(self.low, self.high)) - low) / (high - low);
         if place.is_finite() {
             place.clamp(0.0, 1.0)
         } else {
@@ -331,12 +340,13 @@ impl Scale {
         }
     }
 
+    pub(super) fn is_log(&self) -> bool {
+        matches!(self.kind, Spacing::Log | Spacing::LogFromZero)
+    }
+
     /// Returns the suffix for the axis name if it is not linear.
     pub(super) fn suffix(&self) -> &'static str {
-        match self.kind {
-            Spacing::Log | Spacing::LogFromZero => ", log scale",
-            Spacing::Linear | Spacing::Nines => "",
-        }
+        if self.is_log() { ", log scale" } else { "" }
     }
 
     /// Whether a value lies between the ends of the axis.
@@ -349,7 +359,7 @@ impl Scale {
     }
 }
 
-fn power(decade: i32) -> f64 {
+fn power_of_ten(decade: i32) -> f64 {
     // Parsing gives the closest number to each power of ten.
     format!("1e{decade}").parse().unwrap_or(1.0)
 }
@@ -399,7 +409,7 @@ mod tests {
         assert_eq!(labels(&scale), ["2", "5", "10"]);
         let close = Scale::log([5.2, 7.0].into_iter());
         assert_eq!(labels(&close), ["5", "6", "7", "8", "9", "10"]);
-        assert_eq!(scale.place(0.0), 0.0);
+        assert_eq!(scale.fraction_at(0.0), 0.0);
     }
 
     #[test]
@@ -412,17 +422,17 @@ mod tests {
             (0.99, 2.0 / 3.0),
             (0.999, 1.0),
         ] {
-            assert!((scale.place(quantile) - place).abs() < 1e-9);
+            assert!((scale.fraction_at(quantile) - place).abs() < 1e-9);
         }
     }
 
     #[test]
     fn counts_include_zero_and_convert_to_another_unit() {
         let scale = Scale::counts([0.0, 40_000.0].into_iter(), 6);
-        assert_eq!(scale.place(0.0), 0.0);
-        assert!(scale.place(9.0) > 0.15);
+        assert_eq!(scale.fraction_at(0.0), 0.0);
+        assert!(scale.fraction_at(9.0) > 0.15);
         // At 20,000 entries per second, 2,000 entries take 100 ms.
-        let other = scale.ticks_times(1000.0 / 20_000.0);
+        let other = scale.scaled_ticks(1000.0 / 20_000.0);
         let hundred = other
             .iter()
             .find(|tick| tick.label.as_deref() == Some("100"));

@@ -1,18 +1,18 @@
-//! Plots the probes of `find-max`, with the limit of the SLO and the answer.
+//! Plots the probes of `find-max`, with the SLO and the highest rate that met it.
 
 use super::canvas::line;
 use super::drawing::Anchor;
 use super::legend::{Legend, Symbol};
-use super::panel::{Frame, HEAD, Panel};
+use super::panel::{Frame, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::{Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{fit, list, sane, three_digits};
+use super::text::{finite, fit, list, three_digits};
 use super::{Colour, Heading, Latency, Plot};
 use crate::number::all_digits;
 
-/// The height of the panel, and of the row above it with the label of the answer, in pixels.
+/// The height of the panel, and of the row above it that labels the highest rate, in pixels.
 const HEIGHT: f64 = 270.0;
-const LABEL: f64 = 20.0;
+const LABEL_HEIGHT: f64 = 20.0;
 
 /// The probes of one result directory.
 #[derive(Clone, Debug)]
@@ -35,83 +35,116 @@ pub(crate) struct Point {
 
 /// Draws the plot.
 pub(crate) fn draw(heading: &Heading, input: &Probes) -> Plot {
-    let (points, measure) = (&input.points, &input.measure);
-    let outcomes = [Some(true), Some(false), None].into_iter();
-    let seen = outcomes.filter(|meets| points.iter().any(|it| it.meets == *meets));
-    let mut entries = Vec::from_iter(seen.map(|meets| {
-        let (label, paint, shape, hollow) = look(meets);
-        (
-            Symbol::Marker {
+    let Probes {
+        points, measure, ..
+    } = input;
+    let mut entries = Vec::new();
+    for meets in [Some(true), Some(false), None] {
+        if points.iter().any(|point| point.meets == meets) {
+            let OutcomeStyle {
+                label,
                 paint,
                 shape,
                 hollow,
-            },
-            label.to_owned(),
-        )
-    }));
-    if points.iter().any(|it| it.latency == Latency::BeyondTimeout) {
+            } = outcome_style(meets);
+            entries.push((
+                Symbol::Marker {
+                    paint,
+                    shape,
+                    hollow,
+                },
+                label.to_owned(),
+            ));
+        }
+    }
+    if points
+        .iter()
+        .any(|point| point.latency == Latency::BeyondTimeout)
+    {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
     }
     let legend = Legend::new(entries);
-    let head = legend.height + HEAD + 4.0;
-    let (top, bottom) = (head + LABEL, head + LABEL + HEIGHT);
+    let labels_top = legend.height + Y_NAME_HEIGHT + 4.0;
+    let top = labels_top + LABEL_HEIGHT;
+    let bottom = top + HEIGHT;
     let canvas = legend.canvas(bottom);
-    let x = Scale::linear(points.iter().map(|it| it.offered_per_s), 5);
+    let x = Scale::linear(points.iter().map(|point| point.offered_per_s), 5);
     let y = Scale::log(
         points
             .iter()
-            .filter_map(|it| it.latency.ms())
+            .filter_map(|point| point.latency.ms())
             .chain(input.limit_ms),
     );
     let panel = Panel::new(&canvas, Frame::beside(&[&y], top, bottom), x, y);
     let y_name = format!("{measure} (ms), log scale");
-    panel.axes_below(head, Some("offered load (ops/s)"), &y_name);
+    panel.axes_below(labels_top, Some("offered load (ops/s)"), &y_name);
 
     let mut alt = format!("Latency of each probe against the offered load: {measure}.");
     let reference = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
-    if let Some(ms) = input.limit_ms.and_then(sane) {
+    if let Some(ms) = input.limit_ms.and_then(finite) {
         let label = format!("SLO: {} ms", all_digits(ms));
-        panel.level(ms, &label, reference, true);
+        panel.reference_line(ms, &label, reference, true);
         alt += &format!(" A line marks the {label}.");
     }
-    if let Some(rate) = input.answer_per_s.and_then(sane) {
-        let (x, label) = (
-            panel.at(rate, 1.0).0,
-            fit(&format!("highest rate: {}/s", all_digits(rate)), 220.0),
-        );
-        canvas.path(&[(x, head), (x, bottom)], line(reference, 1.6));
+    if let Some(rate) = input.answer_per_s.and_then(finite) {
+        let x = panel.pixel_x(rate);
+        let label = fit(&format!("highest rate: {}/s", all_digits(rate)), 220.0);
+        canvas.path(&[(x, labels_top), (x, bottom)], line(reference, 1.6));
         if x < f64::midpoint(panel.frame.left, panel.frame.right) {
-            canvas.text((x + 6.0, head + 8.0), &label, Anchor::Right);
+            canvas.text((x + 6.0, labels_top + 8.0), &label, Anchor::Start);
         } else {
-            canvas.text((x - 6.0, head + 8.0), &label, Anchor::Left);
+            canvas.text((x - 6.0, labels_top + 8.0), &label, Anchor::End);
         }
         alt += &format!(" A line marks the {label}.");
     }
-    let described = |it: &Point| format!("{} at {}/s", it.latency, three_digits(it.offered_per_s));
-    for point in points.iter().filter(|it| sane(it.offered_per_s).is_some()) {
-        let (outcome, paint, shape, hollow) = look(point.meets);
-        let (x, y) = panel.at(point.offered_per_s, point.latency.ms().unwrap_or(1.0));
-        let (at, shape, hollow) = match point.latency.ms() {
-            Some(_) => ((x, y), shape, hollow),
-            None if point.latency == Latency::BeyondTimeout => ((x, top + 6.0), Marker::Up, true),
+    let describe = |point: &Point| {
+        format!(
+            "{} at {}/s",
+            point.latency,
+            three_digits(point.offered_per_s)
+        )
+    };
+    for point in points
+        .iter()
+        .filter(|point| finite(point.offered_per_s).is_some())
+    {
+        let mut style = outcome_style(point.meets);
+        let y = match point.latency.ms() {
+            Some(ms) => panel.pixel_y(ms),
+            None if point.latency == Latency::BeyondTimeout => {
+                style.shape = Marker::Up;
+                style.hollow = true;
+                top + 6.0
+            }
             None => continue,
         };
-        canvas.marker(at, shape, paint, hollow, 4.6);
-        canvas.tip(at, format!("{}: {outcome}", described(point)));
+        let at = (panel.pixel_x(point.offered_per_s), y);
+        canvas.marker(at, style.shape, style.paint, style.hollow, 4.6);
+        canvas.tooltip(at, format!("{}: {}", describe(point), style.label));
     }
-    alt += &format!(
-        " Probes: {}.",
-        list(&Vec::from_iter(points.iter().map(described)), 6)
-    );
+    let described: Vec<String> = points.iter().map(describe).collect();
+    alt += &format!(" Probes: {}.", list(&described, 6));
     heading.plot(canvas, alt, &[])
 }
 
-/// Returns the legend's label for an outcome, and its marker: the paint, the shape, and whether it is hollow.
-fn look(meets: Option<bool>) -> (&'static str, Paint, Marker, bool) {
-    let hue = |nth| Role::Data(Colour::Hue(nth)).into();
-    match meets {
-        Some(true) => ("met the SLO", hue(0), Marker::Circle, false),
-        Some(false) => ("missed the SLO", hue(1), Marker::Cross, false),
-        None => ("invalid probe", Role::Axis.into(), Marker::Circle, true),
+/// The legend label and the marker for a probe's outcome.
+struct OutcomeStyle {
+    label: &'static str,
+    paint: Paint,
+    shape: Marker,
+    hollow: bool,
+}
+
+fn outcome_style(meets: Option<bool>) -> OutcomeStyle {
+    let (label, role, shape) = match meets {
+        Some(true) => ("met the SLO", Role::Data(Colour::Hue(0)), Marker::Circle),
+        Some(false) => ("missed the SLO", Role::Data(Colour::Hue(1)), Marker::Cross),
+        None => ("invalid probe", Role::Axis, Marker::Circle),
+    };
+    OutcomeStyle {
+        label,
+        paint: role.into(),
+        shape,
+        hollow: meets.is_none(),
     }
 }

@@ -3,19 +3,19 @@
 use super::Mark;
 use super::canvas::{Canvas, WIDTH};
 use super::legend::Legend;
-use super::panel::{FOOT, Frame, HEAD, Panel};
+use super::panel::{Frame, Panel, X_TICKS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::time::Marks;
 
 /// The name of the horizontal axis.
 pub(crate) const SECONDS: &str = "time since measurement start (s)";
 
-/// The canvas and the layout of such a plot.
+/// The canvas and the layout of two stacked panels.
 pub(super) struct Stack<'a> {
     pub(super) canvas: Canvas,
     pub(super) marks: Marks<'a>,
     /// Where the labels of the marks begin. The name of the upper axis is above it.
-    pub(super) head: f64,
+    pub(super) labels_top: f64,
     frames: [Frame; 2],
     x: Scale,
 }
@@ -31,21 +31,25 @@ impl<'a> Stack<'a> {
         marks: &'a [Mark],
     ) -> Self {
         let x = Scale::seconds(end_s, 6);
-        let across = |at_s: f64| sides.left + x.place(at_s) * (sides.right - sides.left);
-        let marks = Marks::new(marks, across, x.high(), WIDTH);
-        let head = legend.height + HEAD + 4.0;
+        let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
+        let marks = Marks::new(marks, time_to_x, x.high(), WIDTH);
+        let labels_top = legend.height + Y_NAME_HEIGHT + 4.0;
         let frame = |top: f64, height: f64| Frame {
             top,
             bottom: top + height,
             ..sides
         };
-        let upper = frame(head + marks.height, heights[0]);
-        let lower = frame(upper.bottom + FOOT + heights[1] + 8.0, heights[2]);
+        let [upper_height, name_height, lower_height] = heights;
+        let upper = frame(labels_top + marks.height, upper_height);
+        let lower = frame(
+            upper.bottom + X_TICKS_HEIGHT + name_height + 8.0,
+            lower_height,
+        );
         let canvas = legend.canvas(lower.bottom);
         Stack {
             canvas,
             marks,
-            head,
+            labels_top,
             frames: [upper, lower],
             x,
         }
@@ -59,7 +63,7 @@ impl<'a> Stack<'a> {
 
     /// Draws the axes of both panels with these names, and the marks.
     pub(super) fn axes(&self, [upper, lower]: &[Panel<'_>; 2], names: [&str; 2]) {
-        upper.axes_below(self.head, None, names[0]);
+        upper.axes_below(self.labels_top, None, names[0]);
         lower.axes(Some(SECONDS), names[1]);
         self.marks.draw(&self.canvas, &[upper, lower]);
     }

@@ -11,7 +11,7 @@ use super::panel::{Frame, Panel};
 use super::scale::Scale;
 use super::style::{Paint, Role};
 use super::text::{
-    FontStyle, LINE_HEIGHT, decimal, fit, float, list, sane, three_digits, width, wrap,
+    FontStyle, LINE_HEIGHT, decimal, finite, fit, float, list, three_digits, width, wrap,
 };
 use super::{Colour, Heading, Plot};
 
@@ -24,16 +24,16 @@ pub(crate) struct StageMeans {
     pub(crate) queue_ms: Option<f64>,
     /// From the proposal to the commit.
     pub(crate) commit_ms: Option<f64>,
-    /// From the commit to the answer.
+    /// From the commit to the response.
     pub(crate) apply_ms: Option<f64>,
     /// The leader's own log write including fdatasync, which overlaps the commit.
     pub(crate) log_write_ms: Option<f64>,
 }
 
 /// The height of a configuration with a short label: its label, the bar, the thin bar and a gap.
-const LANE: f64 = 74.0;
+const LANE_HEIGHT: f64 = 74.0;
 
-/// The fills of the stages, which also differ in lightness.
+/// Returns the label, the fill and the outline of each stage. The fills also differ in lightness.
 fn fills() -> [(&'static str, Paint, Paint); 4] {
     let ink = Paint::from(Role::Ink);
     // These hues are late in the palette, so they rarely clash with the colour of a workload.
@@ -59,21 +59,21 @@ impl StageMeans {
             self.apply_ms,
             self.log_write_ms,
         ];
-        all.map(|ms| Some(sane(ms?)?.max(0.0)))
+        all.map(|ms| Some(finite(ms?)?.max(0.0)))
     }
 
     /// The lines of the label, which has the numbers on its right.
     fn label_lines(&self) -> Vec<String> {
-        let room = WIDTH - 40.0 - width(&numbers(self));
+        let room = WIDTH - 40.0 - width(&sum_text(self));
         wrap(&self.label, room.max(80.0), FontStyle::Bold)
     }
 
     fn height(&self) -> f64 {
-        LANE + float(self.label_lines().len().saturating_sub(1)) * LINE_HEIGHT
+        LANE_HEIGHT + float(self.label_lines().len().saturating_sub(1)) * LINE_HEIGHT
     }
 
     /// The total of the stages that follow each other.
-    fn path_ms(&self) -> f64 {
+    fn sequential_ms(&self) -> f64 {
         self.stages()[..3].iter().flatten().sum()
     }
 }
@@ -83,7 +83,7 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
     let ends = shown.iter().flat_map(|configuration| {
         let [queue, _, _, log_write] = configuration.stages();
         let write_ends = queue.unwrap_or(0.0) + log_write.unwrap_or(0.0);
-        [configuration.path_ms(), write_ends]
+        [configuration.sequential_ms(), write_ends]
     });
     let x = Scale::linear(ends, 5);
     let entries: Vec<(Symbol, String)> = fills()
@@ -92,20 +92,24 @@ pub(crate) fn draw(heading: &Heading, shown: &[StageMeans]) -> Plot {
         .collect();
     let legend = Legend::new(entries);
 
-    let head = legend.height + 14.0;
-    let top = head + 12.0;
+    let heading_y = legend.height + 14.0;
+    let top = heading_y + 12.0;
     let lanes: f64 = shown.iter().map(StageMeans::height).sum();
     let frame = Frame {
         edge: 0.0,
         left: 8.0,
         right: WIDTH - 30.0,
         top,
-        bottom: top + lanes.max(LANE),
+        bottom: top + lanes.max(LANE_HEIGHT),
     };
     let canvas = legend.canvas(frame.bottom);
     let panel = Panel::new(&canvas, frame, x, Scale::places(&[]));
     panel.x_axis(Some("mean time since the request was queued (ms)"));
-    canvas.text((WIDTH - 8.0, head), "queue + commit + apply", Anchor::Left);
+    canvas.text(
+        (WIDTH - 8.0, heading_y),
+        "queue + commit + apply",
+        Anchor::End,
+    );
     let mut lane = top;
     for configuration in shown {
         draw_lane(&panel, configuration, lane);
@@ -126,65 +130,68 @@ fn draw_lane(panel: &Panel, configuration: &StageMeans, top: f64) {
     let canvas = panel.canvas;
     let stages = configuration.stages();
     let [_, _, _, log_write] = stages;
-    let numbers = fit(&numbers(configuration), WIDTH - 130.0);
+    let sum_text = fit(&sum_text(configuration), WIDTH - 130.0);
     let label = configuration.label_lines();
     let at = (panel.frame.left + 6.0, top + 17.0);
     canvas.lines(at, &label, FontStyle::Bold);
-    let top = top + configuration.height() - LANE;
+    let top = top + configuration.height() - LANE_HEIGHT;
     let row = top + 17.0;
-    canvas.text((WIDTH - 8.0, row), &numbers, Anchor::Left);
-    let bar = |from: f64, to: f64, top: f64, height: f64, nth: usize| {
-        let (name, fill, rim) = fills()[nth];
-        let one = (panel.at(from, 0.0).0, top);
-        let other = (panel.at(to, 0.0).0, top + height);
-        canvas.rect(one, other, Role::Paper.into());
-        canvas.rect(one, other, fill);
-        canvas.rim(one, other, line(rim, 1.3));
-        canvas.tip_within(
-            one,
-            other,
+    canvas.text((WIDTH - 8.0, row), &sum_text, Anchor::End);
+    let bar = |from: f64, to: f64, top: f64, height: f64, index: usize| {
+        let (name, fill, outline) = fills()[index];
+        let top_left = (panel.pixel_x(from), top);
+        let bottom_right = (panel.pixel_x(to), top + height);
+        canvas.rect(top_left, bottom_right, Role::Paper.into());
+        canvas.rect(top_left, bottom_right, fill);
+        canvas.draw_rect(top_left, bottom_right, line(outline, 1.3));
+        canvas.tooltip_within(
+            top_left,
+            bottom_right,
             format!("{name}: {} ms", three_digits(to - from)),
         );
     };
-    let mut at = 0.0;
-    for (nth, ms) in stages[..3].iter().enumerate() {
+    let mut elapsed_ms = 0.0;
+    for (index, ms) in stages[..3].iter().enumerate() {
         let Some(ms) = ms else { continue };
-        bar(at, at + ms, top + 29.0, 22.0, nth);
-        at += ms;
+        bar(elapsed_ms, elapsed_ms + ms, top + 29.0, 22.0, index);
+        elapsed_ms += ms;
     }
     if let Some(ms) = log_write {
         let from = stages[0].unwrap_or(0.0);
         bar(from, from + ms, top + 55.0, 9.0, 3);
         let label_ms = format!("{} ms", formatted_ms(ms, configuration));
-        let place = panel.at(from + ms, 0.0).0 + 6.0;
+        let label_x = panel.pixel_x(from + ms) + 6.0;
         let rightmost = WIDTH - 8.0 - width(&label_ms);
-        canvas.text((place.min(rightmost), top + 60.0), &label_ms, Anchor::Right);
+        canvas.text(
+            (label_x.min(rightmost), top + 60.0),
+            &label_ms,
+            Anchor::Start,
+        );
     }
 }
 
 /// Formats milliseconds with the same number of decimals for all stages of a configuration.
 fn formatted_ms(ms: f64, configuration: &StageMeans) -> String {
-    let most = configuration.stages()[3]
-        .unwrap_or(0.0)
-        .max(configuration.path_ms());
-    let decimals = match most {
-        most if most >= 100.0 => 0,
-        most if most >= 10.0 => 1,
-        most if most >= 0.1 => 2,
+    let [.., log_write] = configuration.stages();
+    let longest_ms = log_write.unwrap_or(0.0).max(configuration.sequential_ms());
+    let decimals = match longest_ms {
+        longest_ms if longest_ms >= 100.0 => 0,
+        longest_ms if longest_ms >= 10.0 => 1,
+        longest_ms if longest_ms >= 0.1 => 2,
         _ => 4,
     };
     decimal(ms, decimals)
 }
 
-/// For example `0.07 + 0.77 + 0.09 = 0.93 ms`.
-fn numbers(configuration: &StageMeans) -> String {
+/// Formats the sequential stages as a sum: `0.07 + 0.77 + 0.09 = 0.93 ms`.
+fn sum_text(configuration: &StageMeans) -> String {
     let stages = configuration.stages();
     let described: Vec<String> = stages[..3]
         .iter()
         .map(|ms| ms.map_or("?".to_owned(), |ms| formatted_ms(ms, configuration)))
         .collect();
     let sum = if stages[..3].iter().all(Option::is_some) {
-        let sum = formatted_ms(configuration.path_ms(), configuration);
+        let sum = formatted_ms(configuration.sequential_ms(), configuration);
         format!(" = {sum} ms")
     } else {
         " ms".to_owned()
@@ -192,21 +199,22 @@ fn numbers(configuration: &StageMeans) -> String {
     format!("{}{sum}", described.join(" + "))
 }
 
+fn describe(configuration: &StageMeans) -> String {
+    let names = ["queue", "commit", "apply", "leader's log write"];
+    let stages = configuration.stages();
+    let described: Vec<String> = names
+        .iter()
+        .zip(stages)
+        .filter_map(|(name, ms)| Some(format!("{name} {} ms", three_digits(ms?))))
+        .collect();
+    if described.is_empty() {
+        format!("{}: no stage data", configuration.label)
+    } else {
+        format!("{}: {}", configuration.label, described.join(", "))
+    }
+}
+
 fn alt(shown: &[StageMeans]) -> String {
-    let describe = |configuration: &StageMeans| {
-        let names = ["queue", "commit", "apply", "leader's log write"];
-        let stages = configuration.stages();
-        let described: Vec<String> = names
-            .iter()
-            .zip(stages)
-            .filter_map(|(name, ms)| Some(format!("{name} {} ms", three_digits(ms?))))
-            .collect();
-        if described.is_empty() {
-            format!("{}: no stage data", configuration.label)
-        } else {
-            format!("{}: {}", configuration.label, described.join(", "))
-        }
-    };
     let described: Vec<String> = shown.iter().map(describe).collect();
     if described.is_empty() {
         return "Mean time of a write's stages: no data.".to_owned();

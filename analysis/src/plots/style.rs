@@ -17,7 +17,7 @@ pub(crate) enum Colour {
     Hue(usize),
     /// A system with replicas, by the rank of their number. More replicas have a stronger colour.
     Shade(usize),
-    /// The baseline, which stores nothing.
+    /// The `null` system, which stores nothing.
     Baseline,
 }
 
@@ -38,7 +38,7 @@ const DARK_HUES: [&str; HUES] = [
     "#7cc4f5", "#f0752b", "#0f9a6c", "#d98fb8", "#5a8fd6", "#e6b840",
 ];
 
-/// Shades of purple, which is no hue, for light pages.
+/// Shades of purple for light pages. None of the hues above is purple.
 const LIGHT_SHADES: [&str; SHADES] = ["#b07cd8", "#8440b8", "#54168c", "#240746"];
 
 /// The same shades for dark pages.
@@ -86,8 +86,8 @@ impl Role {
             Role::Axis => "axis".to_owned(),
             Role::Grid => "grid".to_owned(),
             Role::Paper => "paper".to_owned(),
-            Role::Data(Colour::Hue(at)) => format!("s{}", at % HUES + 1),
-            Role::Data(Colour::Shade(at)) => format!("r{}", at % SHADES + 1),
+            Role::Data(Colour::Hue(index)) => format!("s{}", index % HUES + 1),
+            Role::Data(Colour::Shade(index)) => format!("r{}", index % SHADES + 1),
             Role::Data(Colour::Baseline) => "null".to_owned(),
         }
     }
@@ -99,8 +99,10 @@ impl Role {
             Role::Axis => ("#545454", "#b4b4b4"),
             Role::Grid => ("#dddddd", "#3a3a3a"),
             Role::Paper => ("#ffffff", "#161616"),
-            Role::Data(Colour::Hue(at)) => (LIGHT_HUES[at % HUES], DARK_HUES[at % HUES]),
-            Role::Data(Colour::Shade(at)) => (LIGHT_SHADES[at % SHADES], DARK_SHADES[at % SHADES]),
+            Role::Data(Colour::Hue(index)) => (LIGHT_HUES[index % HUES], DARK_HUES[index % HUES]),
+            Role::Data(Colour::Shade(index)) => {
+                (LIGHT_SHADES[index % SHADES], DARK_SHADES[index % SHADES])
+            }
             Role::Data(Colour::Baseline) => ("#666666", "#9a9a9a"),
         }
     }
@@ -129,18 +131,18 @@ impl Colour {
     }
 
     /// Returns the same colour with the smallest index.
-    fn plain(self) -> Colour {
+    fn normalized(self) -> Colour {
         match self {
-            Colour::Hue(at) => Colour::Hue(at % HUES),
-            Colour::Shade(at) => Colour::Shade(at % SHADES),
+            Colour::Hue(index) => Colour::Hue(index % HUES),
+            Colour::Shade(index) => Colour::Shade(index % SHADES),
             Colour::Baseline => Colour::Baseline,
         }
     }
 
     /// Returns the index of the marker.
     fn marker(self) -> usize {
-        match self.plain() {
-            Colour::Hue(at) | Colour::Shade(at) => at,
+        match self.normalized() {
+            Colour::Hue(index) | Colour::Shade(index) => index,
             Colour::Baseline => SHAPES.len() - 1,
         }
     }
@@ -156,16 +158,17 @@ pub(super) struct Look {
 /// Returns the looks of a plot's series. Series with the same colour differ in dashes and markers.
 pub(super) fn looks(colours: impl Iterator<Item = Colour>) -> Vec<Look> {
     let mut used: Vec<Colour> = Vec::new();
-    let look = |colour: Colour| {
-        let colour = colour.plain();
-        let before = used.iter().filter(|other| **other == colour).count();
+    let mut looks = Vec::new();
+    for colour in colours {
+        let colour = colour.normalized();
+        let earlier_uses = used.iter().filter(|other| **other == colour).count();
         used.push(colour);
-        Look {
-            line: Paint::from(Role::Data(colour)).dashed(VARIANTS[before % VARIANTS.len()]),
-            shape: SHAPES[(colour.marker() + before) % SHAPES.len()],
-        }
-    };
-    colours.map(look).collect()
+        looks.push(Look {
+            line: Paint::from(Role::Data(colour)).dashed(VARIANTS[earlier_uses % VARIANTS.len()]),
+            shape: SHAPES[(colour.marker() + earlier_uses) % SHAPES.len()],
+        });
+    }
+    looks
 }
 
 /// A role with a dash and an opacity.
@@ -226,16 +229,17 @@ pub(super) fn sheet() -> String {
          font-family:system-ui,-apple-system,\"Segoe UI\",Roboto,\"Helvetica Neue\",Arial,sans-serif;\
          font-variant-numeric:tabular-nums",
     );
-    let colours = |of: fn(Role) -> &'static str| {
+    let colours = |palette: fn(Role) -> &'static str| {
         Role::all().fold(String::new(), |mut css, role| {
-            let _ = write!(css, ";--tp-{}:{}", role.class(), of(role));
+            let _ = write!(css, ";--tp-{}:{}", role.class(), palette(role));
             css
         })
     };
     css += &colours(Role::light);
     css += "}@media screen and (prefers-color-scheme:dark){.telegraft-plot{";
     css += colours(Role::dark).trim_start_matches(';');
-    // Programs without variables, such as Typst, skip this block and use the colours in the attributes.
+    // Programs without variables, such as Typst, skip this block and use the colours in the
+    // attributes.
     css += "}}@supports (fill:var(--tp-ink)){";
     for role in Role::all() {
         let class = role.class();
@@ -257,8 +261,8 @@ mod tests {
 
     /// Red, green and blue of linear light, from 0 to 1.
     fn linear(colour: &str) -> [f64; 3] {
-        [1, 3, 5].map(|at| {
-            let value = u8::from_str_radix(&colour[at..at + 2], 16).unwrap();
+        [1, 3, 5].map(|index| {
+            let value = u8::from_str_radix(&colour[index..index + 2], 16).unwrap();
             let value = f64::from(value) / 255.0;
             if value <= 0.04045 {
                 value / 12.92
@@ -312,7 +316,7 @@ mod tests {
         ],
     ];
 
-    fn times(matrix: &[[f64; 3]; 3], vector: [f64; 3]) -> [f64; 3] {
+    fn multiply(matrix: &[[f64; 3]; 3], vector: [f64; 3]) -> [f64; 3] {
         matrix.map(|row| row.iter().zip(vector).map(|(one, other)| one * other).sum())
     }
 
@@ -328,9 +332,9 @@ mod tests {
             [1.9779984951, -2.4285922050, 0.4505937099],
             [0.0259040371, 0.7827717662, -0.8086757660],
         ];
-        times(
+        multiply(
             &lab,
-            times(&cones, linear.map(|c| c.clamp(0.0, 1.0))).map(f64::cbrt),
+            multiply(&cones, linear.map(|c| c.clamp(0.0, 1.0))).map(f64::cbrt),
         )
     }
 
@@ -341,12 +345,13 @@ mod tests {
         let shades = [0, 1, 2, 3].map(Colour::Shade);
         for colours in [&hues[..], &shades[..]] {
             let colours = [colours, &[Colour::Baseline]].concat();
-            for (at, one) in colours.iter().enumerate() {
-                for other in &colours[..at] {
+            for (index, one) in colours.iter().enumerate() {
+                for other in &colours[..index] {
                     for colour in [Role::light, Role::dark] {
                         let [one, other] = [one, other].map(|c| colour(Role::Data(*c)));
-                        for eyes in &COLOUR_BLIND {
-                            let [a, b] = [one, other].map(|c| oklab(times(eyes, linear(c))));
+                        for deficiency in &COLOUR_BLIND {
+                            let [a, b] =
+                                [one, other].map(|c| oklab(multiply(deficiency, linear(c))));
                             let squares = a.iter().zip(b).map(|(a, b)| (a - b).powi(2));
                             let distance = squares.sum::<f64>().sqrt();
                             assert!(distance > 0.06, "{one} and {other}: {distance:.3}");
@@ -361,8 +366,8 @@ mod tests {
     fn series_differ_without_colour() {
         let colours = [1, 1, 1, 2, 0, 1].map(Colour::Shade);
         let looks = looks(colours.into_iter().chain([Colour::Baseline]));
-        for (at, one) in looks.iter().enumerate() {
-            for other in &looks[..at] {
+        for (index, one) in looks.iter().enumerate() {
+            for other in &looks[..index] {
                 let differ = (one.line.dash, one.shape) != (other.line.dash, other.shape);
                 assert!(differ, "{looks:?}");
             }

@@ -5,17 +5,18 @@ use std::fmt::Write as _;
 use super::canvas::WIDTH;
 use super::drawing::{Anchor, Drawing, Element, Ink, Label, Position, Shape, TENTHS};
 use super::style::{Paint, sheet};
-use super::text::{SIZE, escape};
+use super::text::{FONT_SIZE, escape};
 use super::{REPORT_PRODUCER, SVG_CLASS};
 use crate::lists::text_if;
 
 /// Returns the complete SVG. `name` keeps its ids different from those of other plots.
 pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> String {
     let Drawing { width, height, .. } = drawing;
-    // A report removes the files that have only its own class.
+    // A report deletes old plots that have only `SVG_CLASS`, so a second class protects the user's
+    // own plots.
     let custom = text_if(drawing.producer != REPORT_PRODUCER, " custom");
-    let on_a_page = [width, height].map(|side| format!("{:.0}", side * 720.0 / WIDTH));
-    let [shown_width, shown_height] = drawing.svg_size.as_ref().unwrap_or(&on_a_page);
+    let default_size = [width, height].map(|anchor| format!("{:.0}", anchor * 720.0 / WIDTH));
+    let [shown_width, shown_height] = drawing.svg_size.as_ref().unwrap_or(&default_size);
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
          width=\"{shown_width}\" height=\"{shown_height}\" class=\"{SVG_CLASS}{custom}\" role=\"img\" \
@@ -29,20 +30,22 @@ pub(super) fn svg(drawing: &Drawing, name: &str, title: &str, alt: &str) -> Stri
         escape(alt),
         sheet(),
     );
-    let mut tips = String::new();
+    let mut tooltips = String::new();
     for element in &drawing.elements {
         let _ = match element {
-            Element::Shape(shape, ink) => writeln!(svg, "{}", outline(shape, *ink)),
-            Element::Text(text) => writeln!(svg, "{}", written(text)),
-            Element::Tip(one, other, text) => {
-                let (area, text) = (area(*one, *other), escape(text));
-                writeln!(tips, "<rect {area}><title>{text}</title></rect>")
+            Element::Shape(shape, ink) => writeln!(svg, "{}", shape_element(shape, *ink)),
+            Element::Text(text) => writeln!(svg, "{}", text_element(text)),
+            Element::Tooltip(one, other, text) => {
+                let area = area(*one, *other);
+                let text = escape(text);
+                writeln!(tooltips, "<rect {area}><title>{text}</title></rect>")
             }
         };
     }
-    // The tips come last, so that no shape takes the pointer from them.
-    if !tips.is_empty() {
-        svg += &format!("<g class=\"tips\" fill=\"none\" pointer-events=\"all\">\n{tips}</g>\n");
+    // The tooltips come last, so that no shape takes the pointer from them.
+    if !tooltips.is_empty() {
+        svg +=
+            &format!("<g class=\"tips\" fill=\"none\" pointer-events=\"all\">\n{tooltips}</g>\n");
     }
     svg += "</svg>\n";
     svg
@@ -101,7 +104,7 @@ fn attributes(ink: Ink) -> String {
     }
 }
 
-fn outline(shape: &Shape, ink: Ink) -> String {
+fn shape_element(shape: &Shape, ink: Ink) -> String {
     let style = attributes(ink);
     let hollow = text_if(matches!(ink, Ink::Stroke(..)), r#" fill="none""#);
     match shape {
@@ -122,22 +125,22 @@ fn outline(shape: &Shape, ink: Ink) -> String {
     }
 }
 
-fn written(text: &Label) -> String {
-    let anchor = match text.side {
-        Anchor::Right => "start",
+fn text_element(text: &Label) -> String {
+    let anchor = match text.anchor {
+        Anchor::Start => "start",
         Anchor::Middle => "middle",
-        Anchor::Left => "end",
+        Anchor::End => "end",
     };
     let weight = text_if(text.bold, r#" font-weight="600""#);
-    let rim = if text.has_rim { " rim" } else { "" };
+    let halo_class = if text.has_halo { " rim" } else { "" };
     // Some viewers do not support `dominant-baseline`, so `y` is the baseline.
     format!(
-        r#"<text x="{}" y="{}" class="f-{}{rim}" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
+        r#"<text x="{}" y="{}" class="f-{}{halo_class}" fill="{}" font-size="{}" text-anchor="{anchor}"{weight}>{}</text>"#,
         px(text.x),
         number(text.baseline),
         text.paint.role.class(),
         text.paint.role.light(),
-        number(SIZE),
+        number(FONT_SIZE),
         escape(&text.text)
     )
 }

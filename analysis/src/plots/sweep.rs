@@ -1,15 +1,16 @@
-//! Plots measurements by the value of a setting, with confidence intervals, in one panel or several.
+//! Plots measurements by the value of a setting, with confidence intervals, in one panel or
+//! several.
 
 use std::collections::BTreeSet;
 
 use super::canvas::{WIDTH, line};
 use super::custom::{Custom, axis_name};
 use super::legend::Symbol;
-use super::panel::{Frame, HEAD, NAMED_FOOT, Panel};
-use super::scale::{LONGEST_NAME, Scale, grows_by_factors};
+use super::panel::{Frame, Panel, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
+use super::scale::{MAX_NAME_WIDTH, Scale, grows_geometrically};
 use super::style::{Look, Marker, Paint, REFERENCE_DASH, Role, looks};
 use super::text::{
-    FontStyle, LINE_HEIGHT, float, labelled, list, sane, width, with_interval, wrap,
+    FontStyle, LINE_HEIGHT, finite, float, labelled, list, width, with_interval, wrap,
 };
 use super::{Colour, Heading, Plot};
 use crate::lists::text_if;
@@ -20,35 +21,38 @@ const HEIGHT: f64 = 270.0;
 /// The height of the panels if they form several rows.
 const SMALL_HEIGHT: f64 = 150.0;
 
-/// The least width of a panel that has another one beside it.
+/// The minimum width of a panel that has another one beside it.
 const HALF_WIDTH: f64 = 210.0;
 
-/// The least width of a panel that stands alone.
+/// The minimum width of a panel that stands alone.
 const FULL_WIDTH: f64 = 480.0;
 
-/// The most width of a value's place on an axis that is drawn to scale. It is small, because a shift looks like another value there.
-const STEP_TO_SCALE: f64 = 36.0;
+/// The maximum width of the slot that the series share at one value of a numeric axis, in pixels.
+/// It is small, because a shifted point would suggest another value.
+const MAX_NUMERIC_SLOT: f64 = 36.0;
 
-/// Intervals and single trials widen an axis by at most this factor beyond the values.
-const OUTLYING: f64 = 1.5;
+/// Confidence intervals and single trials widen an axis by at most this factor beyond the values.
+const MAX_AXIS_STRETCH: f64 = 1.5;
 
 /// Lines get a logarithmic axis if their values differ by more than this factor.
-pub(super) const LOGARITHMIC: f64 = 40.0;
+pub(super) const LOG_AXIS_RATIO: f64 = 40.0;
 
-/// A sentence of the caption, if a point has no interval.
-const NO_WHISKER: &str = "Values without an error bar have too few trials for a CI.";
+/// The caption for points without a confidence interval.
+const NO_CI_CAPTION: &str = "Values without an error bar have too few trials for a CI.";
 
 /// The data for the plot of a sweep.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sweep {
     pub(crate) heading: Heading,
-    /// What the plot shows, for the alternative text: `Operations per second by number of replicas`.
+    /// What the plot shows, for the alternative text:
+    /// `Operations per second by number of replicas`.
     pub(crate) what: String,
     /// The name of the horizontal axis, with the unit.
     pub(crate) axis: String,
     /// The values of the setting.
     pub(crate) places: Vec<String>,
-    /// The same as numbers, for a linear or logarithmic axis. Without them, the values are evenly spaced, and no line joins them.
+    /// The same as numbers, for a linear or logarithmic axis. Without them, the values are evenly
+    /// spaced, and no line joins them.
     pub(crate) numbers: Vec<f64>,
     /// Whether the values are names. Names get bars, and numbers get lines.
     pub(crate) bars: bool,
@@ -67,7 +71,8 @@ pub(crate) struct Quantity {
     pub(crate) axis: String,
     /// The name in the alternative text. Empty if the plot has no other quantity.
     pub(crate) name: String,
-    /// The name and the values of a horizontal axis that replaces the plot's. Each such axis has a column of panels.
+    /// The name and the values of a horizontal axis that replaces the plot's. Each such axis has a
+    /// column of panels.
     pub(crate) across: Option<(String, Vec<String>)>,
     /// The points of each series, in the order of [`Sweep::series`].
     pub(crate) points: Vec<Vec<Point>>,
@@ -100,11 +105,11 @@ pub(crate) enum PointValue {
     Unknown,
 }
 
-/// A value with its interval.
+/// A value with its confidence interval.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DrawnEstimate {
     pub(crate) value: f64,
-    /// The 95 % interval; `None` if there are too few trials.
+    /// The 95 % CI; `None` if there are too few trials.
     pub(crate) interval: Option<(f64, f64)>,
 }
 
@@ -118,12 +123,13 @@ pub(crate) struct Ceiling {
 
 impl DrawnEstimate {
     /// Returns the value and its interval, if they can be drawn. The bounds are in order.
-    pub(super) fn sane(self) -> Option<DrawnEstimate> {
+    pub(super) fn finite(self) -> Option<DrawnEstimate> {
         let interval = self.interval.and_then(|(low, high)| {
-            let (low, high) = (sane(low)?, sane(high)?);
+            let low = finite(low)?;
+            let high = finite(high)?;
             Some((low.min(high), low.max(high)))
         });
-        let value = sane(self.value)?;
+        let value = finite(self.value)?;
         Some(DrawnEstimate { value, interval })
     }
 }
@@ -131,9 +137,9 @@ impl DrawnEstimate {
 impl Point {
     pub(crate) fn estimate(&self) -> Option<DrawnEstimate> {
         match self.value {
-            PointValue::Known(estimate) | PointValue::WithErrors(estimate) => estimate.sane(),
+            PointValue::Known(estimate) | PointValue::WithErrors(estimate) => estimate.finite(),
             PointValue::MoreThan(value) => Some(DrawnEstimate {
-                value: sane(value)?,
+                value: finite(value)?,
                 interval: None,
             }),
             PointValue::BeyondTimeout | PointValue::Unknown => None,
@@ -141,7 +147,7 @@ impl Point {
     }
 
     /// Returns the ends of the interval, if there is one.
-    fn ends(&self) -> impl Iterator<Item = f64> {
+    fn ci_bounds(&self) -> impl Iterator<Item = f64> {
         let interval = self.estimate().and_then(|estimate| estimate.interval);
         interval.into_iter().flat_map(|(low, high)| [low, high])
     }
@@ -152,7 +158,11 @@ impl Point {
             return Some("beyond the timeout".to_owned());
         }
         let DrawnEstimate { value, interval } = self.estimate()?;
-        let bound = if self.is_bound() { "more than " } else { "" };
+        let bound = if self.is_lower_bound() {
+            "more than "
+        } else {
+            ""
+        };
         Some(format!("{bound}{}", with_interval(value, interval)))
     }
 
@@ -160,7 +170,7 @@ impl Point {
         matches!(self.value, PointValue::WithErrors(_))
     }
 
-    fn is_bound(&self) -> bool {
+    fn is_lower_bound(&self) -> bool {
         matches!(self.value, PointValue::MoreThan(_))
     }
 
@@ -176,7 +186,7 @@ impl Quantity {
 
     fn ceilings(&self) -> impl Iterator<Item = (&str, DrawnEstimate)> {
         let ceilings = self.ceilings.iter();
-        ceilings.filter_map(|ceiling| Some((&*ceiling.label, ceiling.value.sane()?)))
+        ceilings.filter_map(|ceiling| Some((&*ceiling.label, ceiling.value.finite()?)))
     }
 }
 
@@ -192,61 +202,85 @@ impl Sweep {
     }
 
     fn x_scale(&self, quantity: &Quantity, custom: &Custom) -> Scale {
-        let (values, is_log) = (self.positions(), custom.log.map(|[x, _]| x));
-        match (custom.is_x_measured, is_log) {
-            _ if values.is_empty() => Scale::named(self.across(quantity).1),
-            (true, Some(true)) => Scale::log(values.iter().copied()),
-            (true, _) => Scale::linear(values.iter().copied(), 6),
-            _ => Scale::around(
-                values,
-                &self.places,
-                is_log.unwrap_or(grows_by_factors(values)),
-            ),
+        let values = self.positions();
+        if values.is_empty() {
+            let (_, labels) = self.x_axis(quantity);
+            return Scale::named(labels);
+        }
+        let is_log = custom.log.map(|[x, _]| x);
+        if !custom.is_x_measured {
+            let is_log = is_log.unwrap_or(grows_geometrically(values));
+            Scale::around(values, &self.places, is_log)
+        } else if is_log == Some(true) {
+            Scale::log(values.iter().copied())
+        } else {
+            Scale::linear(values.iter().copied(), 6)
         }
     }
 
     /// Returns the scale of the vertical axes with this name.
     fn y_scale(&self, axis: &str, custom: &Custom) -> Scale {
-        let quantities = || self.quantities.iter().filter(|it| it.axis == axis);
+        let quantities = || {
+            self.quantities
+                .iter()
+                .filter(|quantity| quantity.axis == axis)
+        };
         let points = || quantities().flat_map(Quantity::all_points);
-        let ceilings = quantities().flat_map(Quantity::ceilings).map(|it| it.1);
+        let ceilings = quantities()
+            .flat_map(Quantity::ceilings)
+            .map(|(_, estimate)| estimate);
         let values = points().filter_map(Point::estimate).chain(ceilings);
         let values: Vec<f64> = values.map(|estimate| estimate.value).collect();
-        let least = values.iter().copied().fold(f64::INFINITY, f64::min);
-        let most = values.iter().copied().fold(0.0, f64::max);
-        let near = least / OUTLYING..=most * OUTLYING;
-        let others = points().flat_map(|it| it.ends().chain(it.trials.iter().copied()));
+        let min = values.iter().copied().fold(f64::INFINITY, f64::min);
+        let max = values.iter().copied().fold(0.0, f64::max);
+        let near = min / MAX_AXIS_STRETCH..=max * MAX_AXIS_STRETCH;
+        let bounds_and_trials =
+            points().flat_map(|point| point.ci_bounds().chain(point.trials.iter().copied()));
         // The mark of a lower bound needs room above its point.
-        let headroom = points().any(Point::is_bound).then_some(most * 1.1);
-        let amounts = others
-            .filter(|it| near.contains(it))
+        let headroom = points().any(Point::is_lower_bound).then_some(max * 1.1);
+        let axis_values = bounds_and_trials
+            .filter(|value| near.contains(value))
             .chain(values)
             .chain(headroom);
-        // A value that is proportional to a setting, such as the latency to an added delay, must give a straight line.
-        let is_highest = |point: &Point| point.estimate().is_some_and(|own| own.value == most);
+        // A value that is proportional to a setting, such as the latency to an added delay, must
+        // give a straight line.
+        let is_highest = |point: &Point| {
+            point
+                .estimate()
+                .is_some_and(|estimate| estimate.value == max)
+        };
         let rises_from_zero = self.positions().first() == Some(&0.0)
             && points().any(|point| point.place + 1 == self.places.len() && is_highest(point));
-        let is_wide = !self.bars && least > 0.0 && most > least * LOGARITHMIC;
-        if custom.log.map_or(is_wide && !rises_from_zero, |[_, y]| y) {
-            Scale::log(amounts)
+        let is_wide = !self.bars && min > 0.0 && max > min * LOG_AXIS_RATIO;
+        let is_log = match custom.log {
+            Some([_, log_y]) => log_y,
+            None => is_wide && !rises_from_zero,
+        };
+        if is_log {
+            Scale::log(axis_values)
         } else {
-            Scale::linear(amounts, 5)
+            Scale::linear(axis_values, 5)
         }
     }
 
     /// Returns the name and the values of a panel's horizontal axis.
-    fn across<'s>(&'s self, quantity: &'s Quantity) -> (&'s str, &'s [String]) {
-        let own = quantity.across.as_ref();
-        own.map_or((&self.axis, &self.places), |(name, places)| (name, places))
+    fn x_axis<'s>(&'s self, quantity: &'s Quantity) -> (&'s str, &'s [String]) {
+        match &quantity.across {
+            Some((name, places)) => (name.as_str(), places.as_slice()),
+            None => (self.axis.as_str(), self.places.as_slice()),
+        }
     }
 
-    /// Returns the number of panels side by side: one for each horizontal axis. With a single axis, it is two if its labels
-    /// fit.
+    /// Returns the number of panels side by side: one for each horizontal axis. With a single axis,
+    /// it is two if its labels fit.
     fn columns(&self) -> usize {
-        let own = self.quantities.iter().filter_map(|it| it.across.as_ref());
-        let own: BTreeSet<_> = own.collect();
-        if !own.is_empty() {
-            return own.len();
+        let panel_axes = self
+            .quantities
+            .iter()
+            .filter_map(|quantity| quantity.across.as_ref());
+        let panel_axes: BTreeSet<_> = panel_axes.collect();
+        if !panel_axes.is_empty() {
+            return panel_axes.len();
         }
         if self.quantities.len() > 1 && fit_side_by_side(&self.places, HALF_WIDTH) {
             2
@@ -263,7 +297,7 @@ fn fit_side_by_side(labels: &[String], axis_width: f64) -> bool {
 fn axis_width_for(labels: &[String]) -> f64 {
     let steps = labels
         .windows(2)
-        .map(|pair| (width(&pair.concat()) / 2.0).min(LONGEST_NAME) + 6.0);
+        .map(|pair| (width(&pair.concat()) / 2.0).min(MAX_NAME_WIDTH) + 6.0);
     steps.fold(0.0, f64::max) * float(labels.len())
 }
 
@@ -274,7 +308,7 @@ pub(crate) fn width_for(names: &[String]) -> f64 {
 
 /// Whether the horizontal axis can show each of these names whole.
 pub(crate) fn has_room_for(names: &[String]) -> bool {
-    let is_whole = |name: &String| width(name) <= LONGEST_NAME;
+    let is_whole = |name: &String| width(name) <= MAX_NAME_WIDTH;
     names.iter().all(is_whole) && fit_side_by_side(names, FULL_WIDTH)
 }
 
@@ -284,12 +318,12 @@ pub(crate) fn draw(input: &Sweep) -> Plot {
 }
 
 pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
-    let nothing = [Quantity::default()];
+    let placeholder = [Quantity::default()];
     let quantities = match &input.quantities[..] {
-        [] => &nothing[..],
-        some => some,
+        [] => &placeholder[..],
+        quantities => quantities,
     };
-    let looks = looks(input.series.iter().map(|series| series.1));
+    let looks = looks(input.series.iter().map(|&(_, colour)| colour));
     let header = custom.header(entries(input, &looks));
     let plot_width = header.width;
     let panels_top = header.height();
@@ -298,22 +332,33 @@ pub(crate) fn draw_custom(input: &Sweep, custom: &Custom) -> Plot {
     } else {
         input.columns()
     };
-    let wide = plot_width / float(columns);
-    let title = |quantity: &Quantity| wrap(&quantity.title, wide - 24.0, FontStyle::Bold);
-    let title_lines = quantities.iter().map(|it| title(it).len()).max();
-    let head = float(title_lines.unwrap_or(0)) * LINE_HEIGHT + HEAD + 4.0;
+    let column_width = plot_width / float(columns);
+    let title = |quantity: &Quantity| wrap(&quantity.title, column_width - 24.0, FontStyle::Bold);
+    let title_lines = quantities
+        .iter()
+        .map(|quantity| title(quantity).len())
+        .max();
+    let header_height = float(title_lines.unwrap_or(0)) * LINE_HEIGHT + Y_NAME_HEIGHT + 4.0;
     let rows = quantities.len().div_ceil(columns);
-    let taken = panels_top + float(rows) * (head + NAMED_FOOT);
-    let usual = if rows > 1 { SMALL_HEIGHT } else { HEIGHT };
-    let high = custom.panel_height(taken, rows).unwrap_or(usual);
-    let row_height = head + high + NAMED_FOOT;
+    let reserved = panels_top + float(rows) * (header_height + X_AXIS_HEIGHT);
+    let default_height = if rows > 1 { SMALL_HEIGHT } else { HEIGHT };
+    let panel_height = custom
+        .panel_height(reserved, rows)
+        .unwrap_or(default_height);
+    let row_height = header_height + panel_height + X_AXIS_HEIGHT;
     let canvas = header.canvas(panels_top + float(rows) * row_height);
-    for (at, quantity) in quantities.iter().enumerate() {
-        let left = float(at % columns) * wide;
-        let top = panels_top + float(at / columns) * row_height;
+    for (index, quantity) in quantities.iter().enumerate() {
+        let left = float(index % columns) * column_width;
+        let top = panels_top + float(index / columns) * row_height;
         canvas.lines((left + 2.0, top + 15.0), &title(quantity), FontStyle::Bold);
         let y = input.y_scale(&quantity.axis, custom);
-        let frame = Frame::column(&[&y], top + head, top + head + high, left, left + wide);
+        let frame = Frame::column(
+            &[&y],
+            top + header_height,
+            top + header_height + panel_height,
+            left,
+            left + column_width,
+        );
         let panel = Panel::new(&canvas, frame, input.x_scale(quantity, custom), y);
         draw_quantity(&panel, input, quantity, &looks, custom);
     }
@@ -335,9 +380,12 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
         let fill = outline.faint(BAR_OPACITY);
         Symbol::Area { fill, outline }
     };
-    let labels = input.series.iter().map(|series| series.0.clone());
+    let labels = input.series.iter().map(|(label, _)| label.clone());
     let mut entries: Vec<_> = looks.iter().map(symbol).zip(labels).collect();
-    if input.points().any(|it| it.ends().next().is_some()) {
+    if input
+        .points()
+        .any(|point| point.ci_bounds().next().is_some())
+    {
         entries.push((Symbol::Whisker, "95 % CI".to_owned()));
     }
     if has_trials(input) {
@@ -355,7 +403,7 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
         let label = "hollow: includes runs with errors".to_owned();
         entries.push((Symbol::hollow(Marker::Circle), label));
     }
-    if input.points().any(Point::is_bound) {
+    if input.points().any(Point::is_lower_bound) {
         entries.push((Symbol::beyond_timeout(), "lower bound".to_owned()));
     }
     entries
@@ -365,30 +413,36 @@ fn entries(input: &Sweep, looks: &[Look]) -> Vec<(Symbol, String)> {
 pub(super) const BAR_OPACITY: f64 = 0.45;
 
 fn caption(input: &Sweep, custom: &Custom) -> Vec<String> {
-    let with = |interval: bool| {
-        let points = input.points().filter(|it| !it.is_bound());
-        let mut estimates = points.filter_map(Point::estimate);
-        estimates.any(|estimate| estimate.interval.is_some() == interval)
-    };
-    let any = |test: &dyn Fn(&Quantity, &Scale) -> bool| {
-        let mut quantities = input.quantities.iter();
-        quantities.any(|quantity| test(quantity, &input.y_scale(&quantity.axis, custom)))
-    };
-    let leaves = |quantity: &Quantity, y: &Scale| {
-        let mut ends = quantity.all_points().flat_map(Point::ends);
-        ends.any(|end| !y.contains(end))
-    };
-    let caption = [
-        (with(true), "Error bars are 95 % CIs."),
-        (any(&leaves), "A faint error bar extends beyond the axis."),
-        (with(false), NO_WHISKER),
-        (
-            input.points().any(Point::beyond_timeout),
+    let estimates: Vec<DrawnEstimate> = input
+        .points()
+        .filter(|point| !point.is_lower_bound())
+        .filter_map(Point::estimate)
+        .collect();
+    let mut sentences = Vec::new();
+    if estimates.iter().any(|estimate| estimate.interval.is_some()) {
+        sentences.push("Error bars are 95 % CIs.");
+    }
+    if has_clipped_interval(input, custom) {
+        sentences.push("A faint error bar extends beyond the axis.");
+    }
+    if estimates.iter().any(|estimate| estimate.interval.is_none()) {
+        sentences.push(NO_CI_CAPTION);
+    }
+    if input.points().any(Point::beyond_timeout) {
+        sentences.push(
             "△: the percentile exceeds the timeout, because too many operations did not succeed.",
-        ),
-    ];
-    let sentences = caption.into_iter().filter(|(there, _)| *there);
-    sentences.map(|(_, sentence)| sentence.to_owned()).collect()
+        );
+    }
+    sentences.into_iter().map(str::to_owned).collect()
+}
+
+/// Whether a confidence interval extends beyond the vertical axis of its panel.
+fn has_clipped_interval(input: &Sweep, custom: &Custom) -> bool {
+    input.quantities.iter().any(|quantity| {
+        let y = input.y_scale(&quantity.axis, custom);
+        let mut bounds = quantity.all_points().flat_map(Point::ci_bounds);
+        bounds.any(|bound| !y.contains(bound))
+    })
 }
 
 fn draw_quantity(
@@ -398,7 +452,7 @@ fn draw_quantity(
     looks: &[Look],
     custom: &Custom,
 ) {
-    let (name, places) = input.across(quantity);
+    let (name, places) = input.x_axis(quantity);
     let Frame {
         edge, left, right, ..
     } = panel.frame;
@@ -409,37 +463,37 @@ fn draw_quantity(
         .filter(|((points, _), _)| !points.is_empty())
         .collect();
     // Series are drawn next to each other, so that equal intervals do not overlap.
-    let step = match input.positions() {
+    let slot_width = match input.positions() {
         [] => (right - left) / float(places.len().max(1)),
         _ if custom.is_x_measured => 0.0,
         values => {
-            let x = |value| panel.at(value, 0.0).0;
+            let x = |value| panel.pixel_x(value);
             let gaps = values
                 .windows(2)
                 .map(|pair| (x(pair[1]) - x(pair[0])).abs());
-            gaps.fold(STEP_TO_SCALE, f64::min)
+            gaps.fold(MAX_NUMERIC_SLOT, f64::min)
         }
     };
-    let room = if input.bars {
-        (0.8 * step / float(series.len())).min(60.0)
+    let series_width = if input.bars {
+        (0.8 * slot_width / float(series.len())).min(60.0)
     } else {
-        (0.25 * step / float(series.len())).min(15.0)
+        (0.25 * slot_width / float(series.len())).min(15.0)
     };
-    for (nth, ((points, look), (label, _))) in series.iter().enumerate() {
-        let tip = |point: &Point| {
+    for (index, ((points, look), (label, _))) in series.iter().enumerate() {
+        let tooltip = |point: &Point| {
             let value = format!("{}: {}", quantity.axis, point.text().unwrap_or_default());
             labelled(label, &format!("{name} {}, {value}", places[point.place]))
         };
-        let lane = SeriesLayout {
+        let layout = SeriesLayout {
             panel,
             numbers: input.positions(),
-            tip: &tip,
-            aside: (float(nth) - (float(series.len()) - 1.0) / 2.0) * room,
-            bar: input.bars.then_some(0.85 * room),
+            tooltip: &tooltip,
+            x_offset: (float(index) - (float(series.len()) - 1.0) / 2.0) * series_width,
+            bar: input.bars.then_some(0.85 * series_width),
             look: **look,
         };
         let placed = |point: &&Point| point.place < places.len();
-        lane.draw(points.iter().filter(placed).collect());
+        layout.draw(points.iter().filter(placed).collect());
     }
     draw_ceilings(panel, quantity);
     let drawn = |point: &Point| point.beyond_timeout() || point.estimate().is_some();
@@ -450,15 +504,16 @@ fn draw_quantity(
 
 fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     let mut ceilings: Vec<(&str, DrawnEstimate)> = quantity.ceilings().collect();
-    ceilings.sort_by(|one, other| other.1.value.total_cmp(&one.1.value));
+    ceilings.sort_by(|(_, one), (_, other)| other.value.total_cmp(&one.value));
     let mut above = f64::NEG_INFINITY;
     for (label, DrawnEstimate { value, interval }) in ceilings {
-        let y = panel.at(0.0, value).1;
+        let y = panel.pixel_y(value);
         let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
-        panel.level(value, label, paint, y - above < 24.0);
-        let (left, right) = ((panel.frame.left, y - 3.0), (panel.frame.right, y + 3.0));
-        let tip = labelled(label, &with_interval(value, interval));
-        panel.canvas.tip_within(left, right, tip);
+        panel.reference_line(value, label, paint, y - above < 24.0);
+        let top_left = (panel.frame.left, y - 3.0);
+        let bottom_right = (panel.frame.right, y + 3.0);
+        let tooltip = labelled(label, &with_interval(value, interval));
+        panel.canvas.tooltip_within(top_left, bottom_right, tooltip);
         // At the upper edge, the label is below its line, so the next label must keep clear of it.
         above = if y - panel.frame.top < LINE_HEIGHT {
             y + LINE_HEIGHT
@@ -473,9 +528,9 @@ struct SeriesLayout<'a> {
     panel: &'a Panel<'a>,
     /// See [`Sweep::positions`].
     numbers: &'a [f64],
-    tip: &'a dyn Fn(&Point) -> String,
+    tooltip: &'a dyn Fn(&Point) -> String,
     /// The distance from the setting's value, in pixels.
-    aside: f64,
+    x_offset: f64,
     /// The width of the bars; `None` for a line.
     bar: Option<f64>,
     look: Look,
@@ -485,7 +540,7 @@ impl SeriesLayout<'_> {
     fn at(&self, point: &Point, value: f64) -> (f64, f64) {
         let number = self.numbers.get(point.place).copied();
         let (x, y) = self.panel.at(number.unwrap_or(float(point.place)), value);
-        (x + self.aside, y)
+        (x + self.x_offset, y)
     }
 
     fn draw(&self, mut points: Vec<&Point>) {
@@ -493,12 +548,12 @@ impl SeriesLayout<'_> {
         let known = |point: &Point| point.estimate().is_some();
         let joined =
             |one: &&Point, other: &&Point| !self.numbers.is_empty() && known(one) && known(other);
-        for run in points.chunk_by(joined) {
-            let run: Vec<(f64, f64)> = run
+        for segment in points.chunk_by(joined) {
+            let segment: Vec<(f64, f64)> = segment
                 .iter()
                 .filter_map(|point| Some(self.at(point, point.estimate()?.value)))
                 .collect();
-            self.panel.canvas.path(&run, line(self.look.line, 2.0));
+            self.panel.canvas.path(&segment, line(self.look.line, 2.0));
         }
         for point in points {
             self.draw_point(point);
@@ -506,44 +561,56 @@ impl SeriesLayout<'_> {
     }
 
     fn draw_point(&self, point: &Point) {
-        let (canvas, y) = (self.panel.canvas, &self.panel.y);
+        let canvas = self.panel.canvas;
+        let y = &self.panel.y;
         let solid = self.look.line.dashed(0);
         if point.beyond_timeout() {
-            let place = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
-            canvas.marker(place, Marker::Up, solid, true, 6.0);
-            canvas.tip(place, (self.tip)(point));
+            let position = (self.at(point, 0.0).0, self.panel.frame.top + 7.0);
+            canvas.marker(position, Marker::Up, solid, true, 6.0);
+            canvas.tooltip(position, (self.tooltip)(point));
         }
         let Some(estimate) = point.estimate() else {
             return;
         };
         let (x, top) = self.at(point, estimate.value);
         if let Some(bar) = self.bar {
-            let (one, other) = ((x - bar / 2.0, top), (x + bar / 2.0, self.at(point, 0.0).1));
-            canvas.rect(one, other, solid.faint(BAR_OPACITY));
-            canvas.rim(one, other, line(solid, 1.3));
-            canvas.tip_within((one.0, top - 4.0), other, (self.tip)(point));
+            let left = x - bar / 2.0;
+            let bottom_right = (x + bar / 2.0, self.panel.pixel_y(0.0));
+            canvas.rect((left, top), bottom_right, solid.faint(BAR_OPACITY));
+            canvas.draw_rect((left, top), bottom_right, line(solid, 1.3));
+            canvas.tooltip_within((left, top - 4.0), bottom_right, (self.tooltip)(point));
         }
-        if point.is_bound() {
+        if point.is_lower_bound() {
             canvas.marker((x, top - 7.0), Marker::Up, solid, true, 6.0);
         }
-        let beside = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
+        let trial_offset = self.bar.map_or(8.0, |bar| (bar / 3.0).min(8.0));
         // On a bar, a dot in the bar's own colour would be invisible.
-        let dot = self.bar.map_or(solid.faint(0.4), |_| Role::Ink.into());
+        let dot = if self.bar.is_some() {
+            Paint::from(Role::Ink)
+        } else {
+            solid.faint(0.4)
+        };
         // A hundred trials show their distribution well enough.
-        for trial in point.trials.iter().filter(|it| y.contains(**it)).take(100) {
-            let place = (x + beside, self.at(point, *trial).1);
-            canvas.marker(place, Marker::Circle, dot, false, 2.3);
+        for trial in point
+            .trials
+            .iter()
+            .filter(|trial| y.contains(**trial))
+            .take(100)
+        {
+            let position = (x + trial_offset, self.panel.pixel_y(*trial));
+            canvas.marker(position, Marker::Circle, dot, false, 2.3);
         }
-        // An interval that leaves the axis would be the longest line of the plot, and it says the least.
-        let ink = if point.ends().all(|end| y.contains(end)) {
+        // A CI that leaves the axis is faint: it would be the longest line, but is the least
+        // informative.
+        let ink = if point.ci_bounds().all(|end| y.contains(end)) {
             line(solid, 1.8)
         } else {
             line(solid.faint(0.35), 1.0)
         };
-        let whisker: Vec<(f64, f64)> = point.ends().map(|end| self.at(point, end)).collect();
+        let whisker: Vec<(f64, f64)> = point.ci_bounds().map(|end| self.at(point, end)).collect();
         canvas.path(&whisker, ink);
-        for end in point.ends().filter(|end| y.contains(*end)) {
-            let end = self.at(point, end).1;
+        for end in point.ci_bounds().filter(|end| y.contains(*end)) {
+            let end = self.panel.pixel_y(end);
             canvas.path(&[(x - 5.0, end), (x + 5.0, end)], ink);
         }
         if point.has_errors() {
@@ -552,7 +619,7 @@ impl SeriesLayout<'_> {
             canvas.marker((x, top), self.look.shape, solid, false, 4.6);
         }
         if self.bar.is_none() {
-            canvas.tip((x, top), (self.tip)(point));
+            canvas.tooltip((x, top), (self.tooltip)(point));
         }
     }
 }
@@ -562,30 +629,41 @@ fn alt(input: &Sweep) -> String {
         return "Measurements by setting: no data.".to_owned();
     }
     let quantities = input.quantities.iter();
-    let described: Vec<String> = quantities.map(|it| describe(input, it)).collect();
+    let described: Vec<String> = quantities
+        .map(|quantity| describe(input, quantity))
+        .collect();
     format!("{}. {}", input.what, described.join(" "))
 }
 
 fn describe(input: &Sweep, quantity: &Quantity) -> String {
-    let text = |point: &Point| {
-        let place = input.across(quantity).1.get(point.place)?;
+    let (_, places) = input.x_axis(quantity);
+    let describe_point = |point: &Point| {
+        let place = places.get(point.place)?;
         Some(format!("{} at {place}", point.text()?))
     };
-    let series = input.series.iter().zip(&quantity.points);
-    let series = series.filter(|(_, points)| !points.is_empty());
-    let described = series.map(|((label, _), points)| {
-        let points: Vec<String> = points.iter().filter_map(text).collect();
-        match points.as_slice() {
-            [] => labelled(label, "unknown"),
-            points => labelled(label, &points.join(", ")),
+    let mut described = Vec::new();
+    for ((label, _), points) in input.series.iter().zip(&quantity.points) {
+        if points.is_empty() {
+            continue;
         }
-    });
+        let known: Vec<String> = points.iter().filter_map(describe_point).collect();
+        if known.is_empty() {
+            described.push(labelled(label, "unknown"));
+        } else {
+            described.push(labelled(label, &known.join(", ")));
+        }
+    }
     let ceilings: Vec<String> = quantity
         .ceilings()
-        .map(|(label, it)| format!("{label} {}", with_interval(it.value, it.interval)))
+        .map(|(label, estimate)| {
+            format!(
+                "{label} {}",
+                with_interval(estimate.value, estimate.interval)
+            )
+        })
         .collect();
     let to_compare = format!(" Reference: {}.", list(&ceilings, 6));
     let ceilings = text_if(!ceilings.is_empty(), to_compare);
-    let described = format!("{}.{ceilings}", Vec::from_iter(described).join("; "));
+    let described = format!("{}.{ceilings}", described.join("; "));
     labelled(&quantity.title, &labelled(&quantity.name, &described))
 }

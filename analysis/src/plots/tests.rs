@@ -1,4 +1,4 @@
-//! Properties of all plots.
+//! Tests that every kind of plot is well formed, stays within its bounds and shows its data.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +19,7 @@ use super::percentiles::{self, Percentiles};
 use super::search;
 use super::stages::{self, StageMeans};
 use super::sweep::{self, Ceiling, DrawnEstimate, PointValue, Quantity, Sweep};
-use super::text::{self, SIZE};
+use super::text::{self, FONT_SIZE};
 use super::timeline::{self, TimelinePlot};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot, pdf};
 
@@ -53,51 +53,56 @@ fn check(plot: &Plot) {
     assert_eq!(pdf::read::texts(&plot.pdf), texts.collect::<Vec<_>>());
 
     let view: Vec<f64> = numbers(root.attribute("viewBox").unwrap());
-    let (wide, high) = (view[2], view[3]);
-    assert_eq!(wide, WIDTH);
-    let within = |x: f64, y: f64, what: &str| {
-        let inside = (-0.01..=wide + 0.01).contains(&x) && (-0.01..=high + 0.01).contains(&y);
-        assert!(inside, "{x},{y} is outside {wide}x{high}: {what}");
+    let width = view[2];
+    let height = view[3];
+    assert_eq!(width, WIDTH);
+    let assert_inside = |x: f64, y: f64, element: &str| {
+        let inside = (-0.01..=width + 0.01).contains(&x) && (-0.01..=height + 0.01).contains(&y);
+        assert!(inside, "{x},{y} is outside {width}x{height}: {element}");
     };
     for node in root.children().filter(roxmltree::Node::is_element) {
-        let what = format!("{:?}", node.attributes().collect::<Vec<_>>());
-        let what = what.as_str();
+        let element = format!("{:?}", node.attributes().collect::<Vec<_>>());
+        let element = element.as_str();
         let number = |name: &str| -> f64 { node.attribute(name).unwrap().parse().unwrap() };
         match node.tag_name().name() {
             "title" | "desc" | "style" | "g" => {}
             "rect" => {
-                within(number("x"), number("y"), what);
-                within(
+                assert_inside(number("x"), number("y"), element);
+                assert_inside(
                     number("x") + number("width"),
                     number("y") + number("height"),
-                    what,
+                    element,
                 );
             }
             "line" => {
-                within(number("x1"), number("y1"), what);
-                within(number("x2"), number("y2"), what);
+                assert_inside(number("x1"), number("y1"), element);
+                assert_inside(number("x2"), number("y2"), element);
             }
             "circle" => {
-                let (x, y, r) = (number("cx"), number("cy"), number("r"));
-                within(x - r, y - r, what);
-                within(x + r, y + r, what);
+                let [x, y, r] = ["cx", "cy", "r"].map(number);
+                assert_inside(x - r, y - r, element);
+                assert_inside(x + r, y + r, element);
             }
             "polyline" | "polygon" => {
                 for point in node.attribute("points").unwrap().split(' ') {
                     let point = numbers(&point.replace(',', " "));
-                    within(point[0], point[1], what);
+                    assert_inside(point[0], point[1], element);
                 }
             }
             "text" => {
-                assert_eq!(number("font-size"), SIZE);
-                let wide = text::width(node.text().unwrap_or_default());
+                assert_eq!(number("font-size"), FONT_SIZE);
+                let text_width = text::width(node.text().unwrap_or_default());
                 let left = match node.attribute("text-anchor").unwrap() {
                     "start" => 0.0,
-                    "middle" => wide / 2.0,
-                    _ => wide,
+                    "middle" => text_width / 2.0,
+                    _ => text_width,
                 };
-                within(number("x") - left, number("y") - SIZE * 0.8, what);
-                within(number("x") - left + wide, number("y") + SIZE * 0.24, what);
+                assert_inside(number("x") - left, number("y") - FONT_SIZE * 0.8, element);
+                assert_inside(
+                    number("x") - left + text_width,
+                    number("y") + FONT_SIZE * 0.24,
+                    element,
+                );
             }
             other => panic!("what is <{other}>?"),
         }
@@ -155,10 +160,10 @@ fn style_rules_apply_only_to_plots() {
 fn every_series_has_a_line_and_a_label() {
     let input = percentiles_input();
     let plot = percentiles::draw(&input);
-    for (nth, series) in input.panels[0].iter().enumerate() {
+    for (index, series) in input.panels[0].iter().enumerate() {
         assert!(plot.svg.contains(&series.label));
         // One line in the legend and one in the panel.
-        let class = ["r1", "r2", "r3", "null"][nth];
+        let class = ["r1", "r2", "r3", "null"][index];
         let lines = curves(&plot, &format!("class=\"l-{class}\""));
         assert!(lines >= 2, "{}: {lines}", series.label);
         assert!(plot.alt.contains(&series.label));
@@ -262,37 +267,44 @@ fn an_outlying_interval_does_not_set_the_axis() {
     );
 }
 
-/// Returns the text of each tip, with the middle of its area from left to right.
-fn tips(plot: &Plot) -> Vec<(String, f64)> {
+/// Returns the text of each tooltip, with the x coordinate of its centre.
+fn tooltips(plot: &Plot) -> Vec<(String, f64)> {
     let document = roxmltree::Document::parse(&plot.svg).unwrap();
-    let is_tip = |it: &roxmltree::Node| it.has_tag_name("rect") && it.has_children();
-    let tip = |it: roxmltree::Node| {
-        let [x, width] = ["x", "width"].map(|name| numbers(it.attribute(name).unwrap())[0]);
-        let text = it.first_child().unwrap().text().unwrap();
+    let is_tooltip = |node: &roxmltree::Node| node.has_tag_name("rect") && node.has_children();
+    let tooltip = |node: roxmltree::Node| {
+        let [x, width] = ["x", "width"].map(|name| numbers(node.attribute(name).unwrap())[0]);
+        let text = node.first_child().unwrap().text().unwrap();
         (text.to_owned(), x + width / 2.0)
     };
-    document.descendants().filter(is_tip).map(tip).collect()
+    document
+        .descendants()
+        .filter(is_tooltip)
+        .map(tooltip)
+        .collect()
 }
 
 #[test]
-fn marks_tell_their_values() {
+fn marks_have_tooltips_with_their_values() {
     for plot in all() {
-        assert!(!tips(&plot).is_empty(), "{}", plot.name);
+        assert!(!tooltips(&plot).is_empty(), "{}", plot.name);
     }
-    let has = |plot: Plot, text: &str| {
-        let tips = tips(&plot);
-        assert!(tips.iter().any(|it| it.0.ends_with(text)), "{tips:?}");
+    let assert_tooltip = |plot: Plot, text: &str| {
+        let tooltips = tooltips(&plot);
+        assert!(
+            tooltips.iter().any(|(found, _)| found.ends_with(text)),
+            "{tooltips:?}"
+        );
     };
-    has(sweep::draw(&replicas_input()), ": 25,800 [24,500, 27,100]");
-    has(percentiles::draw(&percentiles_input()), ": p99 4.16 ms");
+    assert_tooltip(sweep::draw(&replicas_input()), ": 25,800 [24,500, 27,100]");
+    assert_tooltip(percentiles::draw(&percentiles_input()), ": p99 4.16 ms");
 }
 
 #[test]
 fn numbers_are_drawn_to_scale() {
     let ratio_of_steps = |numbers: Vec<f64>| {
         let input = replicas_input();
-        let tips = tips(&sweep::draw(&Sweep { numbers, ..input }));
-        (tips[2].1 - tips[1].1) / (tips[1].1 - tips[0].1)
+        let tooltips = tooltips(&sweep::draw(&Sweep { numbers, ..input }));
+        (tooltips[2].1 - tooltips[1].1) / (tooltips[1].1 - tooltips[0].1)
     };
     assert!((ratio_of_steps(Vec::new()) - 1.0).abs() < 0.01);
     assert!((ratio_of_steps(vec![0.0, 10.0, 50.0]) - 4.0).abs() < 0.01);
@@ -334,7 +346,8 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
         );
         // The value is proportional to the setting, so the line is straight.
         let line = &lines(&plot)[0];
-        let ([x0, y0], [x1, y1]) = (line[0], line[input.numbers.len() - 1]);
+        let [x0, y0] = line[0];
+        let [x1, y1] = line[input.numbers.len() - 1];
         assert!(
             line.iter()
                 .all(|[x, y]| (y0 + (x - x0) / (x1 - x0) * (y1 - y0) - y).abs() < 0.5),
@@ -350,18 +363,16 @@ fn lines(plot: &Plot) -> Vec<Vec<[f64; 2]>> {
 
 fn lines_of_class(plot: &Plot, class: &str) -> Vec<Vec<[f64; 2]>> {
     let document = roxmltree::Document::parse(&plot.svg).unwrap();
-    let own = document
+    let nodes = document
         .descendants()
         .filter(|node| node.attribute("class") == Some(class));
-    own.filter_map(|node| {
-        Some(
-            numbers(&node.attribute("points")?.replace(',', " "))
-                .as_chunks()
-                .0
-                .to_vec(),
-        )
-    })
-    .collect()
+    nodes
+        .filter_map(|node| {
+            let coordinates = numbers(&node.attribute("points")?.replace(',', " "));
+            let (points, _) = coordinates.as_chunks::<2>();
+            Some(points.to_vec())
+        })
+        .collect()
 }
 
 #[test]
@@ -387,7 +398,8 @@ fn no_line_of_a_timeline_moves_before_the_fault() {
             }],
             ..TimelinePlot::default()
         });
-        let ([fault_x, _], lines) = (lines_of_class(&plot, "l-ink")[0][0], lines(&plot));
+        let [fault_x, _] = lines_of_class(&plot, "l-ink")[0][0];
+        let lines = lines(&plot);
         let moving = lines
             .iter()
             .flat_map(|line| line.windows(2))
@@ -562,7 +574,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_sweep_can_be_drawn(
         heading in heading(),
         (what, axis, bars) in (label(), label(), any::<bool>()),
@@ -576,7 +588,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_offered_load_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), latency(), latency(), any::<bool>()), 0..8)), 0..12),
@@ -587,7 +599,7 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&offered::draw(&heading, &Vec::from_iter(series)));
+        check(&offered::draw(&heading, &series.collect::<Vec<_>>()));
     }
 
     #[test]
@@ -612,11 +624,11 @@ proptest! {
             colour,
             points: points.into_iter().map(point).collect(),
         });
-        check(&floor::draw(&heading, &Vec::from_iter(series)));
+        check(&floor::draw(&heading, &series.collect::<Vec<_>>()));
     }
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_timeline_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), option::of(amount()), latency()), 0..30), tenths()), 0..12),
@@ -640,11 +652,11 @@ proptest! {
         let configurations = configurations.into_iter().map(|(label, [queue_ms, commit_ms, apply_ms, log_write_ms])| StageMeans {
             label, queue_ms, commit_ms, apply_ms, log_write_ms,
         });
-        check(&stages::draw(&heading, &Vec::from_iter(configurations)));
+        check(&stages::draw(&heading, &configurations.collect::<Vec<_>>()));
     }
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_faults_can_be_drawn(
         heading in heading(),
         series in vec((label(), colour(), vec((amount(), amount()), 0..30), tenths()), 0..12),
@@ -661,7 +673,7 @@ proptest! {
     }
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_lag_can_be_drawn(
         heading in heading(),
         replicas in vec((label(), colour(), vec((amount(), option::of(amount()), option::of(amount())), 0..30)), 0..12),

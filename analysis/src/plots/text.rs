@@ -10,28 +10,31 @@ pub(super) enum FontStyle {
 }
 
 /// The font size in the plot's own units. A plot is [`super::canvas::WIDTH`] units wide.
-pub(super) const SIZE: f64 = 15.0;
+pub(super) const FONT_SIZE: f64 = 15.0;
 
 /// The distance between the lines of a text.
 pub(super) const LINE_HEIGHT: f64 = 19.0;
 
-/// The most lines of a label. Only names from users can need more.
-const MOST_TEXT_LINES: usize = 4;
+/// The maximum number of lines of a label. Only names from users can need more.
+const MAX_TEXT_LINES: usize = 4;
 
 /// How much wider bold letters are than [`width`] estimates.
-const BOLD: f64 = 1.1;
+const BOLD_WIDTH_FACTOR: f64 = 1.1;
 
 /// The largest value in a plot, beyond any measurement. Larger ones are drawn and written as this
 /// value.
-const MOST: f64 = 1e12;
+const MAX_VALUE: f64 = 1e12;
 
-/// The maximum length of a file name without hash and extension. With them, it fits any file system.
+/// The maximum length of a file name without hash and extension. With them, it fits any file
+/// system.
 const SLUG_CHARS: usize = 120;
 
 /// Returns a number that can be drawn, or `None` for NaN and infinity. Clamps numbers beyond any
 /// measurement, so that sums cannot overflow.
-pub(super) fn sane(value: f64) -> Option<f64> {
-    value.is_finite().then(|| value.clamp(-MOST, MOST))
+pub(super) fn finite(value: f64) -> Option<f64> {
+    value
+        .is_finite()
+        .then(|| value.clamp(-MAX_VALUE, MAX_VALUE))
 }
 
 /// Estimates the width of a text in the plot's units. The reader's font is unknown; the estimate is
@@ -48,12 +51,12 @@ pub(super) fn width(text: &str) -> f64 {
         // Letters of other scripts can be as wide as they are high.
         _ => 1.1,
     };
-    text.chars().map(em).sum::<f64>() * SIZE
+    text.chars().map(em).sum::<f64>() * FONT_SIZE
 }
 
-/// Shortens a text that is wider than `most`, and ends it with `…`. Line breaks and characters that
-/// XML does not allow become spaces.
-pub(super) fn fit(text: &str, most: f64) -> String {
+/// Shortens a text that is wider than `max_width`, and ends it with `…`. Line breaks and characters
+/// that XML does not allow become spaces.
+pub(super) fn fit(text: &str, max_width: f64) -> String {
     let clean = |c: char| {
         if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') {
             ' '
@@ -61,14 +64,14 @@ pub(super) fn fit(text: &str, most: f64) -> String {
             c
         }
     };
-    // No label can show 400 characters. Cut early, because the loop below measures the text again for each character that it
-    // removes.
+    // No label can show 400 characters. Cut early, because the loop below measures the text again
+    // for each character that it removes.
     let mut short: String = text.chars().take(400).map(clean).collect();
     let whole = short.chars().count() == text.chars().count();
-    if whole && width(&short) <= most {
+    if whole && width(&short) <= max_width {
         return short;
     }
-    while !short.is_empty() && width(&short) + width("…") > most {
+    while !short.is_empty() && width(&short) + width("…") > max_width {
         short.pop();
     }
     short.truncate(short.trim_end().len());
@@ -77,55 +80,66 @@ pub(super) fn fit(text: &str, most: f64) -> String {
 
 /// Like [`fit`], but different names stay different. Names that would be cut to the same text lose
 /// their common start instead. If that does not help, they get their position as a number.
-pub(super) fn fit_distinct(names: &[String], most: f64) -> Vec<String> {
-    let mut fitted: Vec<String> = names.iter().map(|name| fit(name, most)).collect();
+pub(super) fn fit_distinct(names: &[String], max_width: f64) -> Vec<String> {
+    let mut fitted: Vec<String> = names.iter().map(|name| fit(name, max_width)).collect();
     for clash in clashes(names, &fitted) {
-        let first = &names[clash[0]];
-        let is_shared = |end: &usize| {
-            clash
-                .iter()
-                .all(|at| names[*at].starts_with(&first[..*end]))
-        };
-        let ends = first.char_indices().map(|(at, _)| at);
-        let shared = &first[..ends.take_while(is_shared).last().unwrap_or(0)];
+        let shared = common_prefix(names, &clash);
         // The word in which the names differ stays whole, unless it is long.
-        let word = shared.rfind(|c: char| !c.is_alphanumeric());
-        let word = word.filter(|start| width(&shared[*start..]) < most / 2.0);
-        for at in clash {
-            let rest = &names[at][word.unwrap_or(shared.len())..];
-            fitted[at] = fit(&format!("…{rest}"), most);
+        let word_start = shared.rfind(|c: char| !c.is_alphanumeric());
+        let word_start = word_start.filter(|start| width(&shared[*start..]) < max_width / 2.0);
+        for index in clash {
+            let rest = &names[index][word_start.unwrap_or(shared.len())..];
+            fitted[index] = fit(&format!("…{rest}"), max_width);
         }
     }
-    for at in clashes(names, &fitted).concat() {
-        fitted[at] = fit(&format!("{}: {}", at + 1, fitted[at]), most);
+    for index in clashes(names, &fitted).concat() {
+        fitted[index] = fit(&format!("{}: {}", index + 1, fitted[index]), max_width);
     }
     fitted
 }
 
+/// Returns the common prefix of the names at `indexes`. It never includes the last character of the
+/// first one.
+fn common_prefix<'a>(names: &'a [String], indexes: &[usize]) -> &'a str {
+    let first = &names[indexes[0]];
+    let mut prefix = "";
+    for (end, _) in first.char_indices() {
+        let candidate = &first[..end];
+        if !indexes
+            .iter()
+            .all(|&index| names[index].starts_with(candidate))
+        {
+            break;
+        }
+        prefix = candidate;
+    }
+    prefix
+}
+
 /// Returns the indexes of each set of different names that read the same once they are `fitted`.
 fn clashes(names: &[String], fitted: &[String]) -> Vec<Vec<usize>> {
-    let mut alike = grouped_by(0..names.len(), |at| &fitted[*at]);
-    alike.retain(|same| same.iter().any(|at| names[*at] != names[same[0]]));
+    let mut alike = grouped_by(0..names.len(), |index| &fitted[*index]);
+    alike.retain(|same| same.iter().any(|index| names[*index] != names[same[0]]));
     alike
 }
 
-/// Breaks a text at spaces into lines that are at most `most` wide.
-pub(super) fn wrap(text: &str, most: f64, font: FontStyle) -> Vec<String> {
-    let most = match font {
-        FontStyle::Bold => most / BOLD,
-        _ => most,
+/// Breaks a text at spaces into lines that are at most `max_width` wide.
+pub(super) fn wrap(text: &str, max_width: f64, font: FontStyle) -> Vec<String> {
+    let max_width = match font {
+        FontStyle::Bold => max_width / BOLD_WIDTH_FACTOR,
+        _ => max_width,
     };
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ').filter(|word| !word.is_empty()) {
-        let is_last = lines.len() == MOST_TEXT_LINES;
+        let is_last = lines.len() == MAX_TEXT_LINES;
         match lines.last_mut() {
-            Some(line) if is_last || width(&format!("{line} {word}")) <= most => {
+            Some(line) if is_last || width(&format!("{line} {word}")) <= max_width => {
                 *line += &format!(" {word}");
             }
             _ => lines.push(word.to_owned()),
         }
     }
-    lines.iter().map(|line| fit(line, most)).collect()
+    lines.iter().map(|line| fit(line, max_width)).collect()
 }
 
 /// Converts a count for computing positions.
@@ -170,7 +184,7 @@ pub(super) fn decimal(value: f64, decimals: usize) -> String {
 /// Formats a measurement with three significant digits, for captions and alternative texts. Returns
 /// `unknown` for NaN and infinity.
 pub(super) fn three_digits(value: f64) -> String {
-    match sane(value) {
+    match finite(value) {
         None => "unknown".to_owned(),
         Some(value) if value.abs() >= 1e9 => format!("{value:.2e}"),
         Some(value) if value < 0.0 => format!("−{}", crate::number::sig3(-value)),
@@ -178,7 +192,7 @@ pub(super) fn three_digits(value: f64) -> String {
     }
 }
 
-/// Formats a value and its interval with the digits that they have in tables.
+/// Formats a value and its confidence interval with the digits that they have in tables.
 pub(super) fn with_interval(value: f64, interval: Option<(f64, f64)>) -> String {
     let Some((low, high)) = interval else {
         return three_digits(value);
@@ -195,16 +209,18 @@ pub(super) fn labelled(label: &str, text: &str) -> String {
     }
 }
 
-/// Joins the first `most` items, and adds the number of the others, for example `a; b; and 3 more`.
-pub(super) fn list(items: &[String], most: usize) -> String {
-    let mut text = items[..items.len().min(most)].join("; ");
-    if items.len() > most {
-        text += &format!("; and {} more", items.len() - most);
+/// Joins the first `max_items` items, and adds the number of the others, for example
+/// `a; b; and 3 more`.
+pub(super) fn list(items: &[String], max_items: usize) -> String {
+    let mut text = items[..items.len().min(max_items)].join("; ");
+    if items.len() > max_items {
+        text += &format!("; and {} more", items.len() - max_items);
     }
     text
 }
 
-/// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty if there are none.
+/// Returns a sentence about the series that a plot leaves out, with a space before it. It is empty
+/// if there are none.
 pub(super) fn not_drawn(more: usize) -> String {
     text_if(more > 0, format!(" {more} more are not drawn."))
 }

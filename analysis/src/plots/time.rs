@@ -2,57 +2,58 @@
 
 use super::canvas::{Canvas, line};
 use super::drawing::Anchor;
-use super::panel::{Panel, Runs, runs};
+use super::panel::{Panel, Segments, segments};
 use super::style::{DOTTED, Marker, Paint, REFERENCE_DASH, Role};
-use super::text::{fit, float, sane, three_digits, width};
+use super::text::{finite, fit, float, three_digits, width};
 use super::{Mark, MarkKind};
 use crate::lists::text_if;
 use crate::number::all_digits;
 
 /// The maximum number of points of a line, which leaves two pixels for each.
-const MOST_POINTS: f64 = 280.0;
+const MAX_POINTS: f64 = 280.0;
 
 /// The maximum number of marks. Runs have far fewer.
-const MOST_MARKS: usize = 60;
+const MAX_MARKS: usize = 60;
 
-const ROW: f64 = 19.0;
-const MOST_ROWS: usize = 4;
+const ROW_HEIGHT: f64 = 19.0;
+const MAX_ROWS: usize = 4;
 
 /// Returns how many seconds one point represents.
 fn bucket(seconds: f64) -> f64 {
     let round = [
         1.0, 2.0, 5.0, 10.0, 15.0, 20.0, 30.0, 60.0, 120.0, 300.0, 600.0, 1_200.0, 3_600.0,
     ];
-    let least = seconds / MOST_POINTS;
-    let fits = round.into_iter().find(|length| *length >= least);
-    fits.unwrap_or_else(|| least.ceil())
+    let min_bucket_s = seconds / MAX_POINTS;
+    let fits = round.into_iter().find(|bucket_s| *bucket_s >= min_bucket_s);
+    fits.unwrap_or_else(|| min_bucket_s.ceil())
 }
 
 /// Returns how many seconds one point represents, and the end of the last point.
 pub(super) fn extent(times_s: impl Iterator<Item = f64>) -> (f64, f64) {
-    let last = times_s.filter_map(sane).fold(0.0, f64::max);
+    let last = times_s.filter_map(finite).fold(0.0, f64::max);
     (bucket(last), last + bucket(last))
 }
 
-/// Groups points into buckets of `length` seconds. `combine` merges the known values of a bucket;
-/// without known values, the result is `None`. A bucket is drawn at its end, so that no effect appears before its cause.
+/// Groups points into buckets of `bucket_s` seconds. `combine` merges the known values of a bucket;
+/// without known values, the result is `None`. A bucket is drawn at its end, so that no effect
+/// appears before its cause.
 pub(super) fn in_buckets(
     points: impl Iterator<Item = (f64, Option<f64>)>,
-    length: f64,
+    bucket_s: f64,
     combine: fn(&[f64]) -> f64,
 ) -> Vec<(f64, Option<f64>)> {
     let mut points: Vec<(f64, Option<f64>)> = points
-        .filter_map(|(at, value)| Some((sane(at)?, value.and_then(sane))))
+        .filter_map(|(at, value)| Some((finite(at)?, value.and_then(finite))))
         .collect();
     points.sort_by(|one, other| one.0.total_cmp(&other.0));
-    let nth = |point: &(f64, Option<f64>)| (point.0 / length).floor();
+    let bucket_index = |point: &(f64, Option<f64>)| (point.0 / bucket_s).floor();
     points
-        .chunk_by(|one, other| nth(one) == nth(other))
+        .chunk_by(|one, other| bucket_index(one) == bucket_index(other))
         .map(|chunk| {
             let known: Vec<f64> = chunk.iter().filter_map(|point| point.1).collect();
             let value = (!known.is_empty()).then(|| combine(&known));
-            if length > 1.0 {
-                ((nth(&chunk[0]) + 1.0) * length, value)
+            if bucket_s > 1.0 {
+                ((bucket_index(&chunk[0]) + 1.0) * bucket_s, value)
             } else {
                 (chunk[0].0 + 1.0, value)
             }
@@ -61,26 +62,29 @@ pub(super) fn in_buckets(
 }
 
 /// Returns the curve of a rate: by tenths of a second if there are any, or else by buckets of
-/// `length` seconds.
+/// `bucket_s` seconds.
 pub(super) fn rate(
     seconds: impl Iterator<Item = (f64, Option<f64>)>,
     tenths: &[(f64, f64)],
-    length: f64,
-) -> Runs {
+    bucket_s: f64,
+) -> Segments {
     if tenths.is_empty() {
-        return runs(in_buckets(seconds, length, mean).into_iter(), length * 1.5);
+        return segments(
+            in_buckets(seconds, bucket_s, mean).into_iter(),
+            bucket_s * 1.5,
+        );
     }
-    runs(
+    segments(
         tenths.iter().map(|(at_s, rate)| (at_s + 0.1, Some(*rate))),
         0.15,
     )
 }
 
 /// The caption for throughput by tenths of a second.
-pub(super) const FINE: &str = "Throughput is in 100 ms bins, by completion time.";
+pub(super) const TENTHS_CAPTION: &str = "Throughput is in 100 ms bins, by completion time.";
 
 /// The caption for throughput by seconds.
-pub(super) const COARSE: &str = "Throughput is in 1 s bins, by completion time, which can hide a \
+pub(super) const SECONDS_CAPTION: &str = "Throughput is in 1 s bins, by completion time, which can hide a \
      shorter outage.";
 
 /// The mean of one or more values.
@@ -95,17 +99,24 @@ pub(super) fn greatest(values: &[f64]) -> f64 {
 
 /// Describes the range and the mean of throughputs. Returns `None` if there are none.
 pub(super) fn describe_rates(rates: &[f64]) -> Option<String> {
-    let least = rates.iter().copied().reduce(f64::min)?;
-    let [least, most, mean] = [least, greatest(rates), mean(rates)].map(three_digits);
-    Some(format!("{least} to {most} ops/s, mean {mean}"))
+    let min = rates.iter().copied().reduce(f64::min)?;
+    let [min, max, mean] = [min, greatest(rates), mean(rates)].map(three_digits);
+    Some(format!("{min} to {max} ops/s, mean {mean}"))
+}
+
+/// The label of a mark, with its position.
+struct PlacedLabel {
+    /// The row above the panel, from 0.
+    row: f64,
+    left: f64,
+    text: String,
 }
 
 /// Marks with labels in rows above the first panel.
 pub(super) struct Marks<'a> {
     marks: Vec<&'a Mark>,
-    /// For each mark: the row, the left end of the label, and the label; `None` if there is no
-    /// room.
-    labels: Vec<Option<(f64, f64, String)>>,
+    /// The label of each mark; `None` if there is no room.
+    labels: Vec<Option<PlacedLabel>>,
     pub(super) height: f64,
     left_out: usize,
 }
@@ -115,40 +126,51 @@ impl<'a> Marks<'a> {
     /// enough room.
     pub(super) fn new(
         marks: &'a [Mark],
-        at: impl Fn(f64) -> f64,
+        time_to_x: impl Fn(f64) -> f64,
         end_s: f64,
         plot_width: f64,
     ) -> Self {
         let within = |mark: &&Mark| mark.at_s >= 0.0 && mark.at_s <= end_s;
         let mut shown: Vec<&Mark> = marks.iter().filter(within).collect();
         shown.sort_by(|one, other| one.at_s.total_cmp(&other.at_s));
-        let left_out = shown.len().saturating_sub(MOST_MARKS);
-        shown.truncate(MOST_MARKS);
-        let mut free = [f64::NEG_INFINITY; MOST_ROWS];
+        let left_out = shown.len().saturating_sub(MAX_MARKS);
+        shown.truncate(MAX_MARKS);
+        let mut row_ends = [f64::NEG_INFINITY; MAX_ROWS];
         let mut labels = Vec::new();
         for mark in &shown {
             let label = fit(&mark.label, (plot_width / 2.0 - 16.0).min(220.0));
             // The label is to the right of the symbol, or to its left near the right edge.
-            let (x, wide) = (at(mark.at_s), width(&label) + 12.0);
-            let begins = if x + wide > plot_width - 2.0 {
-                x - wide - 2.0
+            let x = time_to_x(mark.at_s);
+            let label_width = width(&label) + 12.0;
+            let left = if x + label_width > plot_width - 2.0 {
+                x - label_width - 2.0
             } else {
                 x + 10.0
             };
-            let row = free
+            let free_row = row_ends
                 .iter()
-                .position(|free| begins.min(x - 8.0) >= *free + 6.0);
-            labels.push(row.map(|row| {
-                free[row] = (begins + wide).max(x + 8.0);
-                (float(row), begins, label)
+                .position(|end| left.min(x - 8.0) >= *end + 6.0);
+            let Some(row) = free_row else {
+                labels.push(None);
+                continue;
+            };
+            row_ends[row] = (left + label_width).max(x + 8.0);
+            labels.push(Some(PlacedLabel {
+                row: float(row),
+                left,
+                text: label,
             }));
         }
-        let rows = labels.iter().flatten().map(|label| label.0 + 1.0);
+        let rows = labels.iter().flatten().map(|label| label.row + 1.0);
         let rows = rows.fold(0.0, f64::max);
         Marks {
             marks: shown,
             labels,
-            height: if rows > 0.0 { rows * ROW + 4.0 } else { 0.0 },
+            height: if rows > 0.0 {
+                rows * ROW_HEIGHT + 4.0
+            } else {
+                0.0
+            },
             left_out,
         }
     }
@@ -156,36 +178,40 @@ impl<'a> Marks<'a> {
     /// Draws lines through all panels, and the labels above the first one.
     pub(super) fn draw(&self, canvas: &Canvas, panels: &[&Panel]) {
         let Some(first) = panels.first() else { return };
-        let head = first.frame.top - self.height;
+        let labels_top = first.frame.top - self.height;
         for (mark, label) in self.marks.iter().zip(&self.labels) {
-            let x = first.at(mark.at_s, 0.0).0;
+            let x = first.pixel_x(mark.at_s);
             let dash = match mark.kind {
                 MarkKind::Fault => REFERENCE_DASH,
                 MarkKind::Leader => DOTTED,
             };
             let style = line(Paint::from(Role::Ink).dashed(dash).faint(0.8), 1.3);
-            for panel in panels {
-                let label = label.as_ref().filter(|_| std::ptr::eq(*panel, *first));
-                let top = label.map_or(panel.frame.top, |label| head + label.0 * ROW + 9.0);
+            for (index, panel) in panels.iter().enumerate() {
+                // In the first panel, the line reaches up to its label.
+                let top = match label {
+                    Some(label) if index == 0 => labels_top + label.row * ROW_HEIGHT + 9.0,
+                    _ => panel.frame.top,
+                };
                 canvas.path(&[(x, top), (x, panel.frame.bottom)], style);
             }
         }
         // Labels are drawn last, so that no line crosses them.
         for (mark, label) in self.marks.iter().zip(&self.labels) {
-            let Some((row, begins, label)) = label else {
+            let Some(PlacedLabel { row, left, text }) = label else {
                 continue;
             };
             let shape = match mark.kind {
                 MarkKind::Fault => Marker::Down,
                 MarkKind::Leader => Marker::Diamond,
             };
-            let (x, y) = (first.at(mark.at_s, 0.0).0, head + row * ROW + 8.0);
+            let x = first.pixel_x(mark.at_s);
+            let y = labels_top + row * ROW_HEIGHT + 8.0;
             canvas.marker((x, y), shape, Role::Ink.into(), false, 4.6);
             // The width of a label is only an estimate, so one on the left ends at its symbol.
-            if *begins < x {
-                canvas.text((x - 10.0, y), label, Anchor::Left);
+            if *left < x {
+                canvas.text((x - 10.0, y), text, Anchor::End);
             } else {
-                canvas.text((*begins, y), label, Anchor::Right);
+                canvas.text((*left, y), text, Anchor::Start);
             }
         }
     }
@@ -193,16 +219,16 @@ impl<'a> Marks<'a> {
     /// Explains the marks in the caption.
     pub(super) fn caption(&self) -> Vec<String> {
         let mut caption = Vec::new();
-        let of = |kind| self.marks.iter().any(|mark| mark.kind == kind);
-        if of(MarkKind::Fault) {
+        let has_kind = |kind| self.marks.iter().any(|mark| mark.kind == kind);
+        if has_kind(MarkKind::Fault) {
             caption.push("▼ and a dashed line: start or end of a fault.".to_owned());
         }
-        if of(MarkKind::Leader) {
+        if has_kind(MarkKind::Leader) {
             caption.push("◆ and a dotted line: leader change.".to_owned());
         }
-        let bare = self.labels.iter().filter(|label| label.is_none()).count();
-        if bare > 0 {
-            caption.push(format!("{bare} lines have no room for a label."));
+        let unlabelled = self.labels.iter().filter(|label| label.is_none()).count();
+        if unlabelled > 0 {
+            caption.push(format!("{unlabelled} lines have no room for a label."));
         }
         if self.left_out > 0 {
             caption.push(format!("{} later events are not drawn.", self.left_out));

@@ -1,13 +1,17 @@
-//! Plots the throughput and the latency of runs over time, with its events.
+//! Plots the throughput and the latency of runs over time, with their events.
 
 use super::custom::{Custom, axis_name};
-use super::legend::{MOST_SERIES, Symbol, of_series};
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, Runs, runs, values};
+use super::legend::{MOST_SERIES, Symbol, series_entries};
+use super::panel::{
+    Frame, Panel, Segments, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, segments, values,
+};
 use super::scale::Scale;
 pub(crate) use super::stack::SECONDS;
 use super::style::{Look, Marker, Paint, looks};
-use super::text::{float, list, not_drawn, sane, three_digits};
-use super::time::{COARSE, FINE, Marks, describe_rates, extent, greatest, in_buckets, rate};
+use super::text::{finite, float, list, not_drawn, three_digits};
+use super::time::{
+    Marks, SECONDS_CAPTION, TENTHS_CAPTION, describe_rates, extent, greatest, in_buckets, rate,
+};
 use super::{Colour, Heading, Latency, Mark, MarkKind, Plot};
 use crate::number::all_digits;
 
@@ -15,10 +19,10 @@ use crate::number::all_digits;
 const HEIGHT: f64 = 170.0;
 
 /// The room between two panels, for the ticks of one and the name of the next.
-const PANEL_GAP: f64 = FOOT + HEAD + 8.0;
+const PANEL_GAP: f64 = X_TICKS_HEIGHT + Y_NAME_HEIGHT + 8.0;
 
 /// A segment may begin this long before a fault: the resolution of the throughput.
-const UNSEEN_S: f64 = 0.1;
+const RESOLUTION_S: f64 = 0.1;
 
 /// The data for the plot of a run over time.
 #[derive(Clone, Debug, Default)]
@@ -68,7 +72,7 @@ pub(crate) struct Axes {
 
 /// The curves of a panel, one for each series.
 pub(crate) struct Curves {
-    pub(crate) lines: Vec<Runs>,
+    pub(crate) lines: Vec<Segments>,
     /// The times at which a percentile is beyond the timeout.
     pub(crate) beyond_s: Vec<Vec<f64>>,
     unit: &'static str,
@@ -86,13 +90,13 @@ impl TimelinePlot {
     }
 
     pub(crate) fn curves(&self, quantity: Quantity) -> Curves {
-        let (length, _) = self.extent();
+        let (bucket_s, _) = self.extent();
         let curve = |series| match quantity {
-            Quantity::Throughput => (throughput(series, length), Vec::new()),
-            Quantity::P50 => latency(series, length, |second| second.p50),
-            Quantity::P99 => latency(series, length, |second| second.p99),
+            Quantity::Throughput => (throughput(series, bucket_s), Vec::new()),
+            Quantity::P50 => latency(series, bucket_s, |second| second.p50),
+            Quantity::P99 => latency(series, bucket_s, |second| second.p99),
         };
-        let (lines, beyond_s): (Vec<Runs>, _) = self.shown().iter().map(curve).unzip();
+        let (lines, beyond_s): (Vec<Segments>, _) = self.shown().iter().map(curve).unzip();
         Curves {
             lines: split_at_faults(&lines, &self.marks),
             beyond_s,
@@ -116,13 +120,13 @@ impl Curves {
             panel.lines(
                 &self.lines,
                 looks,
-                |nth| &series[nth].label,
+                |index| &series[index].label,
                 ["s", self.unit],
             );
         }
-        let mut taken = Vec::new();
+        let mut occupied_x = Vec::new();
         for (times_s, look) in self.beyond_s.iter().zip(looks) {
-            draw_beyond_timeout(panel, times_s, look.line, &mut taken);
+            draw_beyond_timeout(panel, times_s, look.line, &mut occupied_x);
         }
     }
 }
@@ -146,25 +150,25 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
     let mut curves = Vec::new();
     let mut scales = Vec::new();
     for (quantity, _) in &axes.panels {
-        let own = input.curves(*quantity);
+        let panel_curves = input.curves(*quantity);
         // The throughput is 0 during an outage, so its axis is always linear.
         let is_log = *quantity != Quantity::Throughput && custom.log.is_none_or(|[_, y]| y);
         scales.push(if is_log {
-            Scale::log(values(&own.lines))
+            Scale::log(values(&panel_curves.lines))
         } else {
-            Scale::linear(values(&own.lines), 4)
+            Scale::linear(values(&panel_curves.lines), 4)
         });
-        curves.push(own);
+        curves.push(panel_curves);
     }
     let looks = looks(input.shown().iter().map(|series| series.colour));
-    let mut entries = of_series(input.series.iter().map(|series| &*series.label), &looks);
+    let mut entries = series_entries(input.series.iter().map(|series| &*series.label), &looks);
     let has_timeouts = curves.iter().any(Curves::has_timeouts);
     if has_timeouts {
         entries.push((Symbol::beyond_timeout(), "at the top: >timeout".to_owned()));
     }
     let header = custom.header(entries);
 
-    let (length, end_s) = input.extent();
+    let (bucket_s, end_s) = input.extent();
     let x = Scale::seconds(end_s, 6);
     let sides = Frame::column(
         &scales.iter().collect::<Vec<_>>(),
@@ -173,34 +177,34 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
         0.0,
         header.width,
     );
-    let across = |at_s: f64| sides.left + x.place(at_s) * (sides.right - sides.left);
-    let marks = Marks::new(&input.marks, across, x.high(), header.width);
-    let head = header.height() + HEAD + 4.0;
+    let time_to_x = |at_s: f64| sides.left + x.fraction_at(at_s) * (sides.right - sides.left);
+    let marks = Marks::new(&input.marks, time_to_x, x.high(), header.width);
+    let labels_top = header.height() + Y_NAME_HEIGHT + 4.0;
     let count = scales.len();
-    let taken = head + marks.height + float(count - 1) * PANEL_GAP + NAMED_FOOT;
-    let height = custom.panel_height(taken, count).unwrap_or(HEIGHT);
-    let canvas = header.canvas(taken + float(count) * height);
+    let reserved = labels_top + marks.height + float(count - 1) * PANEL_GAP + X_AXIS_HEIGHT;
+    let height = custom.panel_height(reserved, count).unwrap_or(HEIGHT);
+    let canvas = header.canvas(reserved + float(count) * height);
 
     let mut panels = Vec::new();
-    for (nth, y) in scales.into_iter().enumerate() {
-        let top = head + marks.height + float(nth) * (height + PANEL_GAP);
+    for (index, y) in scales.into_iter().enumerate() {
+        let top = labels_top + marks.height + float(index) * (height + PANEL_GAP);
         let frame = Frame {
             top,
             bottom: top + height,
             ..sides
         };
-        let y_name = axis_name(&axes.panels[nth].1, &y, header.width - 4.0);
-        let x_name = (nth + 1 == count).then_some(axes.x.as_str());
+        let y_name = axis_name(&axes.panels[index].1, &y, header.width - 4.0);
+        let x_name = (index + 1 == count).then_some(axes.x.as_str());
         let panel = Panel::new(&canvas, frame, x.clone(), y);
-        panel.axes_below(if nth == 0 { head } else { top }, x_name, &y_name);
+        panel.axes_below(if index == 0 { labels_top } else { top }, x_name, &y_name);
         panels.push(panel);
     }
     marks.draw(&canvas, &panels.iter().collect::<Vec<_>>());
-    for (own, panel) in curves.iter().zip(&panels) {
-        own.draw(panel, input.shown(), &looks);
+    for (panel_curves, panel) in curves.iter().zip(&panels) {
+        panel_curves.draw(panel, input.shown(), &looks);
     }
 
-    let caption = caption(input, &marks, length, has_timeouts);
+    let caption = caption(input, &marks, bucket_s, has_timeouts);
     let alt = if custom.is_standalone {
         format!("{}.{}", input.heading.title, marks.alt())
     } else {
@@ -212,54 +216,57 @@ pub(crate) fn draw_custom(input: &TimelinePlot, axes: &Axes, custom: &Custom) ->
 }
 
 /// Leaves out each segment that crosses a fault, because it would rise or fall before the fault.
-fn split_at_faults(lines: &[Runs], marks: &[Mark]) -> Vec<Runs> {
-    let is_joined = |from: &(f64, f64), to: &(f64, f64)| {
+fn split_at_faults(lines: &[Segments], marks: &[Mark]) -> Vec<Segments> {
+    let is_joined = |&(from_s, _): &(f64, f64), &(to_s, _): &(f64, f64)| {
         let mut faults = marks.iter().filter(|mark| mark.kind == MarkKind::Fault);
-        !faults.any(|fault| (from.0 + UNSEEN_S..to.0).contains(&fault.at_s))
+        !faults.any(|fault| (from_s + RESOLUTION_S..to_s).contains(&fault.at_s))
     };
-    let split = |runs: &Runs| {
-        let parts = runs.iter().flat_map(|run| run.chunk_by(is_joined));
+    let split = |segments: &Segments| {
+        let parts = segments
+            .iter()
+            .flat_map(|segment| segment.chunk_by(is_joined));
         parts.map(<[_]>::to_vec).collect()
     };
     lines.iter().map(split).collect()
 }
 
-/// Marks the times at which p99 is beyond the timeout. `taken` has the places of earlier series.
-fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, taken: &mut Vec<f64>) {
-    let mut own = Vec::new();
+/// Marks the times at which a percentile is beyond the timeout. `occupied_x` has the markers of
+/// earlier series.
+fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x: &mut Vec<f64>) {
+    let mut added_x = Vec::new();
     for at_s in beyond_s {
-        let x = panel.at(*at_s, 1.0).0;
+        let x = panel.pixel_x(*at_s);
         // Markers of different series at the same time are drawn below each other.
         let overlapping = |other: &&f64| (**other - x).abs() < 9.0;
-        let row = taken.iter().filter(overlapping).count();
-        own.push(x);
+        let row = occupied_x.iter().filter(overlapping).count();
+        added_x.push(x);
         let down = float(row.min(9)) * 12.0;
-        let place = (x, panel.frame.top + 7.0 + down);
-        panel.canvas.marker(place, Marker::Up, paint, true, 5.0);
+        let position = (x, panel.frame.top + 7.0 + down);
+        panel.canvas.marker(position, Marker::Up, paint, true, 5.0);
     }
-    taken.append(&mut own);
+    occupied_x.append(&mut added_x);
 }
 
-fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Vec<String> {
+fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: bool) -> Vec<String> {
     let mut shown = input.series.iter().take(MOST_SERIES);
-    let fine = shown.any(|series| !series.tenths.is_empty());
-    let mut caption = vec![if length > 1.0 {
+    let has_tenths = shown.any(|series| !series.tenths.is_empty());
+    let mut caption = vec![if bucket_s > 1.0 {
         format!(
             "Each point covers the preceding {} s: mean throughput, and the worst 1 s p99.",
-            all_digits(length)
+            all_digits(bucket_s)
         )
-    } else if fine {
+    } else if has_tenths {
         "Each p99 point covers the preceding second.".to_owned()
     } else {
         "Each point covers the preceding second.".to_owned()
     }];
-    if fine {
-        caption.push(FINE.to_owned());
+    if has_tenths {
+        caption.push(TENTHS_CAPTION.to_owned());
     } else if !input.marks.is_empty() {
-        caption.push(COARSE.to_owned());
+        caption.push(SECONDS_CAPTION.to_owned());
     }
     caption.extend(marks.caption());
-    if beyond {
+    if has_timeouts {
         caption.push(
             "△: the p99 exceeds the timeout, because too many operations did not succeed."
                 .to_owned(),
@@ -268,52 +275,64 @@ fn caption(input: &TimelinePlot, marks: &Marks, length: f64, beyond: bool) -> Ve
     caption
 }
 
-fn throughput(series: &Series, length: f64) -> Runs {
-    let seconds = series.seconds.iter().map(|it| (it.at_s, it.ops_per_s));
-    rate(seconds, &series.tenths, length)
+fn throughput(series: &Series, bucket_s: f64) -> Segments {
+    let seconds = series
+        .seconds
+        .iter()
+        .map(|second| (second.at_s, second.ops_per_s));
+    rate(seconds, &series.tenths, bucket_s)
 }
 
 /// Returns the curve of a percentile, and the ends of buckets in which it is beyond the timeout.
-fn latency(series: &Series, length: f64, percentile: fn(&Second) -> Latency) -> (Runs, Vec<f64>) {
+fn latency(
+    series: &Series,
+    bucket_s: f64,
+    percentile: fn(&Second) -> Latency,
+) -> (Segments, Vec<f64>) {
     let buckets = |value: fn(Latency) -> Option<f64>| {
         let seconds = series.seconds.iter();
         let points = seconds.map(|second| (second.at_s, value(percentile(second))));
-        in_buckets(points, length, greatest)
+        in_buckets(points, bucket_s, greatest)
     };
-    let beyond_s: Vec<f64> = buckets(|latency| (latency == Latency::BeyondTimeout).then_some(1.0))
+    // A bucket gets a value only if one of its seconds is beyond the timeout.
+    let timeouts = buckets(|latency| (latency == Latency::BeyondTimeout).then_some(1.0));
+    let beyond_s: Vec<f64> = timeouts
         .into_iter()
-        .filter_map(|(at_s, any)| any.map(|_| at_s))
+        .filter(|(_, timeout)| timeout.is_some())
+        .map(|(at_s, _)| at_s)
         .collect();
     // In a bucket with a timeout, the largest known value is not the worst one.
     let mut known = buckets(Latency::ms);
     known.retain(|(at_s, _)| !beyond_s.contains(at_s));
-    (runs(known.into_iter(), length * 1.5), beyond_s)
+    (segments(known.into_iter(), bucket_s * 1.5), beyond_s)
 }
 
-fn alt(shown: &[Series], all: usize, marks: &Marks) -> String {
-    let describe = |series: &Series| {
-        let seconds = series.seconds.iter();
-        let seconds = seconds.filter_map(|second| sane(second.ops_per_s?));
-        let tenths = series.tenths.iter().filter_map(|tenth| sane(tenth.1));
-        let ops: Vec<f64> = match series.tenths.as_slice() {
-            [] => seconds.collect(),
-            _ => tenths.collect(),
-        };
-        let p99 = series.seconds.iter().filter_map(|second| second.p99.ms());
-        let Some(rates) = describe_rates(&ops) else {
-            return format!("{}: no throughput data", series.label);
-        };
-        let worst = match p99.reduce(f64::max) {
-            Some(ms) => format!("worst 1 s p99 {} ms", three_digits(ms)),
-            None => "no p99 data".to_owned(),
-        };
-        format!("{}: {rates}, {worst}", series.label)
+fn describe(series: &Series) -> String {
+    let seconds = series.seconds.iter();
+    let seconds = seconds.filter_map(|second| finite(second.ops_per_s?));
+    let tenths = series.tenths.iter().filter_map(|&(_, rate)| finite(rate));
+    let ops: Vec<f64> = match series.tenths.as_slice() {
+        [] => seconds.collect(),
+        _ => tenths.collect(),
     };
+    let p99 = series.seconds.iter().filter_map(|second| second.p99.ms());
+    let Some(rates) = describe_rates(&ops) else {
+        return format!("{}: no throughput data", series.label);
+    };
+    let worst = match p99.reduce(f64::max) {
+        Some(ms) => format!("worst 1 s p99 {} ms", three_digits(ms)),
+        None => "no p99 data".to_owned(),
+    };
+    format!("{}: {rates}, {worst}", series.label)
+}
+
+fn alt(shown: &[Series], total: usize, marks: &Marks) -> String {
     let described: Vec<String> = shown.iter().map(describe).collect();
     if described.is_empty() {
         return format!("Throughput and p99 over time: no data.{}", marks.alt());
     }
-    let left_out = not_drawn(all - shown.len());
-    let (described, marks) = (list(&described, 6), marks.alt());
+    let left_out = not_drawn(total - shown.len());
+    let described = list(&described, 6);
+    let marks = marks.alt();
     format!("Throughput and p99 during a run. {described}.{marks}{left_out}")
 }

@@ -1,8 +1,8 @@
 //! Plots how throughput and response times change over several measurements, relative to the first.
 
 use super::canvas::{Canvas, WIDTH, line};
-use super::legend::{Legend, of_series};
-use super::panel::{FOOT, Frame, HEAD, NAMED_FOOT, Panel, runs};
+use super::legend::{Legend, series_entries};
+use super::panel::{Frame, Panel, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, segments};
 use super::scale::Scale;
 use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
@@ -40,19 +40,26 @@ pub(crate) struct Series {
 /// Returns the changes that a panel shows.
 type Changes = fn(&Series) -> &[Option<DrawnEstimate>];
 
-/// The two panels. Each has a long and a short name for its vertical axis, and a function that selects its values.
-const PANELS: [([&str; 2], Changes); 2] = [
-    (
-        [
-            "throughput change (%), higher is better",
-            "throughput change (%)",
-        ],
-        |series| &series.throughput_percent,
-    ),
-    (
-        ["p99 latency change (%), lower is better", "p99 change (%)"],
-        |series| &series.p99_percent,
-    ),
+/// A metric that has its own panel.
+#[derive(Clone, Copy)]
+struct Metric {
+    axis_name: &'static str,
+    /// The axis name in small panels.
+    short_axis_name: &'static str,
+    changes: Changes,
+}
+
+const METRICS: [Metric; 2] = [
+    Metric {
+        axis_name: "throughput change (%), higher is better",
+        short_axis_name: "throughput change (%)",
+        changes: |series| &series.throughput_percent,
+    },
+    Metric {
+        axis_name: "p99 latency change (%), lower is better",
+        short_axis_name: "p99 change (%)",
+        changes: |series| &series.p99_percent,
+    },
 ];
 
 /// The height of a panel.
@@ -61,102 +68,126 @@ const HEIGHT: f64 = 190.0;
 /// The height of a panel if the series need several legends.
 const SMALL_HEIGHT: f64 = 130.0;
 
-/// The most series. More would not fit on a few screens.
-const MOST_SERIES: usize = 8 * MOST_LINES;
+/// The maximum number of series. More would not fit on a few screens.
+const MAX_TREND_SERIES: usize = 8 * MOST_LINES;
 
 /// Draws the plot. A panel without any change is left out.
 pub(crate) fn draw(input: &TrendPlot) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
-    let known = |changes: &Changes| points(shown, *changes).next().is_some();
-    let mut panels: Vec<_> = PANELS.into_iter().filter(|(_, of)| known(of)).collect();
-    if panels.is_empty() {
-        panels.push(PANELS[0]);
+    let shown = &input.series[..input.series.len().min(MAX_TREND_SERIES)];
+    let mut metrics = METRICS.to_vec();
+    metrics.retain(|metric| points(shown, metric.changes).next().is_some());
+    if metrics.is_empty() {
+        metrics.push(METRICS[0]);
     }
-    let scale = |(_, of): &(_, Changes)| {
-        let ends = points(shown, *of).flat_map(|point| {
-            let (low, high) = point.interval.unwrap_or((point.value, point.value));
-            [low, point.value, high]
-        });
-        Scale::linear(ends, 5)
-    };
-    let scales: Vec<Scale> = panels.iter().map(scale).collect();
+    let scales: Vec<Scale> = metrics
+        .iter()
+        .map(|metric| y_scale(shown, metric.changes))
+        .collect();
+    let all_scales: Vec<&Scale> = scales.iter().collect();
 
     // Many series are split into parts, each with its own legend and small panels side by side.
     let is_small = shown.len() > MOST_LINES;
-    let (columns, high) = if is_small {
-        (panels.len(), SMALL_HEIGHT)
-    } else {
-        (1, HEIGHT)
-    };
+    let columns = if is_small { metrics.len() } else { 1 };
+    let panel_height = if is_small { SMALL_HEIGHT } else { HEIGHT };
     let mut parts: Vec<&[Series]> = evenly(shown, MOST_LINES).collect();
-    parts.resize(parts.len().max(1), &[]);
+    if parts.is_empty() {
+        parts.push(&[]);
+    }
     let looks = looks((0..MOST_LINES).map(Colour::Hue));
-    let legend =
-        |part: &&[Series]| Legend::new(of_series(part.iter().map(|it| &*it.label), &looks));
+    let legend = |part: &&[Series]| {
+        Legend::new(series_entries(
+            part.iter().map(|series| &*series.label),
+            &looks,
+        ))
+    };
     let legends: Vec<Legend> = parts.iter().map(legend).collect();
-    let row_height = HEAD + high + FOOT + 8.0;
-    let rows = panels.len() / columns;
-    let part_height =
-        |legend: &Legend| legend.height + float(rows) * row_height - 4.0 + NAMED_FOOT - FOOT;
+    let row_height = Y_NAME_HEIGHT + panel_height + X_TICKS_HEIGHT + 8.0;
+    let rows = metrics.len() / columns;
+    let part_height = |legend: &Legend| {
+        legend.height + float(rows) * row_height - 4.0 + X_AXIS_HEIGHT - X_TICKS_HEIGHT
+    };
     let canvas = Canvas::new(legends.iter().map(part_height).sum());
     let mut part_top = 0.0;
     for (part, legend) in parts.iter().zip(&legends) {
         legend.draw(&canvas, part_top + 2.0);
-        for (nth, ((names, of), y)) in panels.iter().zip(&scales).enumerate() {
-            let top = part_top + legend.height + HEAD + 4.0 + float(nth / columns) * row_height;
-            let [edge, end] =
-                [0, 1].map(|side| float(nth % columns + side) * WIDTH / float(columns));
-            let frame = Frame::column(&Vec::from_iter(&scales), top, top + high, edge, end);
-            let x = across(&input.measurements, frame.right - frame.left);
+        for (index, (metric, y)) in metrics.iter().zip(&scales).enumerate() {
+            let row = index / columns;
+            let column = index % columns;
+            let top = part_top + legend.height + Y_NAME_HEIGHT + 4.0 + float(row) * row_height;
+            let edge = float(column) * WIDTH / float(columns);
+            let end = float(column + 1) * WIDTH / float(columns);
+            let frame = Frame::column(&all_scales, top, top + panel_height, edge, end);
+            let x = x_scale(&input.measurements, frame.right - frame.left);
             let panel = Panel::new(&canvas, frame, x, y.clone());
-            let x_name = (nth / columns + 1 == rows).then_some(if is_small {
-                "in time order"
+            let (x_name, y_name) = if is_small {
+                ("in time order", metric.short_axis_name)
             } else {
-                "measurements in time order"
-            });
-            panel.axes(x_name, names[usize::from(is_small)]);
-            for (at, (series, look)) in part.iter().zip(&looks).enumerate() {
-                draw_series(&panel, &series.label, of(series), *look, (at, part.len()));
+                ("measurements in time order", metric.axis_name)
+            };
+            let is_last_row = row + 1 == rows;
+            panel.axes(is_last_row.then_some(x_name), y_name);
+            for (index, (series, look)) in part.iter().zip(&looks).enumerate() {
+                let changes = (metric.changes)(series);
+                draw_series(&panel, &series.label, changes, *look, index, part.len());
             }
-            if points(part, *of).next().is_none() {
+            if points(part, metric.changes).next().is_none() {
                 panel.empty();
             }
         }
         part_top += part_height(legend);
     }
-    let any =
-        |is: fn(DrawnEstimate) -> bool| PANELS.iter().any(|(_, of)| points(shown, *of).any(is));
+    let has_intervals = metrics
+        .iter()
+        .flat_map(|metric| points(shown, metric.changes))
+        .any(|point| point.interval.is_some());
     let mut caption = vec!["Changes are relative to the first measurement.".to_owned()];
-    if any(|point| point.interval.is_some()) {
+    if has_intervals {
         caption.push("Error bars are 95 % CIs.".to_owned());
     }
-    if input.series.len() > MOST_SERIES {
+    if input.series.len() > MAX_TREND_SERIES {
         caption.push(format!(
-            "The plot has the first {MOST_SERIES} of {} configurations.",
+            "The plot has the first {MAX_TREND_SERIES} of {} configurations.",
             input.series.len()
         ));
     }
     input.heading.plot(canvas, alt(input, shown), &caption)
 }
 
+/// Returns a vertical axis that covers all changes and their confidence intervals.
+fn y_scale(series: &[Series], changes: Changes) -> Scale {
+    let values = points(series, changes).flat_map(|point| {
+        let (low, high) = point.interval.unwrap_or((point.value, point.value));
+        [low, point.value, high]
+    });
+    Scale::linear(values, 5)
+}
+
 /// Returns the horizontal axis, with names if all of them fit, or else with letters.
-fn across(measurements: &[Measurement], pixels: f64) -> Scale {
+fn x_scale(measurements: &[Measurement], pixels: f64) -> Scale {
     let places: Vec<f64> = (0..measurements.len()).map(float).collect();
     let mut scale = Scale::places(&places);
     let room = pixels / float(measurements.len().max(1)) - 8.0;
-    let fit = measurements.iter().all(|one| width(&one.name) <= room);
+    let names_fit = measurements
+        .iter()
+        .all(|measurement| width(&measurement.name) <= room);
     for tick in &mut scale.ticks {
         let at = places.iter().position(|place| *place >= tick.at);
         let measurement = at.and_then(|at| measurements.get(at));
-        tick.label = measurement.map(|one| if fit { &one.name } else { &one.letter }.clone());
+        tick.label = measurement.map(|measurement| {
+            if names_fit {
+                measurement.name.clone()
+            } else {
+                measurement.letter.clone()
+            }
+        });
     }
     scale
 }
 
 /// Returns all changes that can be drawn.
-fn points(series: &[Series], of: Changes) -> impl Iterator<Item = DrawnEstimate> {
-    let changes = series.iter().flat_map(of);
-    changes.filter_map(|change| (*change)?.sane())
+fn points(series: &[Series], select: Changes) -> impl Iterator<Item = DrawnEstimate> {
+    let changes = series.iter().flat_map(select);
+    changes.filter_map(|change| (*change)?.finite())
 }
 
 fn draw_series(
@@ -164,22 +195,23 @@ fn draw_series(
     label: &str,
     changes: &[Option<DrawnEstimate>],
     look: Look,
-    (nth, of): (usize, usize),
+    index: usize,
+    series_count: usize,
 ) {
     let paint = look.line;
     let places = (0..changes.len()).map(float);
-    let changes = places.zip(changes.iter().map(|change| (*change)?.sane()));
+    let changes = places.zip(changes.iter().map(|change| (*change)?.finite()));
     // Series are drawn next to each other, so that equal intervals do not overlap.
-    let aside = (float(nth) - (float(of) - 1.0) / 2.0) * 3.0;
+    let x_offset = (float(index) - (float(series_count) - 1.0) / 2.0) * 3.0;
     let at = |x: f64, y: f64| {
         let (x, y) = panel.at(x, y);
-        (x + aside, y)
+        (x + x_offset, y)
     };
     let values = changes.clone();
     let values = values.map(|(x, change)| (x, change.map(|change| change.value)));
-    for run in runs(values, 1.5) {
-        let run: Vec<(f64, f64)> = run.into_iter().map(|(x, y)| at(x, y)).collect();
-        panel.canvas.path(&run, line(paint, 2.0));
+    for segment in segments(values, 1.5) {
+        let segment: Vec<(f64, f64)> = segment.into_iter().map(|(x, y)| at(x, y)).collect();
+        panel.canvas.path(&segment, line(paint, 2.0));
     }
     for (x, change) in changes {
         let Some(change) = change else { continue };
@@ -190,24 +222,26 @@ fn draw_series(
         panel
             .canvas
             .marker(at(x, change.value), look.shape, paint, false, 4.2);
-        let tip = format!(
+        let tooltip = format!(
             "{label}: {} %",
             with_interval(change.value, change.interval)
         );
-        panel.canvas.tip(at(x, change.value), tip);
+        panel.canvas.tooltip(at(x, change.value), tooltip);
     }
 }
 
+/// Describes the change in the last measurement, if it is known.
+fn describe_last(changes: &[Option<DrawnEstimate>], name: &str) -> Option<String> {
+    let last = changes.last().copied().flatten()?.finite()?;
+    let sign = if last.value > 0.0 { "+" } else { "" };
+    Some(format!("{name} {sign}{} %", three_digits(last.value)))
+}
+
 fn alt(input: &TrendPlot, shown: &[Series]) -> String {
-    let last = |changes: &[Option<DrawnEstimate>], name: &str| {
-        let last = (*changes.last()?)?.sane()?;
-        let sign = if last.value > 0.0 { "+" } else { "" };
-        Some(format!("{name} {sign}{} %", three_digits(last.value)))
-    };
     let describe = |series: &Series| {
         let changes = present([
-            last(&series.throughput_percent, "ops/s"),
-            last(&series.p99_percent, "p99"),
+            describe_last(&series.throughput_percent, "ops/s"),
+            describe_last(&series.p99_percent, "p99"),
         ]);
         if changes.is_empty() {
             format!("{}: unknown", series.label)
@@ -245,8 +279,8 @@ mod tests {
             name: format!("{name}{letter}"),
             letter: letter.to_owned(),
         };
-        let one = |nth: usize| Series {
-            label: format!("workload {nth}"),
+        let workload = |index: usize| Series {
+            label: format!("workload {index}"),
             throughput_percent: vec![change(0.0), None, change(-12.0), change(-11.0)],
             p99_percent: vec![change(0.0), change(4.0), change(30.0), change(f64::NAN)],
         };
@@ -256,7 +290,7 @@ mod tests {
                 title: "Trend".to_owned(),
             },
             measurements: ["A", "B", "C", "D"].map(measurement).to_vec(),
-            series: (0..series).map(one).collect(),
+            series: (0..series).map(workload).collect(),
         }
     }
 
@@ -298,7 +332,12 @@ mod tests {
     #[test]
     fn every_input_can_be_drawn() {
         let many = draw(&input("", 12));
-        let count = |part: &str| texts(&many).iter().filter(|it| it.contains(part)).count();
+        let count = |part: &str| {
+            texts(&many)
+                .iter()
+                .filter(|text| text.contains(part))
+                .count()
+        };
         assert_eq!(
             [count("workload "), count("change"), count("…")],
             [12, 4, 0]
@@ -312,9 +351,9 @@ mod tests {
                 .filter(|text| text.contains("change"));
             names.collect::<Vec<String>>()
         };
-        assert_eq!(names(&draw(&open)), [PANELS[1].0[0]]);
+        assert_eq!(names(&draw(&open)), [METRICS[1].axis_name]);
         let empty = draw(&TrendPlot::default());
-        assert_eq!(names(&empty), [PANELS[0].0[0]]);
+        assert_eq!(names(&empty), [METRICS[0].axis_name]);
         assert!(texts(&empty).contains(&"no data".to_owned()));
     }
 }

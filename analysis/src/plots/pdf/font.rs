@@ -29,7 +29,8 @@ const REGULAR: [u16; 224] = [278, 278, 355, 556, 556, 889, 667, 191, 333, 333, 3
 #[rustfmt::skip]
 const BOLD: [u16; 224] = [278, 333, 474, 556, 556, 889, 722, 238, 333, 333, 389, 584, 278, 333, 278, 278, 556, 556, 556, 556, 556, 556, 556, 556, 556, 556, 333, 333, 584, 584, 584, 611, 975, 722, 722, 722, 722, 667, 611, 778, 722, 278, 556, 722, 611, 833, 722, 778, 667, 778, 722, 667, 611, 722, 667, 944, 667, 667, 611, 333, 278, 333, 584, 556, 333, 556, 611, 556, 611, 556, 333, 611, 611, 278, 278, 556, 278, 889, 611, 611, 611, 611, 389, 556, 333, 611, 556, 778, 556, 556, 500, 389, 280, 389, 584, 350, 556, 350, 278, 556, 500, 1000, 556, 556, 333, 1000, 667, 333, 1000, 350, 611, 350, 350, 278, 278, 500, 500, 350, 556, 1000, 333, 1000, 556, 333, 944, 350, 500, 667, 278, 333, 556, 556, 556, 556, 280, 556, 333, 737, 370, 556, 584, 333, 737, 333, 400, 584, 333, 333, 333, 611, 556, 278, 333, 333, 365, 556, 834, 834, 834, 611, 722, 722, 722, 722, 722, 722, 1000, 722, 667, 667, 667, 667, 278, 278, 278, 278, 722, 722, 778, 778, 778, 778, 778, 584, 778, 722, 722, 722, 722, 667, 667, 611, 556, 556, 556, 556, 556, 556, 889, 556, 556, 556, 556, 556, 278, 278, 278, 278, 611, 611, 611, 611, 611, 611, 611, 584, 611, 611, 611, 611, 611, 556, 611, 556];
 
-/// The names of the glyphs from 0x80 on. The font files have another encoding, so these are looked up by name.
+/// The names of the glyphs from 0x80 on. The font files have another encoding, so these are looked
+/// up by name.
 const GLYPHS_FROM_0X80: &str = "\
     Euro space quotesinglbase florin quotedblbase ellipsis dagger daggerdbl circumflex perthousand Scaron guilsinglleft OE space Zcaron \
     space space quoteleft quoteright quotedblleft quotedblright bullet endash emdash tilde trademark scaron guilsinglright oe space \
@@ -53,15 +54,18 @@ pub(crate) struct TextLayout {
 
 impl TextLayout {
     pub(in crate::plots) fn new(label: &Label) -> TextLayout {
-        let (font, encoded) = (Font::of(label), encode(&label.text));
-        let natural = font.width(&encoded) * text::SIZE;
-        // The plot reserved the width of the original text. Substitutes for missing characters may be wider.
+        let font = Font::for_label(label);
+        let encoded = encode(&label.text);
+        let natural = font.width(&encoded) * text::FONT_SIZE;
+        // The plot reserved the width of the original text. Substitutes for missing characters may
+        // be wider.
         let squeeze = (text::width(&label.text) / natural).min(1.0);
-        let (x, width) = (f64::from(label.x) / TENTHS, natural * squeeze);
-        let left = match label.side {
-            Anchor::Right => x,
+        let x = f64::from(label.x) / TENTHS;
+        let width = natural * squeeze;
+        let left = match label.anchor {
+            Anchor::Start => x,
             Anchor::Middle => x - width / 2.0,
-            Anchor::Left => x - width,
+            Anchor::End => x - width,
         };
         TextLayout {
             font,
@@ -74,7 +78,7 @@ impl TextLayout {
 }
 
 impl Font {
-    pub(super) fn of(text: &Label) -> Font {
+    pub(super) fn for_label(text: &Label) -> Font {
         if text.bold { Font::Bold } else { Font::Regular }
     }
 
@@ -149,8 +153,11 @@ impl Font {
     pub(crate) fn width(self, encoded: &[u8]) -> f64 {
         let widths = self.widths();
         let width = |byte: &u8| {
-            let at = usize::from(*byte).checked_sub(usize::from(b' '));
-            at.and_then(|at| widths.get(at)).copied().unwrap_or(0)
+            let index = usize::from(*byte).checked_sub(usize::from(b' '));
+            index
+                .and_then(|index| widths.get(index))
+                .copied()
+                .unwrap_or(0)
         };
         encoded.iter().map(width).map(f64::from).sum::<f64>() / 1000.0
     }
@@ -180,8 +187,8 @@ fn code(c: char) -> Option<u8> {
         ' '..='~' | '\u{a0}'..='\u{ff}' => u8::try_from(c).ok(),
         c if c.is_control() => None,
         c => {
-            let at = FROM_0X80.chars().position(|known| known == c)?;
-            u8::try_from(0x80 + at).ok()
+            let index = FROM_0X80.chars().position(|known| known == c)?;
+            u8::try_from(0x80 + index).ok()
         }
     }
 }

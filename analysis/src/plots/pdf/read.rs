@@ -12,10 +12,14 @@ pub(in crate::plots) fn texts(pdf: &[u8]) -> Vec<String> {
     assert!(pdf.starts_with(b"%PDF-1.4\n"));
     let end = String::from_utf8_lossy(&pdf[pdf.len() - 40..]);
     let (_, end) = end.split_once("startxref\n").expect("the file has an end");
-    let table = end.strip_suffix("\n%%EOF").expect("the file has an end");
-    let table: usize = table.parse().expect("the table has a place");
-    assert!(pdf[table..].starts_with(b"xref\n"));
-    let count = |key: &[u8]| pdf.windows(key.len()).filter(|it| *it == key).count();
+    let xref_offset = end.strip_suffix("\n%%EOF").expect("the file has an end");
+    let xref_offset: usize = xref_offset.parse().expect("the table has a place");
+    assert!(pdf[xref_offset..].starts_with(b"xref\n"));
+    let count = |key: &[u8]| {
+        pdf.windows(key.len())
+            .filter(|window| *window == key)
+            .count()
+    };
     assert_eq!(
         count(b"/BaseFont"),
         count(b"/FontFile3"),
