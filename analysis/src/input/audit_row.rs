@@ -26,7 +26,7 @@ impl AuditRow {
     }
 }
 
-/// Whether an audit found a broken promise.
+/// Whether an audit found a consistency violation.
 pub(crate) fn is_violation(audit: &OrOther<AuditResult>) -> bool {
     let text = audit.as_str();
     !(audit.is_known() || text.is_empty() || text.starts_with(AuditResult::IMPOSSIBLE))

@@ -45,8 +45,9 @@ impl Run {
         })
     }
 
-    /// Stress runs and early versions write no `ready`. Versions that measure the gap before a
-    /// fault do.
+    /// Whether a missing `ready` event means that the replica never got ready. Stress runs and
+    /// early versions write no such events. Every version that measures the gap before a fault
+    /// writes them.
     fn records_readiness(&self) -> bool {
         let gap = self.config().measures.value(Measurement::GapBeforeFaultMs);
         let has_ready = self

@@ -19,7 +19,8 @@ pub(crate) struct Cluster {
     pub(crate) actor: Actor,
 }
 
-/// The figures of the consensus actor, over the leader's seconds. Older results have none of these values.
+/// The figures of the consensus actor, over the leader's seconds. Older results have none of these
+/// values.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Actor {
     /// The highest p99 of the mailbox's depth in any second.
@@ -31,25 +32,40 @@ pub(crate) struct Actor {
     pub(crate) heartbeat_ms: Option<f64>,
 }
 
-impl Actor {
-    fn of(row: &ClusterRow) -> [Option<f64>; 4] {
-        [
-            row.mailbox_depth_p99.map(|depth| depth as f64),
-            row.batch_mean,
-            row.refusals_per_s,
-            row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
-        ]
-    }
+/// The consensus actor's columns in one row of `cluster.csv`.
+#[derive(Clone, Copy, Debug)]
+struct ActorSample {
+    depth: Option<f64>,
+    batch: Option<f64>,
+    refusals: Option<f64>,
+    heartbeat_ms: Option<f64>,
+}
 
-    fn add(&mut self, [depth, batch, refusals, heartbeat_ms]: [Option<f64>; 4]) {
-        let highest = |old: Option<f64>, new| old.into_iter().chain(new).reduce(f64::max);
-        self.depth = highest(self.depth, depth);
-        add(&mut self.batch, batch);
-        add(&mut self.refusals, refusals);
-        self.heartbeat_ms = highest(self.heartbeat_ms, heartbeat_ms);
+impl ActorSample {
+    fn from_row(row: &ClusterRow) -> ActorSample {
+        ActorSample {
+            depth: row.mailbox_depth_p99.map(|depth| depth as f64),
+            batch: row.batch_mean,
+            refusals: row.refusals_per_s,
+            heartbeat_ms: row.heartbeat_p99_us.map(|us| us as f64 / 1e3),
+        }
     }
 }
 
+impl Actor {
+    fn add(&mut self, sample: ActorSample) {
+        self.depth = max_known(self.depth, sample.depth);
+        add(&mut self.batch, sample.batch);
+        add(&mut self.refusals, sample.refusals);
+        self.heartbeat_ms = max_known(self.heartbeat_ms, sample.heartbeat_ms);
+    }
+}
+
+fn max_known(one: Option<f64>, other: Option<f64>) -> Option<f64> {
+    one.into_iter().chain(other).reduce(f64::max)
+}
+
+/// Adds the value of one second to a rate, if the value is known.
 fn add(rate: &mut Option<Rate>, more: Option<f64>) {
     if let Some(more) = more {
         let rate = rate.get_or_insert_default();
@@ -118,7 +134,7 @@ pub(crate) struct OverSeconds {
 
 impl OverSeconds {
     /// Returns the median by nearest rank, and the maximum; none without seconds.
-    fn of(mut seconds: Vec<u64>) -> Option<OverSeconds> {
+    fn from_counts(mut seconds: Vec<u64>) -> Option<OverSeconds> {
         seconds.sort_unstable();
         let max = *seconds.last()?;
         let median = seconds[(seconds.len() - 1) / 2];
@@ -156,14 +172,21 @@ struct SampleColumns {
     cpu_cores: Option<f64>,
     anon_bytes: Option<u64>,
     raft_messages: Option<f64>,
-    actor: [Option<f64>; 4],
-    seen: ReplicaSecond,
+    actor: ActorSample,
+    state: ReplicaSecond,
 }
 
 /// The rows of one run, in any order.
 #[derive(Debug, Default)]
 pub(crate) struct RunRows {
     rows: Vec<SampleColumns>,
+}
+
+/// The values of one replica in each second, for the same fields of [`ReplicaTotals`].
+#[derive(Default)]
+struct LagSamples {
+    lag_entries: Vec<u64>,
+    stale_entries: Vec<u64>,
 }
 
 /// A duplicate: a second row for the same replica and second.
@@ -184,8 +207,8 @@ impl RunRows {
             cpu_cores: row.cpu_cores,
             anon_bytes: row.anon_bytes,
             raft_messages: row.raft_messages_per_s(),
-            actor: Actor::of(row),
-            seen: ReplicaSecond {
+            actor: ActorSample::from_row(row),
+            state: ReplicaSecond {
                 second: row.second,
                 role: row.role.known(),
                 term: row.term,
@@ -200,18 +223,19 @@ impl RunRows {
         self.rows.is_empty()
     }
 
-    /// Takes the rows and sums them up. If a replica has several rows for one second, only the first is used.
+    /// Takes the rows and sums them up. If a replica has several rows for one second, only the
+    /// first is used.
     pub(crate) fn finish(&mut self) -> Finished {
         let mut rows = std::mem::take(&mut self.rows);
         // The sort is stable, so the first of several rows stays first.
-        rows.sort_by_key(|row| (row.seen.second, row.replica));
-        let mut twice = Vec::new();
+        rows.sort_by_key(|row| (row.state.second, row.replica));
+        let mut duplicates = Vec::new();
         rows.dedup_by(|later, first| {
-            let same = (later.seen.second, later.replica) == (first.seen.second, first.replica);
+            let same = (later.state.second, later.replica) == (first.state.second, first.replica);
             if same {
-                twice.push(Duplicate {
+                duplicates.push(Duplicate {
                     line: later.line,
-                    second: later.seen.second,
+                    second: later.state.second,
                     replica: later.replica,
                 });
             }
@@ -219,9 +243,9 @@ impl RunRows {
         });
         let mut cluster = Cluster::default();
         let mut seconds: BTreeMap<u64, Vec<ReplicaSecond>> = BTreeMap::new();
-        let mut lags: BTreeMap<u64, (Vec<u64>, Vec<u64>)> = BTreeMap::new();
+        let mut lags: BTreeMap<u64, LagSamples> = BTreeMap::new();
         let mut last_leader = None;
-        for second in rows.chunk_by(|one, other| one.seen.second == other.seen.second) {
+        for second in rows.chunk_by(|one, other| one.state.second == other.state.second) {
             let has_rates = second
                 .iter()
                 .any(|row| row.cpu_cores.is_some() || row.raft_messages.is_some());
@@ -229,39 +253,43 @@ impl RunRows {
                 cluster.sampled_seconds += 1;
             }
             // A leader that was cut off may not know its successor, which has a higher term.
-            let leader = second.iter().filter(|row| row.seen.leads());
-            let leader = leader.max_by_key(|row| row.seen.term);
+            let leader = second.iter().filter(|row| row.state.leads());
+            let leader = leader.max_by_key(|row| row.state.term);
             if let Some(leader) = leader {
-                let known = (leader.replica, leader.seen.term);
-                cluster.leader_changes += u64::from(last_leader.is_some_and(|last| last != known));
-                last_leader = Some(known);
+                let leader_and_term = (leader.replica, leader.state.term);
+                cluster.leader_changes +=
+                    u64::from(last_leader.is_some_and(|last| last != leader_and_term));
+                last_leader = Some(leader_and_term);
                 cluster.actor.add(leader.actor);
                 add(&mut cluster.actor.syncs, leader.fdatasyncs);
                 add(&mut cluster.leader_cores, leader.cpu_cores);
             }
-            let committed = leader.and_then(|leader| leader.seen.commit_index);
+            let committed = leader.and_then(|leader| leader.state.commit_index);
             for row in second {
                 cluster.replicas.entry(row.replica).or_default().add(row);
-                seconds.entry(row.replica).or_default().push(row.seen);
-                let (lag, stale) = lags.entry(row.replica).or_default();
-                lag.extend(row.seen.lag_entries);
-                let applied = row.seen.applied_index;
-                let applied = applied.filter(|_| !row.seen.leads());
-                if let (Some(committed), Some(applied)) = (committed, applied) {
-                    stale.push(committed.saturating_sub(applied));
+                seconds.entry(row.replica).or_default().push(row.state);
+                let samples = lags.entry(row.replica).or_default();
+                samples.lag_entries.extend(row.state.lag_entries);
+                if !row.state.leads()
+                    && let Some(committed) = committed
+                    && let Some(applied) = row.state.applied_index
+                {
+                    samples
+                        .stale_entries
+                        .push(committed.saturating_sub(applied));
                 }
             }
         }
-        for (id, (lag, stale)) in lags {
+        for (id, samples) in lags {
             if let Some(replica) = cluster.replicas.get_mut(&id) {
-                replica.lag_entries = OverSeconds::of(lag);
-                replica.stale_entries = OverSeconds::of(stale);
+                replica.lag_entries = OverSeconds::from_counts(samples.lag_entries);
+                replica.stale_entries = OverSeconds::from_counts(samples.stale_entries);
             }
         }
         Finished {
             cluster,
             seconds,
-            twice,
+            duplicates,
         }
     }
 }
@@ -273,19 +301,19 @@ pub(crate) struct Finished {
     /// The seconds of each replica, in the order of time.
     pub(crate) seconds: BTreeMap<u64, Vec<ReplicaSecond>>,
     /// The duplicate rows, which were left out.
-    pub(crate) twice: Vec<Duplicate>,
+    pub(crate) duplicates: Vec<Duplicate>,
 }
 
 impl ReplicaTotals {
     fn add(&mut self, row: &SampleColumns) {
-        self.seconds += u64::from(row.seen.role != Some(ReplicaRole::Unreachable));
-        self.leader_seconds += u64::from(row.seen.leads());
+        self.seconds += u64::from(row.state.role != Some(ReplicaRole::Unreachable));
+        self.leader_seconds += u64::from(row.state.leads());
         // Each row covers one second, so its rate is also the number in that second.
         add(&mut self.log_bytes, row.log_bytes);
         add(&mut self.fdatasyncs, row.fdatasyncs);
         add(&mut self.raft_messages, row.raft_messages);
         self.in_any_role.add(row);
-        match row.seen.role {
+        match row.state.role {
             Some(ReplicaRole::Leader) => self.as_leader.add(row),
             Some(ReplicaRole::Follower) => self.as_follower.add(row),
             _ => {}
@@ -344,7 +372,7 @@ mod tests {
         let found = rows.finish();
         assert!(rows.is_empty());
         assert_eq!(
-            found.twice,
+            found.duplicates,
             [Duplicate {
                 line: 11,
                 second: 1,
@@ -362,10 +390,13 @@ mod tests {
         assert!((rate.per_s() - 10.0).abs() < 1e-9);
         let two = &found.cluster.replicas[&2];
         assert_eq!((two.seconds, two.leader_seconds), (4, 2));
-        let of = |median, max| Some(OverSeconds { median, max });
-        assert_eq!(two.lag_entries, of(1, 3));
-        assert_eq!(two.stale_entries, of(20, 50));
-        assert_eq!(found.cluster.replicas[&3].stale_entries, of(40, 40));
+        let median_and_max = |median, max| Some(OverSeconds { median, max });
+        assert_eq!(two.lag_entries, median_and_max(1, 3));
+        assert_eq!(two.stale_entries, median_and_max(20, 50));
+        assert_eq!(
+            found.cluster.replicas[&3].stale_entries,
+            median_and_max(40, 40)
+        );
         assert_eq!(found.seconds[&2].len(), 4);
     }
 }

@@ -15,7 +15,7 @@ use crate::input::run::{ConfigurationKey, Run};
 /// The row for all operations is missing if another run of the directory has it.
 pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
     let mut operations: HashMap<ConfigurationKey<'_>, Vec<&Op>> = HashMap::new();
-    let mut with_all: HashSet<usize> = HashSet::new();
+    let mut sources_with_total: HashSet<usize> = HashSet::new();
     for run in runs {
         let known = operations.entry(run.configuration()).or_default();
         for row in &run.rows {
@@ -23,25 +23,26 @@ pub(crate) fn lacking(runs: &[&Run]) -> Vec<Vec<Op>> {
                 known.push(&row.op);
             }
             if row.op == *ALL {
-                with_all.insert(run.source);
+                sources_with_total.insert(run.source);
             }
         }
     }
-    let of_run = |run: &&Run| {
+    let missing_operations = |run: &&Run| {
         let known = operations.get(&run.configuration());
         let mut expected = known.cloned().unwrap_or_default();
-        if with_all.contains(&run.source) && !expected.contains(&ALL) {
+        if sources_with_total.contains(&run.source) && !expected.contains(&ALL) {
             expected.push(ALL);
         }
         expected.retain(|op| run.row(op).is_none());
         expected.into_iter().cloned().collect::<Vec<_>>()
     };
-    runs.iter().map(of_run).collect()
+    runs.iter().map(missing_operations).collect()
 }
 
 /// Returns the missing rows of a run as a problem; none if no row is missing.
 pub(crate) fn problem(run: &Run) -> Option<Problem> {
-    let (run_id, missing) = (&run.config().run_id, run.missing_rows()?);
+    let run_id = &run.config().run_id;
+    let missing = run.missing_rows()?;
     let reason = format!("{run_id}: {missing}: the run is invalid");
     Some(Problem::of_file(RunRow::FILE, reason))
 }
@@ -54,10 +55,11 @@ mod tests {
     use crate::input::shards::tests::run;
 
     /// A run with a row for each of these operations.
-    fn with(ops: &[&str], source: usize, hash: &str) -> Run {
+    fn run_with_rows(ops: &[&str], source: usize, hash: &str) -> Run {
         let rows = ops.iter().map(|op| {
             let mut row = run("", &[1_000], 0).rows.remove(0);
-            (row.op, row.config_hash) = ((*op).into(), hash.to_owned());
+            row.op = (*op).into();
+            row.config_hash = hash.to_owned();
             row
         });
         let mut run = Run::new(rows.collect());
@@ -65,7 +67,7 @@ mod tests {
         run
     }
 
-    fn found(runs: &[Run]) -> Vec<Vec<String>> {
+    fn missing_names(runs: &[Run]) -> Vec<Vec<String>> {
         let lacking = lacking(&runs.iter().collect::<Vec<_>>());
         let texts = |ops: Vec<Op>| ops.iter().map(Op::to_string).collect();
         lacking.into_iter().map(texts).collect()
@@ -74,14 +76,14 @@ mod tests {
     #[test]
     fn a_run_lacks_what_another_trial_has() {
         let runs = [
-            with(&["send", "read", "all"], 0, "a"),
-            with(&["send"], 1, "a"),
-            with(&["send", "all"], 1, "a"),
-            with(&["read", "all"], 0, "b"),
+            run_with_rows(&["send", "read", "all"], 0, "a"),
+            run_with_rows(&["send"], 1, "a"),
+            run_with_rows(&["send", "all"], 1, "a"),
+            run_with_rows(&["read", "all"], 0, "b"),
         ];
         let none: [&str; 0] = [];
         assert_eq!(
-            found(&runs),
+            missing_names(&runs),
             [&none[..], &["read", "all"], &["read"], &none[..]]
         );
     }
@@ -89,16 +91,19 @@ mod tests {
     #[test]
     fn a_run_lacks_the_row_for_all_operations_if_another_run_of_the_directory_has_it() {
         let runs = [
-            with(&["send", "all"], 0, "a"),
-            with(&["send"], 0, "b"),
-            with(&["send"], 1, "c"),
+            run_with_rows(&["send", "all"], 0, "a"),
+            run_with_rows(&["send"], 0, "b"),
+            run_with_rows(&["send"], 1, "c"),
         ];
-        assert_eq!(found(&runs), [vec![], vec!["all".to_owned()], vec![]]);
+        assert_eq!(
+            missing_names(&runs),
+            [vec![], vec!["all".to_owned()], vec![]]
+        );
     }
 
     #[test]
-    fn a_run_without_all_rows_does_not_count() {
-        let mut run = with(&["send"], 0, "a");
+    fn a_run_with_missing_rows_is_invalid() {
+        let mut run = run_with_rows(&["send"], 0, "a");
         assert!(
             run.valid() && run.verdict() == RunVerdict::Valid.name() && problem(&run).is_none()
         );

@@ -1,4 +1,5 @@
-//! Reads the directory in which criterion stores its figures. Its layout is not a promise; this is that of criterion 0.8:
+//! Reads criterion's output directory for `telegraft report`. Criterion does not guarantee its
+//! layout; this is that of version 0.8:
 //!
 //! | file in `GROUP[/FUNCTION][/VALUE]/` | content |
 //! |---|---|
@@ -106,35 +107,38 @@ struct Estimates {
 #[derive(Debug)]
 pub(crate) struct Baseline {
     pub(crate) measured_at: SystemTime,
-    /// The ratio of the means, with the ends of its 95 % interval. None if the baseline is a copy of the last run.
+    /// The ratio of the means, with the ends of its 95 % interval. None if the baseline is a copy
+    /// of the last run.
     pub(crate) ratio: Option<(f64, [f64; 2])>,
 }
 
 /// Whether `path` is meant as criterion's directory, or as a part of it.
 pub fn is_criterion(path: &Path) -> bool {
-    let inside = subdirectories(path);
-    let is_other = inside.map_or(true, |it| {
-        has_results(path) || it.iter().any(|it| has_results(it))
-    });
-    !is_other
-        && (path.ends_with("criterion")
-            || benchmark_directories(path).is_ok_and(|it| !it.is_empty()))
+    let Ok(children) = subdirectories(path) else {
+        return false;
+    };
+    if has_results(path) || children.iter().any(|child| has_results(child)) {
+        return false;
+    }
+    path.ends_with("criterion") || benchmark_directories(path).is_ok_and(|found| !found.is_empty())
 }
 
 /// Returns the directories that have a run of a benchmark. One may be inside another.
 fn benchmark_directories(root: &Path) -> Result<Vec<PathBuf>, ResultsError> {
-    let (mut found, mut open, mut seen) = (Vec::new(), vec![(root.to_owned(), 0)], 0);
-    while let Some((path, depth)) = open.pop() {
+    let mut found = Vec::new();
+    let mut pending = vec![(root.to_owned(), 0)];
+    let mut seen = 0;
+    while let Some((path, depth)) = pending.pop() {
         if [OUTLIERS, ESTIMATES, BENCHMARK]
             .iter()
-            .any(|it| path.join(NEW).join(it).is_file())
+            .any(|file| path.join(NEW).join(file).is_file())
         {
             found.push(path.clone());
         }
         if depth < DEPTH {
             let inside = subdirectories(&path).map_err(io_failure("read", &path))?;
             seen += inside.len();
-            open.extend(inside.into_iter().map(|it| (it, depth + 1)));
+            pending.extend(inside.into_iter().map(|child| (child, depth + 1)));
         }
         if seen > MAX_DIRECTORIES || found.len() > MAX_BENCHMARKS {
             let reason = format!(
@@ -150,7 +154,8 @@ fn benchmark_directories(root: &Path) -> Result<Vec<PathBuf>, ResultsError> {
 /// Reads all benchmarks, each with the `baseline` of this name.
 ///
 /// # Errors
-/// There is no benchmark, a file cannot be read or has an unknown layout, or no benchmark has the baseline.
+/// There is no benchmark, a file cannot be read or has an unknown layout, or no benchmark has the
+/// baseline.
 pub(crate) fn read(root: &Path, baseline: Option<&str>) -> Result<Benchmarks, ResultsError> {
     let (incomplete, directories): (Vec<_>, Vec<_>) = benchmark_directories(root)?
         .into_iter()
@@ -197,23 +202,27 @@ fn check_baseline(root: &Path, directories: &[PathBuf], name: &str) -> Result<()
     // The name of a branch may have slashes.
     let is_below = Path::new(name)
         .components()
-        .all(|it| matches!(it, Component::Normal(_)));
+        .all(|part| matches!(part, Component::Normal(_)));
     if is_below
         && ![NEW, CHANGE].contains(&name)
         && directories
             .iter()
-            .any(|it| exists(&it.join(name), ESTIMATES))
+            .any(|path| exists(&path.join(name), ESTIMATES))
     {
         return Ok(());
     }
     let inside = directories
         .iter()
-        .flat_map(|it| subdirectories(it).unwrap_or_default());
-    let saved =
-        inside.filter(|it| exists(it, ESTIMATES) && !it.ends_with(NEW) && !it.ends_with(CHANGE));
-    let names =
-        BTreeSet::from_iter(saved.filter_map(|it| Some(it.file_name()?.to_str()?.to_owned())));
-    let quoted = listed(names.iter().map(|it| format!("{it:?}")), "and");
+        .flat_map(|path| subdirectories(path).unwrap_or_default());
+    let saved = inside
+        .filter(|path| exists(path, ESTIMATES) && !path.ends_with(NEW) && !path.ends_with(CHANGE));
+    let names: BTreeSet<String> = saved
+        .filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()))
+        .collect();
+    let quoted = listed(
+        names.iter().map(|saved_name| format!("{saved_name:?}")),
+        "and",
+    );
     let known = text_if(!names.is_empty(), format!(", only {quoted}"));
     let reason = format!(
         "no benchmark has the baseline {name:?}{known}. `cargo bench --bench FILE -- --save-baseline NAME` saves one"
@@ -227,35 +236,39 @@ fn benchmark(
     baseline: Option<&str>,
 ) -> Result<Benchmark, ResultsError> {
     let id: Id = json(&directory.join(NEW).join(BENCHMARK))?;
-    // From further up, the search would miss the benchmarks that lie deepest.
+    // From above criterion's own directory, the search would miss the deepest benchmarks.
     if !id
         .directory_name
         .ends_with(directory.strip_prefix(root).unwrap_or(directory))
     {
-        let own = directory
+        let criterion_root = directory
             .ancestors()
             .nth(id.directory_name.components().count());
-        return Err(
-            match own.filter(|_| directory.ends_with(&id.directory_name)) {
-                Some(own) => unreadable(
-                    root,
-                    format!("give criterion's own directory, {}", own.display()),
+        return Err(match criterion_root {
+            Some(criterion_root) if directory.ends_with(&id.directory_name) => unreadable(
+                root,
+                format!(
+                    "give criterion's own directory, {}",
+                    criterion_root.display()
                 ),
-                None => unknown_layout(directory, "benchmark.json names another directory"),
-            },
-        );
+            ),
+            _ => unknown_layout(directory, "benchmark.json names another directory"),
+        });
     }
     let (new, measured_at) = estimates(&directory.join(NEW))?;
     let saved = baseline
         .map(|name| directory.join(name))
-        .filter(|it| exists(it, ESTIMATES));
-    let baseline = saved
-        .map(|it| estimates(&it))
-        .transpose()?
-        .map(|(old, measured_at)| Baseline {
-            measured_at,
-            ratio: (old != new).then(|| ratio(directory, new.mean, old.mean)),
-        });
+        .filter(|path| exists(path, ESTIMATES));
+    let baseline = match saved {
+        Some(path) => {
+            let (old, measured_at) = estimates(&path)?;
+            Some(Baseline {
+                measured_at,
+                ratio: (old != new).then(|| ratio(directory, new.mean, old.mean)),
+            })
+        }
+        None => None,
+    };
     let time = new.slope.unwrap_or(new.mean);
     Ok(Benchmark {
         id,
@@ -265,12 +278,13 @@ fn benchmark(
     })
 }
 
-/// Returns criterion's own comparison if it was made with this baseline. Otherwise the interval comes from the standard errors
-/// of the two means.
+/// Returns criterion's own comparison if it was made with this baseline. Otherwise the interval
+/// comes from the standard errors of the two means.
 fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
     const Z_95: f64 = 1.96;
     let ratio = new.point_estimate / old.point_estimate;
-    let stored = json::<Estimates>(&directory.join(CHANGE).join(ESTIMATES)).map(|it| it.mean);
+    let stored =
+        json::<Estimates>(&directory.join(CHANGE).join(ESTIMATES)).map(|change| change.mean);
     if let Ok(Statistic {
         point_estimate,
         confidence_interval: bounds,
@@ -281,8 +295,8 @@ fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
     {
         return (ratio, [bounds.lower_bound + 1.0, bounds.upper_bound + 1.0]);
     }
-    let [of_new, of_old] = [new, old].map(|it| it.standard_error / it.point_estimate);
-    let margin = (Z_95 * of_new.hypot(of_old)).exp();
+    let [new_error, old_error] = [new, old].map(|mean| mean.standard_error / mean.point_estimate);
+    let margin = (Z_95 * new_error.hypot(old_error)).exp();
     (ratio, [ratio / margin, ratio * margin])
 }
 
@@ -290,13 +304,13 @@ fn ratio(directory: &Path, new: Statistic, old: Statistic) -> (f64, [f64; 2]) {
 fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> {
     let path = directory.join(ESTIMATES);
     let estimates: Estimates = json(&path)?;
-    let is_sound = |it: &Statistic| {
+    let is_valid = |time: &Statistic| {
         let Bounds {
             confidence_level,
             lower_bound,
             upper_bound,
-        } = it.confidence_interval;
-        it.point_estimate > 0.0
+        } = time.confidence_interval;
+        time.point_estimate > 0.0
             && lower_bound > 0.0
             && lower_bound <= upper_bound
             && (0.0..1.0).contains(&confidence_level)
@@ -305,14 +319,14 @@ fn estimates(directory: &Path) -> Result<(Estimates, SystemTime), ResultsError> 
         .slope
         .iter()
         .chain([&estimates.mean])
-        .all(is_sound)
+        .all(is_valid)
     {
         return Err(unknown_layout(
             &path,
             "a time or its confidence interval is invalid",
         ));
     }
-    let written = fs::metadata(&path).and_then(|it| it.modified());
+    let written = fs::metadata(&path).and_then(|metadata| metadata.modified());
     Ok((estimates, written.map_err(io_failure("read", &path))?))
 }
 
@@ -327,7 +341,7 @@ fn content(path: &Path) -> Result<Vec<u8>, ResultsError> {
         return Err(unknown_layout(path, "the file is missing"));
     }
     let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|it| it.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
+    let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
     read.map_err(io_failure("read", path))?;
     Ok(bytes)
 }

@@ -31,17 +31,18 @@ pub(crate) struct Data {
     pub(crate) stress: Vec<Stress>,
     /// The results of `stress --situations`.
     pub(crate) situations: Vec<Situation>,
-    /// The rows whose audits found a violation. ⚠ They count even if their runs are left out.
+    /// The rows whose audits found a violation. ⚠ Report them even if their runs are excluded.
     pub(crate) failed_audits: Vec<AuditRow>,
     /// The number of runs of which no row can be read.
     pub(crate) lost_runs: usize,
-    /// Sentences that count the sound results that are not used, with the reason.
+    /// Sentences that count the readable but unused results, with the reason.
     pub(crate) unused: Vec<String>,
     /// What is wrong with the files.
     pub(crate) problems: Vec<Problem>,
-    /// The system that the answers are about.
+    /// The system that the report's findings are about.
     pub(crate) subject: Subject,
-    /// The subject's results alone, if it is a user's program beside other systems, or in several directories.
+    /// The subject's results alone, if it is a user's program beside other systems, or in several
+    /// directories.
     pub(crate) of_program: Option<Box<Data>>,
     /// The first `runs.csv` that is not empty but has no readable run.
     pub(crate) unreadable: Option<Problem>,
@@ -71,7 +72,7 @@ pub(crate) struct Source {
     pub(crate) testbed: Option<Testbed>,
     /// The hosts with which the suite was resumed.
     pub(crate) later_testbeds: Vec<Testbed>,
-    /// The number of runs, or of shares of runs.
+    /// The number of runs, before shards are merged.
     pub(crate) runs: usize,
     /// The failed attempts of the runs that have no results.
     pub(crate) failed: Vec<FailureRow>,
@@ -102,15 +103,16 @@ impl Source {
 }
 
 impl Data {
-    /// Takes the `chosen` percentiles. Without any, takes those of the first suite that names some. A user's program goes by
-    /// its own suites, in the answers and in the tables.
+    /// Sets the `chosen` percentiles, or else those of the first suite that names some. If the
+    /// subject is a user's program, only its suites are searched.
     pub(crate) fn with_percentiles(mut self, chosen: &[Percentile]) -> Data {
         let mut sources = self.of_program.as_deref().unwrap_or(&self).sources.iter();
-        let of_suite = sources.find_map(|it| percentiles_of(it.suite.as_deref()?));
-        let of_suite = of_suite.as_deref().filter(|_| chosen.is_empty());
-        self.percentiles.extend(of_suite.unwrap_or(chosen));
-        if let Some(own) = &mut self.of_program {
-            own.percentiles.clone_from(&self.percentiles);
+        match sources.find_map(|source| percentiles_of(source.suite.as_deref()?)) {
+            Some(from_suite) if chosen.is_empty() => self.percentiles.extend(from_suite),
+            _ => self.percentiles.extend(chosen),
+        }
+        if let Some(program) = &mut self.of_program {
+            program.percentiles.clone_from(&self.percentiles);
         }
         self
     }
@@ -139,75 +141,97 @@ impl Data {
         }
     }
 
-    /// Returns the chosen percentiles, or else the `usual` ones, which count thousandths.
-    pub(crate) fn percentiles_or(&self, usual: &[u64]) -> Vec<Percentile> {
-        let usual = usual.iter().filter(|_| self.percentiles.is_empty());
-        usual
-            .map(|it| Percentile::per_mille(*it))
-            .chain(self.percentiles.clone())
-            .collect()
+    /// Returns the chosen percentiles, or else the defaults.
+    pub(crate) fn percentiles_or(&self, default_per_mille: &[u64]) -> Vec<Percentile> {
+        if self.percentiles.is_empty() {
+            default_per_mille
+                .iter()
+                .copied()
+                .map(Percentile::per_mille)
+                .collect()
+        } else {
+            self.percentiles.iter().copied().collect()
+        }
     }
 
     /// Describes the directories in which `bench` has stopped before its last trial.
     pub(crate) fn unfinished(&self) -> Vec<String> {
-        let unfinished = |(at, source): (usize, &Source)| {
-            let own = self.runs_in(at).filter(|run| !run.is_external());
-            let reached = own.map(|run| run.config().trial).max()?;
-            let planned = source.planned_trials.filter(|_| !source.is_search())?;
-            (reached < planned).then(|| {
-                format!("{} ends after trial {reached} of {planned}; finish it with `telegraft bench --resume`", source.name)
-            })
-        };
-        let sources = self.sources.iter().enumerate();
-        sources.filter_map(unfinished).collect()
+        let mut notes = Vec::new();
+        for (index, source) in self.sources.iter().enumerate() {
+            let runs = self.runs_in(index).filter(|run| !run.is_external());
+            if !source.is_search()
+                && let Some(reached) = runs.map(|run| run.config().trial).max()
+                && let Some(planned) = source.planned_trials
+                && reached < planned
+            {
+                notes.push(format!(
+                    "{} ends after trial {reached} of {planned}; finish it with `telegraft bench --resume`",
+                    source.name
+                ));
+            }
+        }
+        notes
     }
 
     /// Counts what could not be read, with the first reason for each file.
     pub(crate) fn unread(&self) -> Vec<String> {
-        let mut found = Vec::new();
+        let mut warnings = Vec::new();
         if self.lost_runs > 0 {
             let runs = counted(self.lost_runs, "run");
-            found.push(format!("Excluded (no readable row): {runs}."));
+            warnings.push(format!("Excluded (no readable row): {runs}."));
         }
-        for of_file in grouped_by(&self.problems, |&it| file_kind(it)) {
-            let damaged = of_file.iter().find(|it| it.is_spreadsheet_damage());
-            found.push(match (damaged, of_file[0].to_string()) {
-                (Some(it), _) => {
-                    format!("{} is damaged, so some results are missing: {it}.", it.file)
+        for problems in grouped_by(&self.problems, |&problem| file_kind(problem)) {
+            let damaged = problems
+                .iter()
+                .find(|problem| problem.is_spreadsheet_damage());
+            warnings.push(match (damaged, problems[0].to_string()) {
+                (Some(problem), _) => {
+                    format!(
+                        "{} is damaged, so some results are missing: {problem}.",
+                        problem.file
+                    )
                 }
                 (None, text) if text.contains(UNLIKE) => text,
-                (None, text) if of_file.len() == 1 => format!("Problem in {text}."),
+                (None, text) if problems.len() == 1 => format!("Problem in {text}."),
                 (None, text) => format!("Several problems, the first in {text}."),
             });
         }
-        let lacks = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
-        if let lacking @ 1.. = self.runs.iter().filter(lacks).count() {
-            found.push(format!(
+        let lacks_histograms = |run: &&Run| run.latencies.is_empty() && run.total(|row| row.ok) > 0;
+        if let lacking @ 1.. = self.runs.iter().filter(lacks_histograms).count() {
+            warnings.push(format!(
                 "The histograms (latency/) are missing for {lacking} of {}. Where no trial has them, \
                  each percentile is the median over the trials in runs.csv.",
                 counted(self.runs.len(), "run")
             ));
         }
-        found
+        warnings
     }
 
-    /// Returns [`Data::failures`] and [`Data::unread`], and names the directories whose replicas synced their logs to a shared folder.
+    /// Returns [`Data::failures`] and [`Data::unread`], and names the directories whose replicas
+    /// synced their logs to a shared folder.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let shared = |(at, source): (usize, &Source)| {
-            let mut own = self.runs_in(at);
-            own.find(|run| run.config().durability == LogStorage::Fsync)?;
-            let machines: Vec<&Environment> = match &source.testbed {
-                Some(testbed) => testbed.hosts.iter().map(|it| &it.environment).collect(),
-                None => source.environment.iter().collect(),
-            };
-            let machine = machines.into_iter().find(|it| it.has_shared_folder())?;
-            Some(format!(
-                "The replicas of {} kept their logs in a shared folder ({}), where fsync does not behave as on a disk. Use a directory on a local disk.",
-                source.name, machine.file_system
-            ))
+        let shared_folders =
+            (0..self.sources.len()).filter_map(|index| self.shared_folder_warning(index));
+        [self.failures(), self.unread(), shared_folders.collect()].concat()
+    }
+
+    fn shared_folder_warning(&self, source_index: usize) -> Option<String> {
+        let source = &self.sources[source_index];
+        let mut runs = self.runs_in(source_index);
+        if !runs.any(|run| run.config().durability == LogStorage::Fsync) {
+            return None;
+        }
+        let machines: Vec<&Environment> = match &source.testbed {
+            Some(testbed) => testbed.hosts.iter().map(|host| &host.environment).collect(),
+            None => source.environment.iter().collect(),
         };
-        let shared = self.sources.iter().enumerate().filter_map(shared);
-        [self.failures(), self.unread(), shared.collect()].concat()
+        let machine = machines
+            .into_iter()
+            .find(|machine| machine.has_shared_folder())?;
+        Some(format!(
+            "The replicas of {} kept their logs in a shared folder ({}), where fsync does not behave as on a disk. Use a directory on a local disk.",
+            source.name, machine.file_system
+        ))
     }
 
     /// Checks that a report may replace an earlier one.
@@ -235,12 +259,14 @@ impl Data {
     /// Returns a run's workload as `suite.toml` describes it, if it does.
     pub(crate) fn workload_of(&self, run: &Run) -> Option<&Workload> {
         let mut workloads = self.sources[run.source].workloads.iter();
-        workloads.find(|it| it.name == run.config().workload)
+        workloads.find(|workload| workload.name == run.config().workload)
     }
 
     /// Returns the machines and builds of the directories, as far as they are known.
     pub(crate) fn environments(&self) -> impl Iterator<Item = &Environment> {
-        self.sources.iter().filter_map(|it| it.environment.as_ref())
+        self.sources
+            .iter()
+            .filter_map(|source| source.environment.as_ref())
     }
 
     /// Returns the name of a run's directory.
@@ -249,11 +275,11 @@ impl Data {
     }
 }
 
-/// Returns the file of a problem. The histogram logs of a directory count as one file, because each run has its own.
+/// Returns the file of a problem. The histogram logs of a directory count as one file, because each
+/// run has its own.
 pub(crate) fn file_kind(problem: &Problem) -> &str {
-    let log = problem
-        .file
-        .rsplit_once('/')
-        .filter(|it| it.1.ends_with(".hlog"));
-    log.map_or(&problem.file, |it| it.0)
+    match problem.file.rsplit_once('/') {
+        Some((directory, name)) if name.ends_with(".hlog") => directory,
+        _ => &problem.file,
+    }
 }

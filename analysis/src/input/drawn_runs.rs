@@ -1,11 +1,12 @@
-//! Chooses the runs that are drawn over time. Only their single seconds are kept in memory.
+//! Chooses the runs that are plotted over time. Only they keep their per-second values in memory.
 
 use std::collections::HashSet;
 
 use crate::input::run::Run;
 use crate::lists::grouped_by;
 
-/// The most runs whose seconds are kept. No reader looks at more plots, and they need at most a few MiB.
+/// The most runs whose seconds are kept. No reader looks at more plots, and they need at most a few
+/// MiB.
 const MAX_RUNS: usize = 24;
 
 /// With many configurations, at most this many of the runs are reserved for runs with faults.
@@ -24,35 +25,41 @@ pub(crate) fn choose(runs: &[&Run]) -> HashSet<usize> {
     let by_priority = [trials, faults, more_trials, more_faults];
     let mut chosen = HashSet::new();
     let mut left = MAX_RUNS;
-    for shares in by_priority.into_iter().flatten() {
-        if left > 0 && shares.iter().any(|at| !chosen.contains(at)) {
-            chosen.extend(shares);
+    for shards in by_priority.into_iter().flatten() {
+        if left > 0 && shards.iter().any(|index| !chosen.contains(index)) {
+            chosen.extend(shards);
             left -= 1;
         }
     }
     chosen
 }
 
-/// Returns the trial of each configuration that is drawn, as the indexes of its shares.
+/// Returns the trial of each configuration that is drawn, as the indexes of its shards.
 fn first_trials(runs: &[&Run]) -> Vec<Vec<usize>> {
-    let first = |trials: Vec<usize>| {
-        let valid = trials.iter().find(|at| runs[**at].valid());
-        *valid.unwrap_or(&trials[0])
-    };
-    let of_shards = |all: Vec<usize>| {
-        let shards = grouped_by(all, |at| &runs[*at].config().shard);
-        shards.into_iter().map(first).collect()
-    };
-    let configurations = grouped_by(0..runs.len(), |at| runs[*at].configuration());
-    configurations.into_iter().map(of_shards).collect()
+    let mut chosen = Vec::new();
+    for configuration in grouped_by(0..runs.len(), |index| runs[*index].configuration()) {
+        let shards = grouped_by(configuration, |index| &runs[*index].config().shard);
+        chosen.push(
+            shards
+                .iter()
+                .map(|trials| first_valid_or_first(runs, trials))
+                .collect(),
+        );
+    }
+    chosen
 }
 
-/// Returns each run with faults as the indexes of its shares.
+fn first_valid_or_first(runs: &[&Run], trials: &[usize]) -> usize {
+    let valid = trials.iter().find(|index| runs[**index].valid());
+    *valid.unwrap_or(&trials[0])
+}
+
+/// Returns each run with faults as the indexes of its shards.
 fn runs_with_faults(runs: &[&Run]) -> Vec<Vec<usize>> {
-    let with_faults = (0..runs.len()).filter(|at| runs[*at].has_faults());
-    let id = |at: &usize| (runs[*at].configuration(), &runs[*at].config().run_id);
+    let with_faults = (0..runs.len()).filter(|index| runs[*index].has_faults());
+    let id = |index: &usize| (runs[*index].configuration(), &runs[*index].config().run_id);
     let mut faults = grouped_by(with_faults, id);
-    faults.sort_by_key(|shares| !runs[shares[0]].is_stress());
+    faults.sort_by_key(|shards| !runs[shards[0]].is_stress());
     faults
 }
 
@@ -79,7 +86,7 @@ mod tests {
         let all: Vec<&Run> = runs.iter().collect();
         let mut chosen: Vec<usize> = choose(&all).into_iter().collect();
         chosen.sort_unstable();
-        let id = |at: usize| runs[at].config().run_id.clone();
+        let id = |index: usize| runs[index].config().run_id.clone();
         chosen.into_iter().map(id).collect()
     }
 
@@ -115,15 +122,15 @@ mod tests {
     }
 
     #[test]
-    fn all_shares_of_a_run_are_chosen_and_count_as_one() {
-        let shares: Vec<Run> = (0..60)
-            .map(|at| {
-                let mut run = trial(at % 30, 1, true, false);
-                run.rows[0].shard = format!("{}/2", 1 + at / 30).as_str().into();
+    fn all_shards_of_a_run_are_chosen_and_count_as_one() {
+        let shards: Vec<Run> = (0..60)
+            .map(|index| {
+                let mut run = trial(index % 30, 1, true, false);
+                run.rows[0].shard = format!("{}/2", 1 + index / 30).as_str().into();
                 run
             })
             .collect();
-        let found = chosen(&shares);
+        let found = chosen(&shards);
         assert_eq!(found.len(), 2 * MAX_RUNS);
         assert_eq!(found[..MAX_RUNS], found[MAX_RUNS..]);
     }

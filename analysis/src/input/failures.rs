@@ -1,4 +1,4 @@
-//! Names the attempts in `failures.csv`.
+//! Describes the failed attempts in `failures.csv` for a report's warnings.
 
 use telegraft_formats::results::FailureRow;
 use telegraft_formats::workload::{counted, printable};
@@ -55,7 +55,8 @@ fn sentence(attempts: &[FailureRow], predicate: &str) -> Option<String> {
     }
     let names = runs.iter().take(MAX_NAMED).map(|run| run[0].run_id.clone());
     let more = (runs.len() > MAX_NAMED).then(|| format!("{} more", runs.len() - MAX_NAMED));
-    let (count, names) = (counted(runs.len(), "run"), listed(names.chain(more), "and"));
+    let count = counted(runs.len(), "run");
+    let names = listed(names.chain(more), "and");
     let first = text_if(runs.len() > 1, "first ");
     Some(format!(
         "{count}{predicate}: {names}. The {first}reason was “{reason}” (see failures.csv)."

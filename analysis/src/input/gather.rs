@@ -13,7 +13,8 @@ use crate::input::run::Run;
 use crate::input::{completeness, drawn_runs, hosts, locate, machine_and_build, shards};
 
 impl Data {
-    /// Reads the result directories at `paths`. A path can also be a directory of result directories, or a file of runs.
+    /// Reads the result directories at `paths`. A path can also be a directory of result
+    /// directories, or a file of runs.
     ///
     /// # Errors
     /// A path does not exist, or there are no results in it.
@@ -21,7 +22,7 @@ impl Data {
         Data::read_drawing(paths, drawn_runs::choose)
     }
 
-    /// Like [`Data::read`], but every run keeps its single seconds.
+    /// Like [`Data::read`], but every run keeps its per-second values.
     pub(crate) fn read_with_seconds(paths: &[PathBuf]) -> Result<Data, AnalysisError> {
         Data::read_drawing(paths, |runs| (0..runs.len()).collect())
     }
@@ -40,16 +41,20 @@ impl Data {
             opened.push(data.open(path, name)?);
         }
         note_missing_rows(&mut opened);
-        let all: Vec<&Run> = opened.iter().flat_map(|read| &read.runs).collect();
+        let all: Vec<&Run> = opened
+            .iter()
+            .flat_map(|directory| &directory.runs)
+            .collect();
         let drawn = choose_drawn(&all);
-        for (at, mut read) in opened.into_iter().enumerate() {
+        for (index, mut directory) in opened.into_iter().enumerate() {
             let first = data.runs.len();
-            let drawn = (0..read.runs.len()).filter(|run| drawn.contains(&(first + run)));
-            read.read_measured(&drawn.collect());
-            let incomplete = read.runs.iter().filter_map(completeness::problem);
-            read.problems.extend(incomplete);
-            let mut problems = read::shorten(read.problems);
-            let (name, is_file) = (&data.sources[at].name, directories[at].is_file());
+            let drawn = (0..directory.runs.len()).filter(|run| drawn.contains(&(first + run)));
+            directory.read_measured(&drawn.collect());
+            let incomplete = directory.runs.iter().filter_map(completeness::problem);
+            directory.problems.extend(incomplete);
+            let mut problems = read::shorten(directory.problems);
+            let name = &data.sources[index].name;
+            let is_file = directories[index].is_file();
             for problem in &mut problems {
                 if is_file && problem.file == RunRow::FILE {
                     problem.file.clone_from(name);
@@ -57,12 +62,12 @@ impl Data {
                     problem.file = format!("{name}/{}", problem.file);
                 }
             }
-            data.lost_runs += read.lost_runs.len();
-            data.failed_audits.append(&mut read.failed_audits);
-            data.situations.append(&mut read.situations);
+            data.lost_runs += directory.lost_runs.len();
+            data.failed_audits.append(&mut directory.failed_audits);
+            data.situations.append(&mut directory.situations);
             data.problems.append(&mut problems);
-            data.runs.append(&mut read.runs);
-            data.stress.append(&mut read.stress);
+            data.runs.append(&mut directory.runs);
+            data.stress.append(&mut directory.stress);
         }
         shards::merge(&mut data);
         data.name_runs();
@@ -72,63 +77,68 @@ impl Data {
 
     /// Reads the small files of a directory, and adds it to the sources.
     fn open(&mut self, path: &Path, name: String) -> Result<Directory, AnalysisError> {
-        let mut read = Directory::open(path)?;
-        if let Some(problem) = read.unreadable.take() {
+        let mut directory = Directory::open(path)?;
+        if let Some(problem) = directory.unreadable.take() {
             let inside = path.is_dir().then(|| path.join(&problem.file));
             let file = inside.as_deref().unwrap_or(path).display().to_string();
             self.unreadable.get_or_insert(Problem { file, ..problem });
         }
-        let suite = read.loaded_suite();
+        let suite = directory.loaded_suite();
         let workloads = inline_workloads(&path.join("suite.toml").to_string_lossy());
         let source = Source {
             name,
             path: path.to_owned(),
-            planned_trials: read.planned_trials(suite.as_ref()),
+            planned_trials: directory.planned_trials(suite.as_ref()),
             workloads: workloads.unwrap_or_default(),
-            systems: read.systems(),
-            runs: read.runs.len(),
-            ..std::mem::take(&mut read.source)
+            systems: directory.systems(),
+            runs: directory.runs.len(),
+            ..std::mem::take(&mut directory.source)
         };
-        let same = |other: &Source| {
+        let has_same_setup = |other: &Source| {
             machine_and_build::same(other.environment.as_ref(), source.environment.as_ref())
                 && machine_and_build::same_hosts(other.testbed.as_ref(), source.testbed.as_ref())
         };
-        let at = self.sources.len();
-        let machine_and_build = self.sources.iter().position(same).unwrap_or(at);
-        for stress in &mut read.stress {
-            stress.source = at;
+        let index = self.sources.len();
+        let machine_and_build = self
+            .sources
+            .iter()
+            .position(has_same_setup)
+            .unwrap_or(index);
+        for stress in &mut directory.stress {
+            stress.source = index;
         }
-        for situation in &mut read.situations {
-            situation.source = at;
+        for situation in &mut directory.situations {
+            situation.source = index;
         }
-        for run in &mut read.runs {
+        for run in &mut directory.runs {
             let mut later = source.later_testbeds.iter();
-            let later = later.rfind(|it| it.runs.contains(&run.config().run_id));
+            let later = later.rfind(|testbed| testbed.runs.contains(&run.config().run_id));
             let testbed = later.or(source.testbed.as_ref());
-            run.write_path = testbed.and_then(|it| hosts::write_path(it, run.config()));
+            run.write_path = testbed.and_then(|testbed| hosts::write_path(testbed, run.config()));
             let mut probes = source.probes.iter();
-            run.met_goal = probes.any(|it| it.meets && it.nth == run.config().trial as usize);
-            run.source = at;
+            run.met_goal =
+                probes.any(|probe| probe.meets && probe.nth == run.config().trial as usize);
+            run.source = index;
             run.machine_and_build = machine_and_build;
         }
         self.sources.push(source);
-        Ok(read)
+        Ok(directory)
     }
 
     /// Adds the directory to the names of runs that several directories have.
     fn name_runs(&mut self) {
-        let mut known: HashMap<String, usize> = HashMap::new();
+        let mut name_counts: HashMap<String, usize> = HashMap::new();
         for run in &self.runs {
-            *known.entry(run.name.clone()).or_default() += 1;
+            *name_counts.entry(run.name.clone()).or_default() += 1;
         }
         for run in &mut self.runs {
-            if known.get(&run.name).is_some_and(|count| *count > 1) {
+            if name_counts.get(&run.name).is_some_and(|count| *count > 1) {
                 run.name = format!("{}/{}", self.sources[run.source].name, run.name);
             }
         }
-        for at in 0..self.stress.len() {
-            let stress = &self.stress[at];
-            self.stress[at].name = match self.run_of(stress) {
+        for index in 0..self.stress.len() {
+            let stress = &self.stress[index];
+            self.stress[index].name = match self.run_of(stress) {
                 Some(run) => run.name.clone(),
                 None if self.sources.len() == 1 => stress.run_id.clone(),
                 None => format!("{}/{}", self.sources[stress.source].name, stress.run_id),
@@ -160,9 +170,12 @@ fn directories(paths: &[PathBuf]) -> Result<(Vec<PathBuf>, Vec<Problem>), Analys
 
 /// Notes in each run which of its rows are missing.
 fn note_missing_rows(opened: &mut [Directory]) {
-    let all: Vec<&Run> = opened.iter().flat_map(|read| &read.runs).collect();
+    let all: Vec<&Run> = opened
+        .iter()
+        .flat_map(|directory| &directory.runs)
+        .collect();
     let lacking = completeness::lacking(&all);
-    let runs = opened.iter_mut().flat_map(|read| &mut read.runs);
+    let runs = opened.iter_mut().flat_map(|directory| &mut directory.runs);
     for (run, lacking) in runs.zip(lacking) {
         run.lacking = lacking;
     }
@@ -178,5 +191,8 @@ fn names(directories: &[PathBuf]) -> Vec<String> {
     if unique.len() == directories.len() {
         return directories.iter().map(|path| last(path)).collect();
     }
-    Vec::from_iter(directories.iter().map(|path| path.display().to_string()))
+    directories
+        .iter()
+        .map(|path| path.display().to_string())
+        .collect()
 }

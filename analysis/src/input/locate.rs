@@ -1,4 +1,5 @@
-//! Finds the results that a path stands for: a result directory, a directory of them, or a file with the columns of `runs.csv`.
+//! Finds the results that a path stands for: a result directory, a directory of them, or a file
+//! with the columns of `runs.csv`.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -30,31 +31,26 @@ const FILES: [&str; 7] = [
 ];
 
 /// The directories that reports and exports create.
-const MADE: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
+const GENERATED: [&str; 3] = ["tables", "plots", "hdr-percentiles"];
 
-/// Returns the results at `path`, and the directories there that are left out. Earlier reports are not a problem.
+/// Returns the results at `path`, and the directories there that are left out. Earlier reports are
+/// not a problem.
 ///
 /// # Errors
 /// The path does not exist, or has no results.
 pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), ResultsError> {
-    let path = whole(path);
+    let path = enclosing_results(path);
     if path.is_file() {
         return Ok((vec![path.to_owned()], Vec::new()));
     }
     let inside = subdirectories(path).map_err(io_failure("read", path))?;
     let (mut inside, mut others): (Vec<_>, Vec<_>) =
-        inside.into_iter().partition(|it| has_results(it));
-    let problems = |paths: Vec<PathBuf>, reason: &str| {
-        Vec::from_iter(
-            paths
-                .iter()
-                .map(|it| Problem::of_file(it.display(), reason)),
-        )
-    };
-    if has_results(path) || has_files(path) && inside.iter().all(|it| has_only_situations(it)) {
-        inside.retain(|it| !has_only_situations(it));
+        inside.into_iter().partition(|child| has_results(child));
+    if has_results(path) || has_files(path) && inside.iter().all(|child| has_only_situations(child))
+    {
+        inside.retain(|child| !has_only_situations(child));
         let reason = "nested result directory: skipped; pass it as a separate argument";
-        return Ok((vec![path.to_owned()], problems(inside, reason)));
+        return Ok((vec![path.to_owned()], skipped(inside, reason)));
     }
     if inside.is_empty() {
         let files = FILES.join(", ");
@@ -63,8 +59,15 @@ pub(super) fn results(path: &Path) -> Result<(Vec<PathBuf>, Vec<Problem>), Resul
         );
         return Err(unreadable(path, reason));
     }
-    others.retain(|it| !is_report(it));
-    Ok((inside, problems(others, "it has no runs.csv: skipped")))
+    others.retain(|child| !is_report(child));
+    Ok((inside, skipped(others, "it has no runs.csv: skipped")))
+}
+
+fn skipped(paths: Vec<PathBuf>, reason: &str) -> Vec<Problem> {
+    paths
+        .iter()
+        .map(|path| Problem::of_file(path.display(), reason))
+        .collect()
 }
 
 /// Returns the error for an input that is refused as a whole.
@@ -77,32 +80,33 @@ pub fn is_user_table(path: &Path) -> bool {
     path.is_file() && for_each_row(path, |_, _: AuditRow| ()).is_err()
 }
 
-/// Returns the directory for the report of `path`: the result directory itself, or `NAME-report` beside a lone file
-/// or criterion's directory.
+/// Returns the directory for the report of `path`: the result directory itself, or `NAME-report`
+/// beside a lone file or criterion's directory.
 pub fn default_out(path: &Path) -> PathBuf {
     if is_criterion(path) {
         // `.` has no name.
-        let named = path
-            .canonicalize()
-            .ok()
-            .filter(|_| path.file_name().is_none());
+        let named = match path.file_name() {
+            Some(_) => None,
+            None => path.canonicalize().ok(),
+        };
         let path = named.as_deref().unwrap_or(path);
         return path.with_file_name(format!(
             "{}-report",
             path.file_name().unwrap_or_default().display()
         ));
     }
-    let path = whole(path);
-    match path.file_stem().filter(|_| path.is_file()) {
-        Some(stem) => path.with_file_name(format!("{}-report", stem.display())),
-        None => path.to_owned(),
+    let path = enclosing_results(path);
+    match path.file_stem() {
+        Some(stem) if path.is_file() => path.with_file_name(format!("{}-report", stem.display())),
+        _ => path.to_owned(),
     }
 }
 
-/// Returns the directory of a `runs.csv` that has other results beside it, and any other path as it is. A file with another
-/// name stays alone, because the files beside it may be those of another measurement with the same names of runs.
-fn whole(path: &Path) -> &Path {
-    let parent = path.parent().filter(|it| *it != Path::new(""));
+/// Returns the directory of a `runs.csv` that has other results beside it, and any other path as it
+/// is. A file with another name stays alone, because the files beside it may be those of another
+/// measurement with the same names of runs.
+fn enclosing_results(path: &Path) -> &Path {
+    let parent = path.parent().filter(|parent| *parent != Path::new(""));
     let parent = parent.unwrap_or(Path::new("."));
     let is_runs = path.is_file() && path.ends_with(RunRow::FILE);
     let has_more = has_files(parent) || has_verdicts(parent) || exists(parent, "latency");
@@ -111,7 +115,10 @@ fn whole(path: &Path) -> &Path {
 
 /// Returns the directories in a directory, sorted.
 pub(super) fn subdirectories(path: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut inside = Vec::from_iter(fs::read_dir(path)?.flatten().map(|entry| entry.path()));
+    let mut inside: Vec<PathBuf> = fs::read_dir(path)?
+        .flatten()
+        .map(|entry| entry.path())
+        .collect();
     inside.retain(|path| path.is_dir() && !path.file_name().is_some_and(is_mac_companion));
     inside.sort();
     Ok(inside)
@@ -144,7 +151,7 @@ pub(crate) fn has_results(path: &Path) -> bool {
 /// Whether a directory has nothing but a report or a paper.
 fn is_report(path: &Path) -> bool {
     let inside = subdirectories(path).unwrap_or_default();
-    let has_more = has_files(path) || inside.iter().any(|it| has_results(it));
-    MADE.iter().any(|made| path.ends_with(made))
+    let has_more = has_files(path) || inside.iter().any(|child| has_results(child));
+    GENERATED.iter().any(|name| path.ends_with(name))
         || (exists(path, "report.md") || exists(path, "main.tex")) && !has_more
 }

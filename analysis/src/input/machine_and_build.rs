@@ -1,4 +1,4 @@
-//! The machine and the build of a measurement. Trials of one configuration must have the same.
+//! Compares the machines and builds of result directories. Trials are pooled only if both match.
 
 pub(crate) use telegraft_formats::results::{BUILD, HOST, MACHINE, OfEnvironment};
 use telegraft_formats::results::{Environment, Problem, Testbed};
@@ -12,27 +12,42 @@ pub(crate) fn same(one: Option<&Environment>, other: Option<&Environment>) -> bo
     let (Some(one), Some(other)) = (one, other) else {
         return false;
     };
-    let mut of_both = MACHINE.iter().chain(&BUILD);
-    of_both.all(|(_, value)| value(one) == value(other))
+    let mut properties = MACHINE.iter().chain(&BUILD);
+    properties.all(|(_, value)| value(one) == value(other))
 }
 
 /// Whether two directories have equal hosts with equal round trips, or both have none.
 pub(crate) fn same_hosts(one: Option<&Testbed>, other: Option<&Testbed>) -> bool {
-    one.zip(other).map_or(one == other, |(one, other)| {
-        one.differences(other).is_empty()
-    })
+    match (one, other) {
+        (Some(one), Some(other)) => one.differences(other).is_empty(),
+        _ => one.is_none() && other.is_none(),
+    }
 }
 
-/// Names the runs that `what` has measured. `later` has, for each file `<stem>-<n>.json`, whether it is like the first, and its runs.
-pub(crate) fn unlike(stem: &str, what: &str, later: Vec<(bool, Vec<String>)>) -> Vec<Problem> {
+/// One `bench --resume` of a suite.
+pub(super) struct Resume {
+    /// Whether it had the same machines and build as the first start.
+    pub(super) has_same_setup: bool,
+    /// The runs that were still missing when it began.
+    pub(super) pending_runs: Vec<String>,
+}
+
+/// Lists the runs that were measured on a changed setup, which `what` describes. The `resumes` come
+/// from the files `<stem>-2.json`, `<stem>-3.json` and so on.
+pub(super) fn setup_changes(stem: &str, what: &str, resumes: Vec<Resume>) -> Vec<Problem> {
     let mut problems = Vec::new();
-    for (at, (is_same, runs)) in later.iter().enumerate() {
-        // The next file names the runs that were still missing at the next resume.
-        let next = later.get(at + 1).map_or(&[][..], |(_, runs)| runs);
-        let runs = Vec::from_iter(runs.iter().filter(|it| !next.contains(it)).cloned()).join(", ");
-        if !is_same && !runs.is_empty() {
+    for (index, resume) in resumes.iter().enumerate() {
+        let mut measured = resume.pending_runs.clone();
+        if let Some(next) = resumes.get(index + 1) {
+            measured.retain(|run| !next.pending_runs.contains(run));
+        }
+        let runs = measured.join(", ");
+        if !resume.has_same_setup && !runs.is_empty() {
             let reason = format!("{what} {UNLIKE}: {runs}");
-            problems.push(Problem::of_file(format!("{stem}-{}.json", at + 2), reason));
+            problems.push(Problem::of_file(
+                format!("{stem}-{}.json", index + 2),
+                reason,
+            ));
         }
     }
     problems

@@ -15,8 +15,9 @@
 //! | `data.rs` | the content of all directories |
 //! | `failures.rs` | the attempts that left no results |
 //! | `read.rs` | reading one directory |
-//! | `completeness.rs`, `drawn_runs.rs`, `shards.rs`, `goals.rs` | missing rows, runs drawn over time, merging shares, and judging goals |
-//! | `subject.rs` | which system the answers are about, and its results alone |
+//! | `completeness.rs`, `drawn_runs.rs` | missing rows, and the runs that are plotted over time |
+//! | `shards.rs`, `goals.rs` | merging shards, and checking SLOs |
+//! | `subject.rs` | which system the findings are about, and its results alone |
 //! | `gather.rs` | reading all directories |
 
 pub(crate) mod audit_row;

@@ -9,13 +9,14 @@ pub(crate) type Op = OrOther<Operation>;
 /// All operations of a run together.
 pub(crate) const ALL: &Op = &OrOther::Known(Operation::All);
 
-/// Returns the pseudo-operation that lasts from a send until a member has the message. It is not a request, so [`ALL`] does not
-/// include it.
+/// Returns the pseudo-operation that lasts from a send until a member has the message. It is not a
+/// request, so [`ALL`] does not include it.
 pub(crate) fn seen() -> Op {
     SEEN.into()
 }
 
-/// Whether the times of an operation are measured apart from the load's requests, so that [`ALL`] does not include them.
+/// Whether the times of an operation are measured apart from the load's requests, so that [`ALL`]
+/// does not include them.
 pub(crate) fn is_apart(op: &str) -> bool {
     [SEEN, ELECTION, FIRST_WRITE].contains(&op)
 }

@@ -20,7 +20,7 @@ use telegraft_formats::suite::{JobOptions, Overrides, Suite};
 use crate::input::audit_row::{AuditRow, is_violation};
 use crate::input::data::Source;
 use crate::input::locate::{exists, has_only_situations};
-use crate::input::machine_and_build::{same, same_hosts, unlike};
+use crate::input::machine_and_build::{Resume, same, same_hosts, setup_changes};
 use crate::input::run::Run;
 use crate::input::situations::Situation;
 use crate::input::stress::Stress;
@@ -67,30 +67,31 @@ pub(crate) struct Directory {
 impl Directory {
     /// Reads the small files at `path`, which is a result directory or a file of runs.
     pub(crate) fn open(path: &Path) -> Result<Directory, ResultsError> {
-        let mut data = Directory::default();
+        let mut directory = Directory::default();
         if path.is_file() {
-            data.read_runs(path);
+            directory.read_runs(path);
         } else if !has_only_situations(path) {
             let dir = ResultDir::open(path)?;
-            data.read_small_files(&dir);
-            data.dir = Some(dir);
+            directory.read_small_files(&dir);
+            directory.dir = Some(dir);
         }
-        data.stress = verdicts::read(&mut data, path);
-        data.situations = situations::read(path, &mut data.problems);
-        Ok(data)
+        directory.stress = verdicts::read(&mut directory, path);
+        directory.situations = situations::read(path, &mut directory.problems);
+        Ok(directory)
     }
 
     fn read_small_files(&mut self, dir: &ResultDir) {
-        self.source.suite = self.text(dir, "suite.toml", ResultDir::read_suite);
+        self.source.suite = self.read_small_file(dir, "suite.toml", ResultDir::read_suite);
         let options = self.source.suite.as_deref().and_then(JobOptions::stored_in);
         self.source.options = options.unwrap_or_default();
-        self.source.environment = self.text(dir, "environment.json", ResultDir::read_environment);
+        self.source.environment =
+            self.read_small_file(dir, "environment.json", ResultDir::read_environment);
         if self.source.environment.is_some() {
-            let stalls = self.text(dir, "environment.json", ResultDir::read_sync_stalls);
+            let stalls = self.read_small_file(dir, "environment.json", ResultDir::read_sync_stalls);
             self.source.sync_stalls = stalls.flatten();
         }
         self.source.testbed = self
-            .text(dir, "hosts.json", ResultDir::read_testbed)
+            .read_small_file(dir, "hosts.json", ResultDir::read_testbed)
             .flatten();
         if let Err(error) = self.note_later_machines(dir) {
             self.problems.push(error.into());
@@ -99,11 +100,19 @@ impl Directory {
         self.read_failures(dir);
         self.source.probes = self.rows(dir).into_iter().map(|(_, row)| row).collect();
         self.source.finished_probes = searches::finished_probes(dir.path());
-        self.add_to_runs(dir, |it: &StageRow| &it.run_id, |it| &mut it.stages);
-        self.add_to_runs(dir, |it: &RefusalRow| &it.run_id, |it| &mut it.refusals);
-        self.add_to_runs(dir, |it: &EventRow| &it.run_id, |it| &mut it.events);
-        self.add_to_runs(dir, |it: &ElectionRow| &it.run_id, |it| &mut it.elections);
-        self.add_to_runs(dir, |it: &GeneratorRow| &it.run_id, |it| &mut it.generators);
+        self.add_to_runs(dir, |row: &StageRow| &row.run_id, |run| &mut run.stages);
+        self.add_to_runs(dir, |row: &RefusalRow| &row.run_id, |run| &mut run.refusals);
+        self.add_to_runs(dir, |row: &EventRow| &row.run_id, |run| &mut run.events);
+        self.add_to_runs(
+            dir,
+            |row: &ElectionRow| &row.run_id,
+            |run| &mut run.elections,
+        );
+        self.add_to_runs(
+            dir,
+            |row: &GeneratorRow| &row.run_id,
+            |run| &mut run.generators,
+        );
     }
 
     fn read_failures(&mut self, dir: &ResultDir) {
@@ -117,20 +126,23 @@ impl Directory {
         }
     }
 
-    /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is not a problem.
+    /// Loads `suite.toml`. A report can do without it, so a file that cannot be loaded is not a
+    /// problem.
     pub(crate) fn loaded_suite(&self) -> Option<Suite> {
         let path = self.dir.as_ref()?.path().join("suite.toml");
-        let is_resolved = |text: &String| text.contains("\n[workload.");
-        let path = path
-            .to_str()
-            .filter(|_| self.source.suite.iter().any(is_resolved))?;
+        let is_resolved = self.source.suite.as_ref()?.contains("\n[workload.");
+        if !is_resolved {
+            return None;
+        }
+        let path = path.to_str()?;
         Some(suite::open(path, &Overrides::default()).ok()?.suite)
     }
 
-    /// Returns the most trials that `suite.toml` plans for a configuration. If it cannot be loaded, returns the fewest that it names.
+    /// Returns the most trials that `suite.toml` plans for a configuration. If it cannot be loaded,
+    /// returns the fewest that it names.
     pub(crate) fn planned_trials(&self, suite: Option<&Suite>) -> Option<u32> {
         if let Some(Ok(configurations)) = suite.map(Suite::resolve) {
-            return configurations.iter().map(|it| it.trials).max();
+            return configurations.iter().map(|config| config.trials).max();
         }
         let lines = self.source.suite.iter().flat_map(|text| text.lines());
         lines
@@ -138,8 +150,8 @@ impl Directory {
             .min()
     }
 
-    /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only together with that file, so
-    /// this reads their line alone.
+    /// Returns the names of the systems in `suite.toml`. A suite with a system file loads only
+    /// together with that file, so this reads their line alone.
     pub(crate) fn systems(&self) -> Vec<String> {
         let mut lines = self.source.suite.iter().flat_map(|text| text.lines());
         let list = lines.find_map(|line| line.strip_prefix("systems = "));
@@ -152,19 +164,26 @@ impl Directory {
         let environment = self.source.environment.as_ref();
         let testbed = self.source.testbed.as_ref();
         let later = dir.read_later_environments()?.into_iter();
-        let later = later.map(|it| (same(environment, Some(&it.environment)), it.runs));
+        let later = later.map(|resumed| Resume {
+            has_same_setup: same(environment, Some(&resumed.environment)),
+            pending_runs: resumed.runs,
+        });
         let what = "another machine or another build";
         self.problems
-            .extend(unlike("environment", what, later.collect()));
+            .extend(setup_changes("environment", what, later.collect()));
         self.source.later_testbeds = dir.read_later("hosts")?;
         let later = self.source.later_testbeds.iter();
-        let later = later.map(|it| (same_hosts(testbed, Some(it)), it.runs.clone()));
+        let later = later.map(|resumed| Resume {
+            has_same_setup: same_hosts(testbed, Some(resumed)),
+            pending_runs: resumed.runs.clone(),
+        });
         let what = "hosts with different hardware, RTTs or builds";
-        self.problems.extend(unlike("hosts", what, later.collect()));
+        self.problems
+            .extend(setup_changes("hosts", what, later.collect()));
         Ok(())
     }
 
-    fn text<T>(
+    fn read_small_file<T>(
         &mut self,
         dir: &ResultDir,
         file: &str,
@@ -184,7 +203,8 @@ impl Directory {
         }
         match dir.for_each(|line, row| rows.push((line, row))) {
             Ok(problems) => {
-                // The rest would be no fair sample: an election without a winner has no number that could be damaged.
+                // The undamaged rows would be a biased sample. For example, an election without a
+                // winner has no number that a spreadsheet could damage.
                 if problems.iter().any(Problem::is_spreadsheet_damage) {
                     rows.clear();
                 }
@@ -196,9 +216,10 @@ impl Directory {
     }
 
     fn read_runs(&mut self, file: &Path) {
-        let mut places: HashMap<(String, Shard), usize> = HashMap::new();
+        let mut run_indexes: HashMap<(String, Shard), usize> = HashMap::new();
         let mut suites: Vec<String> = Vec::new();
-        let (mut skipped, mut rows) = (SkippedRows::new(RunRow::FILE), 0_u64);
+        let mut skipped = SkippedRows::new(RunRow::FILE);
+        let mut rows = 0_u64;
         let runs = &mut self.runs;
         let read = for_each_row(file, |line, mut row: RunLine| {
             rows += 1;
@@ -220,12 +241,11 @@ impl Directory {
                 suites.push(row.suite.clone());
             }
             let key = (row.run_id.clone(), row.shard.clone());
-            let place = *places.entry(key).or_insert(runs.len());
-            match runs.get_mut(place) {
+            let index = *run_indexes.entry(key).or_insert(runs.len());
+            match runs.get_mut(index) {
                 None => runs.push(Run::new(vec![row])),
                 Some(run) if run.row(&row.op).is_some() => skipped.add(line, || {
-                    let (id, op) = (&row.run_id, &row.op);
-                    format!("{id} has a duplicate row for {op}: the first is used")
+format!("{} has a duplicate row for {}: the first is used", row.run_id, row.op)
                 }),
                 Some(run) if run.config().config_hash != row.config_hash => skipped.add(line, || {
                     let id = &row.run_id;
@@ -263,17 +283,20 @@ impl Directory {
         if self.problems.is_empty() && self.runs.iter().all(Run::audit_fine) {
             return;
         }
-        // A damaged row may still name its run and a violation. The first reading has listed whatever this one cannot read.
+        // A damaged row may still name its run and a violation. Errors are ignored, because the
+        // first pass has listed them.
         let _ = for_each_row(file, |_, row: AuditRow| {
             if !self.by_id.contains_key(&row.run_id) {
                 self.lost_runs.insert(row.run_id.clone());
             }
-            self.failed_audits
-                .extend(is_violation(&row.audit).then_some(row));
+            if is_violation(&row.audit) {
+                self.failed_audits.push(row);
+            }
         });
     }
 
-    /// Reads the file of `T`, and adds each row to the `list` of its run. Notes the runs that `runs.csv` lacks.
+    /// Reads the file of `T`, and adds each row to the `list` of its run. Notes the runs that
+    /// `runs.csv` lacks.
     fn add_to_runs<T: Row>(
         &mut self,
         dir: &ResultDir,
@@ -290,13 +313,14 @@ impl Directory {
         }
     }
 
-    /// Reads the large files. Only the `drawn` runs keep their single seconds.
+    /// Reads the large files. Only the `drawn` runs keep their per-second values.
     pub(crate) fn read_measured(&mut self, drawn: &BTreeSet<usize>) {
         measured::read(self, drawn);
         self.note_unrecorded_runs();
     }
 
-    /// Lists the runs that were interrupted: other files have rows of them, but `runs.csv` has none.
+    /// Lists the runs that were interrupted: other files have rows of them, but `runs.csv` has
+    /// none.
     fn note_unrecorded_runs(&mut self) {
         for (run_id, place) in std::mem::take(&mut self.unrecorded) {
             if self.stress.iter().any(|stress| stress.run_id == run_id) {
@@ -361,36 +385,62 @@ impl SkippedRows {
     }
 }
 
+/// The problems that [`shorten`] counts together.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ProblemGroup {
+    file: String,
+    /// Each run has its own histogram log, so the logs are grouped by reason. `None` for other
+    /// files.
+    reason: Option<String>,
+}
+
+impl ProblemGroup {
+    fn containing(problem: &Problem) -> ProblemGroup {
+        if problem.file.starts_with("latency/") {
+            ProblemGroup {
+                file: "latency".to_owned(),
+                reason: Some(problem.reason.to_string()),
+            }
+        } else {
+            ProblemGroup {
+                file: problem.file.clone(),
+                reason: None,
+            }
+        }
+    }
+
+    fn max_listed(&self) -> usize {
+        match self.reason {
+            Some(_) => MAX_PROBLEMS,
+            None => MAX_OF_FILE,
+        }
+    }
+}
+
 /// Shortens a list of problems. Of many problems in one file, or of equal problems in many
 /// histogram logs, only the first ones and the number of the others remain.
 pub(crate) fn shorten(problems: Vec<Problem>) -> Vec<Problem> {
-    let most_listed = |reason: &str| match reason {
-        "" => MAX_OF_FILE,
-        _ => MAX_PROBLEMS,
-    };
-    let mut counts: BTreeMap<(String, String), usize> = BTreeMap::new();
+    let mut counts: BTreeMap<ProblemGroup, usize> = BTreeMap::new();
     let mut kept = Vec::new();
     for problem in problems {
-        // Each run has its own histogram log.
-        let kind = match problem.file.strip_prefix("latency/") {
-            Some(_) => ("latency".to_owned(), problem.reason.to_string()),
-            None => (problem.file.clone(), String::new()),
-        };
-        let most = most_listed(&kind.1);
-        let count = counts.entry(kind).or_default();
+        let group = ProblemGroup::containing(&problem);
+        let limit = group.max_listed();
+        let count = counts.entry(group).or_default();
         *count += 1;
-        if *count <= most {
+        if *count <= limit {
             kept.push(problem);
         }
     }
-    for ((file, reason), count) in counts {
-        let more = count.saturating_sub(most_listed(&reason));
-        let reason = match reason.as_str() {
-            _ if more == 0 => continue,
-            "" => format!("{more} more like these"),
-            reason => format!("{more} more of its files: {reason}"),
+    for (group, count) in counts {
+        let more = count.saturating_sub(group.max_listed());
+        if more == 0 {
+            continue;
+        }
+        let reason = match group.reason {
+            None => format!("{more} more like these"),
+            Some(reason) => format!("{more} more of its files: {reason}"),
         };
-        kept.push(Problem::of_file(file, reason));
+        kept.push(Problem::of_file(group.file, reason));
     }
     kept
 }

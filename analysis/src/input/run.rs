@@ -28,9 +28,10 @@ pub(crate) const INCOMPLETE: &str = "incomplete: ";
 const IN_FLIGHT_MS: f64 = 100.0;
 
 /// How far the time of a fault's event may be from the start of its outage, in milliseconds.
-const CLOCKS_MS: f64 = 20.0;
+const EVENT_SKEW_MS: f64 = 20.0;
 
-/// A gap between writes is an outage if it exceeds this multiple of the longest gap before the fault, plus [`JITTER_MS`].
+/// A gap between writes is an outage if it exceeds this multiple of the longest gap before the
+/// fault, plus [`JITTER_MS`].
 const OUTAGE_FACTOR: f64 = 2.0;
 
 /// The scheduler or one slow fsync can add this many milliseconds to a gap without any fault.
@@ -49,7 +50,8 @@ pub(crate) struct Outage {
 /// A run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Run {
-    /// The run's name. If several directories have a run of this name, it starts with the directory.
+    /// The run's name. If several directories have a run of this name, it starts with the
+    /// directory.
     pub(crate) name: String,
     /// One row for each operation; at least one.
     pub(crate) rows: Vec<RunLine>,
@@ -57,7 +59,7 @@ pub(crate) struct Run {
     pub(crate) latencies: BTreeMap<String, Latencies>,
     /// The sums over the replicas' seconds, if the replicas were scraped.
     pub(crate) cluster: Option<Cluster>,
-    /// The single seconds, for a few runs only.
+    /// The per-second values. Only runs that are plotted over time have them.
     pub(crate) timeline: Option<Timeline>,
     /// The times of the replicas' stages; empty if they were not measured.
     pub(crate) stages: Vec<StageRow>,
@@ -71,18 +73,18 @@ pub(crate) struct Run {
     pub(crate) generators: Vec<GeneratorRow>,
     /// When measuring began, since the epoch.
     pub(crate) start: Option<Duration>,
-    /// The index of the run's directory. For a merged run, it is that of the first share.
+    /// The index of the run's directory. For a merged run, it is that of the first shard.
     pub(crate) source: usize,
     /// The index of the first directory with an equal machine and build.
     pub(crate) machine_and_build: usize,
-    /// The shares of a merged run, whose load several generators had.
+    /// The shards of a run that was merged from several generators.
     pub(crate) shares: Option<Shares>,
-    /// What a write needs at least on the run's hosts; none without hosts.
+    /// The minimum latency of a write on the run's hosts; none without hosts.
     pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
     pub(crate) lacking: Vec<Op>,
-    /// Whether it is a probe of `find-max` that met the goal. It then counts even if the generator was late, because that only
-    /// adds to the response times.
+    /// Whether it is a probe of `find-max` that met the SLO. Such a probe is valid even if the
+    /// generator was late, because that only adds to the response times.
     pub(crate) met_goal: bool,
 }
 
@@ -104,22 +106,26 @@ pub(crate) fn recorded(row: &RunRow, at: Percentile) -> LatencyUs {
         row.response_p999_us,
         row.response_max_us,
     ];
-    let nth = PER_MILLE.iter().position(|it| at == (*it).into());
+    let nth = PER_MILLE
+        .iter()
+        .position(|per_mille| at == (*per_mille).into());
     nth.map_or(LatencyUs::None, |nth| all[nth])
 }
 
-/// What is equal in all trials of a configuration: workload, system, replicas, the hash of all
-/// settings, what made the delay, and the [pool](Run::pool).
-pub(crate) type ConfigurationKey<'a> = (
-    &'a str,
-    &'a OrOther<System>,
-    usize,
-    &'a str,
-    Option<&'a str>,
-    usize,
-);
+/// The values that are equal in all trials of a configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(crate) struct ConfigurationKey<'a> {
+    workload: &'a str,
+    system: &'a OrOther<System>,
+    replicas: usize,
+    config_hash: &'a str,
+    delay_mechanism: Option<&'a str>,
+    /// See [`Run::pool`].
+    pool: usize,
+}
 
-/// A run's directory and trial number. Runs that agree in both ran side by side.
+/// A run's directory and trial number. Runs that agree in both belong to the same round of
+/// interleaved trials.
 pub(crate) type Turn = (usize, u32);
 
 impl Run {
@@ -135,18 +141,19 @@ impl Run {
     /// The run's configuration.
     pub(crate) fn configuration(&self) -> ConfigurationKey<'_> {
         let row = self.config();
-        (
-            &row.workload,
-            &row.system,
-            row.replicas,
-            &row.config_hash,
-            delay_by(row),
-            self.pool(),
-        )
+        ConfigurationKey {
+            workload: &row.workload,
+            system: &row.system,
+            replicas: row.replicas,
+            config_hash: &row.config_hash,
+            delay_mechanism: delay_by(row),
+            pool: self.pool(),
+        }
     }
 
-    /// The index of the first directory in which the system had the same code on an equal machine. Only runs that agree in it
-    /// are pooled or put on one curve. The files do not record the code of a user's program, so it may differ in each directory.
+    /// The index of the first directory in which the system had the same code on an equal machine.
+    /// Only runs that agree in it are pooled or put on one curve. The files do not record the code
+    /// of a user's program, so it may differ in each directory.
     pub(crate) fn pool(&self) -> usize {
         if has_system_file(self.config()) {
             self.source
@@ -158,7 +165,10 @@ impl Run {
     /// The version of the program of `bench --baseline-bin`, if its replicas made the run.
     pub(crate) fn baseline_version(&self) -> Option<&str> {
         let row = self.config();
-        let version = row.system_version.as_deref().filter(|_| is_default(row))?;
+        if !is_default(row) {
+            return None;
+        }
+        let version = row.system_version.as_deref()?;
         Some(version.trim_end_matches(SAME_BUILD))
     }
 
@@ -172,17 +182,10 @@ impl Run {
     pub(crate) fn outage(&self) -> Option<Outage> {
         let gaps = self.rows.iter().filter_map(|row| row.failover_ms);
         let ms = gaps.reduce(f64::max)?;
-        // Earlier versions wrote no such event. Their time ends with the measured time.
-        let lasts_to_the_end = |fault: &EventRow| {
-            let left_ms = (self.config().duration_s - fault.at_s) * 1e3;
-            ms > IN_FLIGHT_MS && (left_ms - IN_FLIGHT_MS..left_ms + CLOCKS_MS).contains(&ms)
-        };
-        // Only the beginning of a fault names the role of its replica.
-        let begins_fault = |it: &EventRow| it.event.is_fault() && !it.detail.is_empty();
-        let is_unended = self.events.iter().any(|it| {
-            it.event.as_str() == LAST_WRITE
-                || begins_fault(it) && self.total(missed) > 0 && lasts_to_the_end(it)
-        });
+        let is_unended = self
+            .events
+            .iter()
+            .any(|event| event.event.as_str() == LAST_WRITE || self.begins_final_outage(event, ms));
         let stops_leader = |event: &EventRow| {
             event.detail.parse() == Ok(FaultTarget::Leader) && event.event != EventKind::Restart
         };
@@ -197,8 +200,19 @@ impl Run {
         })
     }
 
-    /// Returns the longest gap between writes before the fault. If that was not measured, a closed loop's median send stands in.
-    /// An outage can inflate the median of an open loop.
+    /// Whether `event` begins a fault whose outage lasts to the end of the measured time. This
+    /// detects an unended outage in earlier versions, which wrote no [`LAST_WRITE`] event.
+    fn begins_final_outage(&self, event: &EventRow, outage_ms: f64) -> bool {
+        // Only the beginning of a fault names the role of its replica.
+        let begins_fault = event.event.is_fault() && !event.detail.is_empty();
+        let left_ms = (self.config().duration_s - event.at_s) * 1e3;
+        let lasts_to_the_end = outage_ms > IN_FLIGHT_MS
+            && (left_ms - IN_FLIGHT_MS..left_ms + EVENT_SKEW_MS).contains(&outage_ms);
+        begins_fault && self.total(missed) > 0 && lasts_to_the_end
+    }
+
+    /// Returns the longest gap between writes before the fault. If that was not measured, a closed
+    /// loop's median send stands in. An outage can inflate the median of an open loop.
     fn ordinary_gap_ms(&self) -> f64 {
         let closed = self
             .row(SEND)
@@ -222,7 +236,7 @@ impl Run {
         self.config().is_stress()
     }
 
-    /// Whether the cluster was running before. Then it is unknown how the cluster keeps its log.
+    /// Whether the cluster was started outside the benchmark, so that its durability is unknown.
     pub(crate) fn is_external(&self) -> bool {
         self.config().durability == LogStorage::Unknown
     }
@@ -265,7 +279,7 @@ impl Run {
         self.audited().then_some((read, row.replicas))
     }
 
-    /// Whether no row and no share is missing.
+    /// Whether no row and no shard is missing.
     pub(crate) fn whole(&self) -> bool {
         self.lacking.is_empty() && self.shares.as_ref().is_none_or(Shares::complete)
     }
@@ -273,7 +287,8 @@ impl Run {
     /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
     pub(crate) fn valid(&self) -> bool {
         let late = [RunVerdict::ScheduleMissed, RunVerdict::GeneratorSaturated];
-        let is_excused = |row: &RunLine| self.met_goal && late.iter().any(|it| row.verdict == *it);
+        let is_excused =
+            |row: &RunLine| self.met_goal && late.iter().any(|verdict| row.verdict == *verdict);
         let counts = self.rows.iter().all(|row| row.counts() || is_excused(row));
         self.whole() && self.audit_fine() && counts
     }
@@ -284,11 +299,14 @@ impl Run {
         self.whole() && self.audit_fine() && self.rows.iter().all(is_measured)
     }
 
-    /// Whether the run would count if its other shards were there.
+    /// Whether the run would be valid if its other shards were there.
     pub(crate) fn only_lacks_shards(&self) -> bool {
-        let is_part = |it: &Shares| it.found.len() < it.of as usize && it.wrong.len() == 1;
-        let is_sound = self.audit_fine() && self.rows.iter().all(|row| row.counts());
-        self.shares.as_ref().is_some_and(is_part) && self.lacking.is_empty() && is_sound
+        let only_some_are_missing =
+            |shards: &Shares| shards.found.len() < shards.of as usize && shards.wrong.len() == 1;
+        let is_otherwise_valid = self.audit_fine() && self.rows.iter().all(|row| row.counts());
+        self.shares.as_ref().is_some_and(only_some_are_missing)
+            && self.lacking.is_empty()
+            && is_otherwise_valid
     }
 
     pub(crate) fn turn(&self) -> Turn {
@@ -306,7 +324,8 @@ impl Run {
         causes(self.line())
     }
 
-    /// Whether the run is long enough to show effects that grow slowly, and to tell them from a slow moment of the machine.
+    /// Whether the run is long enough to show effects that grow slowly, and to tell them from a
+    /// slow moment of the machine.
     pub(crate) fn is_long(&self) -> bool {
         self.config().duration_s >= 20.0
     }
@@ -317,11 +336,18 @@ impl Run {
         !["", "steady"].contains(&steady) && !steady.starts_with("not judged")
     }
 
-    /// The number of changes of leader. The events also have one that came before the first sampled second ended.
+    /// The number of leader changes. The samples miss a change within the first second, which only
+    /// the events record.
     pub(crate) fn leader_changes(&self) -> u64 {
         let events = self.events.iter();
-        let noted = events.filter(|it| it.event == EventKind::Leader).count() as u64;
-        noted.max(self.cluster.as_ref().map_or(0, |it| it.leader_changes))
+        let noted = events
+            .filter(|event| event.event == EventKind::Leader)
+            .count() as u64;
+        noted.max(
+            self.cluster
+                .as_ref()
+                .map_or(0, |cluster| cluster.leader_changes),
+        )
     }
 
     /// Returns the different verdicts of the rows, and what is missing.
@@ -329,12 +355,15 @@ impl Run {
         let valid = RunVerdict::Valid.name();
         let verdict = unusual_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
         let shares = self.shares.as_ref().filter(|shares| !shares.complete());
-        let wrong = shares.map(Shares::wrong).into_iter();
-        let wrong: Vec<String> = wrong.chain(self.missing_rows()).collect();
-        match wrong.join("; ") {
-            none if none.is_empty() => verdict,
-            wrong if verdict == valid => format!("{INCOMPLETE}{wrong}"),
-            wrong => format!("{verdict}; {INCOMPLETE}{wrong}"),
+        let shard_problems = shares.map(Shares::wrong).into_iter();
+        let problems: Vec<String> = shard_problems.chain(self.missing_rows()).collect();
+        let problems = problems.join("; ");
+        if problems.is_empty() {
+            verdict
+        } else if verdict == valid {
+            format!("{INCOMPLETE}{problems}")
+        } else {
+            format!("{verdict}; {INCOMPLETE}{problems}")
         }
     }
 
@@ -366,7 +395,8 @@ impl Run {
         }
     }
 
-    /// Returns the successful operations of one kind per second; none if the run has no such operations.
+    /// Returns the successful operations of one kind per second; none if the run has no such
+    /// operations.
     pub(crate) fn ok_per_s_of(&self, op: &Op) -> Option<f64> {
         match self.row(op) {
             Some(row) => Some(row.ok_per_s),
@@ -374,8 +404,8 @@ impl Run {
         }
     }
 
-    /// Returns the rows of single operations. If there is only one row, it is returned in any case. Deliveries and
-    /// elections are not operations of the clients.
+    /// Returns the rows of single operations. If there is only one row, it is returned in any case.
+    /// Deliveries and elections are not operations of the clients.
     pub(crate) fn operations(&self) -> impl Iterator<Item = &RunRow> {
         let alone = self.rows.len() == 1;
         let is_single = |row: &RunRow| row.op != *ALL && !is_apart(row.op.as_str());
@@ -383,7 +413,8 @@ impl Run {
         rows.filter(move |row| alone || is_single(row))
     }
 
-    /// Returns the latencies of an operation, with the number that missed. None if its histogram is missing.
+    /// Returns the latencies of an operation, and how many did not succeed. None if its histogram
+    /// is missing.
     pub(crate) fn responses(&self, op: &Op, suffix: &str) -> Option<Responses> {
         let row = self.row(op);
         // An operation that never succeeded has no histogram.
@@ -409,31 +440,33 @@ impl Run {
     }
 }
 
-/// The shares of a merged run.
+/// The shards of a merged run.
 #[derive(Clone, Debug)]
 pub(crate) struct Shares {
     /// The number of generators; 0 if it is unknown.
     pub(crate) of: u32,
-    /// The merged shares by number, each with its directory.
+    /// The merged shards by number, each with its directory.
     pub(crate) found: Vec<(u32, String)>,
-    /// The shares that are missing or could not be used.
+    /// The shards that are missing or could not be used.
     pub(crate) wrong: Vec<String>,
     /// How far apart the generators' start times were; none if the difference was small.
     pub(crate) apart: Option<StartSkew>,
-    /// How much shorter than the longest share the shortest one ran, in seconds; none if the difference was small.
+    /// How much shorter than the longest shard the shortest one ran, in seconds; none if the
+    /// difference was small.
     pub(crate) uneven_s: Option<f64>,
 }
 
-/// The time between the first and the last start of a run's shares.
+/// The time between the first and the last start of a run's shards.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct StartSkew {
     pub(crate) seconds: f64,
-    /// Whether it is by the cluster's clock. Otherwise the generators' clocks may only differ.
+    /// Whether it was measured on the cluster's clock. Otherwise it may be just clock skew between
+    /// the generators.
     pub(crate) is_certain: bool,
 }
 
 impl Shares {
-    /// Whether there is exactly one of each share.
+    /// Whether there is exactly one of each shard.
     pub(crate) fn complete(&self) -> bool {
         self.wrong.is_empty()
     }
@@ -446,7 +479,7 @@ impl Shares {
         }
     }
 
-    /// Lists the shares that are missing or could not be used.
+    /// Lists the shards that are missing or could not be used.
     pub(crate) fn wrong(&self) -> String {
         self.wrong.join("; ")
     }
@@ -479,10 +512,13 @@ pub(crate) fn known_us(latency: LatencyUs) -> Option<u64> {
     }
 }
 
-/// Sorts the percentiles of several trials, and drops the missing ones. Those beyond the timeout come last.
+/// Sorts the percentiles of several trials, and drops the missing ones. Those beyond the timeout
+/// come last.
 pub(crate) fn ascending(trials: impl Iterator<Item = LatencyUs>) -> Vec<LatencyUs> {
-    let mut all = Vec::from_iter(trials.filter(|it| *it != LatencyUs::None));
-    all.sort_by_key(|it| known_us(*it).unwrap_or(u64::MAX));
+    let mut all: Vec<LatencyUs> = trials
+        .filter(|latency| *latency != LatencyUs::None)
+        .collect();
+    all.sort_by_key(|latency| known_us(*latency).unwrap_or(u64::MAX));
     all
 }
 
@@ -496,7 +532,8 @@ mod tests {
         let is_unended = |ms| {
             let mut run = run("", &[1_000], 1);
             for row in &mut run.rows {
-                (row.duration_s, row.failover_ms) = (3.0, Some(ms));
+                row.duration_s = 3.0;
+                row.failover_ms = Some(ms);
             }
             run.events.push(EventRow {
                 schema_version: 1,

@@ -1,7 +1,8 @@
-//! Merges the shares of one run, whose load several generators put on the same cluster at the same time.
+//! Merges the shards of one run, whose load several generators put on the same cluster at the same
+//! time.
 //!
 //! Counts and histograms are added, and every percentile comes from the merged histogram. The mean
-//! of the shares' percentiles would be wrong.
+//! of the shards' percentiles would be wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,33 +19,38 @@ use crate::input::run::{self, Run, Shares, StartSkew, missed, unusual_values};
 use crate::input::timeline::Timeline;
 use crate::lists::{distinct, grouped_by};
 
-/// If the time from the first start to the last end is more than this times the longest share, the
-/// generators' clocks differ, or the shares did not run at the same time.
-const APART: f64 = 1.05;
+/// If the time from the first start to the last end is more than this times the longest shard, the
+/// generators' clocks differ, or the shards did not run at the same time.
+const MAX_DURATION_RATIO: f64 = 1.05;
 
-/// Replaces the shares of each run by one merged run, in the place of the first share.
+/// Replaces the shards of each run by one merged run, in the place of the first shard.
 pub(crate) fn merge(data: &mut Data) {
-    // A lone file has no nonce. Its runs give way to those of a directory, which have histograms.
-    let is_file = Vec::from_iter(data.sources.iter().map(|it| it.path.is_file()));
-    let of_directories = data.runs.iter().filter(|run| !is_file[run.source]);
-    let mut known = BTreeSet::from_iter(of_directories.map(fingerprint));
+    // A lone file has no nonce, so its duplicates are found by fingerprint. A directory's copy of a
+    // run is preferred, because it has histograms.
+    let is_file: Vec<bool> = data
+        .sources
+        .iter()
+        .map(|source| source.path.is_file())
+        .collect();
+    let in_directories = data.runs.iter().filter(|run| !is_file[run.source]);
+    let mut known: BTreeSet<Fingerprint> = in_directories.map(fingerprint).collect();
     let mut runs = std::mem::take(&mut data.runs);
     let is_copy = |run: &mut Run| is_file[run.source] && !known.insert(fingerprint(run));
-    let mut copies = Vec::from_iter(runs.extract_if(.., is_copy));
-    // A run without a nonce stays alone.
-    let same_run = |(at, run): &(usize, Run)| {
+    let mut copies: Vec<Run> = runs.extract_if(.., is_copy).collect();
+    // A run without a nonce is keyed by its index, so it is merged with no other.
+    let same_run = |(index, run): &(usize, Run)| {
         let nonce = data.sources[run.source].nonce();
-        nonce.map(|nonce| key(nonce, run)).ok_or(*at)
+        nonce.map(|nonce| key(nonce, run)).ok_or(*index)
     };
     for runs in grouped_by(runs.into_iter().enumerate(), same_run) {
         let runs = runs.into_iter().map(|(_, run)| run);
-        let (alone, shares): (Vec<Run>, Vec<Run>) =
+        let (unsharded, shards): (Vec<Run>, Vec<Run>) =
             runs.partition(|run| run.config().shard.is_whole());
-        let mut alone = alone.into_iter();
-        data.runs.extend(alone.next());
-        copies.extend(alone);
-        if !shares.is_empty() {
-            let run = merge_shares(data, shares);
+        let mut unsharded = unsharded.into_iter();
+        data.runs.extend(unsharded.next());
+        copies.extend(unsharded);
+        if !shards.is_empty() {
+            let run = merge_shards(data, shards);
             data.runs.push(run);
         }
     }
@@ -55,31 +61,50 @@ pub(crate) fn merge(data: &mut Data) {
         );
         add_problem(data, copy, reason);
     }
-    let note = || format!("Skipped as duplicates: {}.", counted(copies.len(), "run"));
-    data.unused.extend((!copies.is_empty()).then(note));
+    if !copies.is_empty() {
+        data.unused.push(format!(
+            "Skipped as duplicates: {}.",
+            counted(copies.len(), "run")
+        ));
+    }
 }
 
-/// What is equal in all shares of a run: the suite's nonce, the run's name, the configuration, the
-/// trial and the seed.
-type ShareKey = (String, String, String, u32, u64);
+/// The values that are equal in all shards of a run.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct RunKey {
+    suite_nonce: String,
+    run_id: String,
+    config_hash: String,
+    trial: u32,
+    seed: u64,
+}
 
-fn key(nonce: &str, run: &Run) -> ShareKey {
+fn key(nonce: &str, run: &Run) -> RunKey {
     let row = run.config();
-    let (id, hash) = (row.run_id.clone(), row.config_hash.clone());
-    (nonce.to_owned(), id, hash, row.trial, row.seed)
+    RunKey {
+        suite_nonce: nonce.to_owned(),
+        run_id: row.run_id.clone(),
+        config_hash: row.config_hash.clone(),
+        trial: row.trial,
+        seed: row.seed,
+    }
 }
 
-/// Tells runs apart by their rows alone. The start takes the place of the nonce.
-fn fingerprint(run: &Run) -> (ShareKey, String, u64) {
-    let (row, attempts) = (
-        run.config(),
-        run::sum(run.rows.iter().map(|it| it.attempts)),
-    );
-    (
-        key(&row.started_at, run),
-        row.shard.as_str().to_owned(),
-        attempts,
-    )
+/// Identifies a run by its rows alone. The start time takes the place of the nonce.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Fingerprint {
+    key: RunKey,
+    shard: String,
+    attempts: u64,
+}
+
+fn fingerprint(run: &Run) -> Fingerprint {
+    let config = run.config();
+    Fingerprint {
+        key: key(&config.started_at, run),
+        shard: config.shard.as_str().to_owned(),
+        attempts: run::sum(run.rows.iter().map(|row| row.attempts)),
+    }
 }
 
 /// Adds a problem with the `runs.csv` of a run.
@@ -92,21 +117,34 @@ fn add_problem(data: &mut Data, run: &Run, reason: String) {
     data.problems.push(Problem::of_file(file, reason));
 }
 
-/// Merges at least one share into one run. Unusable shares become problems.
-fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
-    let share = |run: &Run| run.config().shard.share();
-    // The number of generators that most shares name. Of equal candidates, the first one counts.
-    let divisions = || shares.iter().filter_map(share).map(|share| share.of);
-    let count = |of: &u32| divisions().filter(|other| other == of).count();
-    let of = divisions().rev().max_by_key(count).unwrap_or(0);
+/// Returns the shard count that most shards name, or 0 if none names one. In a tie, the first wins.
+fn most_common_shard_count(shards: &[Run]) -> u32 {
+    let counts: Vec<u32> = shards
+        .iter()
+        .filter_map(|run| Some(run.config().shard.share()?.of))
+        .collect();
+    let frequency = |count: &u32| counts.iter().filter(|other| *other == count).count();
+    counts
+        .iter()
+        .copied()
+        .rev()
+        .max_by_key(frequency)
+        .unwrap_or(0)
+}
+
+/// Merges at least one shard into one run. Unusable shards become problems.
+fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
+    let count = most_common_shard_count(&shards);
 
     let mut found: BTreeMap<u32, Run> = BTreeMap::new();
     let mut wrong = Vec::new();
     let mut unused = Vec::new();
-    for run in shares {
+    for run in shards {
         let shard = run.config().shard.as_str();
-        let reason = match share(&run) {
-            Some(share) if share.of != of => format!("shard {shard} has a different shard count"),
+        let reason = match run.config().shard.share() {
+            Some(share) if share.of != count => {
+                format!("shard {shard} has a different shard count")
+            }
             Some(share) if found.contains_key(&(share.nth + 1)) => {
                 format!("shard {shard} is duplicated")
             }
@@ -119,20 +157,23 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
         wrong.push(reason.clone());
         unused.push((run, reason));
     }
-    let missing: Vec<String> = (1..=of)
+    let missing: Vec<String> = (1..=count)
         .filter(|number| !found.contains_key(number))
         .map(|number| number.to_string())
         .collect();
     match missing.as_slice() {
         [] => {}
-        [one] => wrong.push(format!("shard {one} of {of} is missing")),
-        several => wrong.push(format!("shards {} of {of} are missing", several.join(", "))),
+        [one] => wrong.push(format!("shard {one} of {count} is missing")),
+        several => wrong.push(format!(
+            "shards {} of {count} are missing",
+            several.join(", ")
+        )),
     }
     for (run, reason) in &unused {
         add_problem(data, run, format!("{}: {reason}: skipped", run.name));
     }
     if found.is_empty() {
-        // No share is usable: keep the first one as an incomplete run.
+        // No shard is usable: keep the first one as an incomplete run.
         let (run, _) = unused.swap_remove(0);
         found.insert(0, run);
     }
@@ -145,23 +186,30 @@ fn merge_shares(data: &mut Data, shares: Vec<Run>) -> Run {
     let shortest = lengths().fold(f64::INFINITY, f64::min);
     let longest = lengths().fold(0.0, f64::max);
     let shares = Shares {
-        of,
+        of: count,
         found: names,
         wrong,
         apart,
-        uneven_s: (longest > shortest * APART).then_some(longest - shortest),
+        uneven_s: (longest > shortest * MAX_DURATION_RATIO).then_some(longest - shortest),
     };
     let mut run = sum(&runs, shares, window_s);
     if let Some(workload) = data.workload_of(&run) {
-        judge_goals(&mut run, workload);
+        check_slos(&mut run, workload);
     }
     run
 }
 
-/// Judges a merged run by its workload's goals. If that is impossible, only a share's own miss stays, because no share has judged the rate.
-fn judge_goals(run: &mut Run, workload: &Workload) {
-    let has_rate = workload.slo.values().any(|it| it.ok_per_s.is_some());
-    let slo = match misses_together(workload, &[&*run]).filter(|_| run.valid()) {
+/// Checks a merged run against its workload's SLOs. If that is impossible, the shards' result
+/// stays, except that an SLO on throughput is not reported as met: no shard could check the total
+/// rate.
+fn check_slos(run: &mut Run, workload: &Workload) {
+    let has_rate = workload.slo.values().any(|slo| slo.ok_per_s.is_some());
+    let misses = if run.valid() {
+        misses_together(workload, &[&*run])
+    } else {
+        None
+    };
+    let slo = match misses {
         Some(misses) if misses.is_empty() => SloResult::Met.into(),
         Some(misses) => SloResult::missed(&misses),
         None if has_rate && run.config().slo == SloResult::Met => SloResult::NotJudged.into(),
@@ -172,12 +220,12 @@ fn judge_goals(run: &mut Run, workload: &Workload) {
     }
 }
 
-/// Adds up at least one share. Rates are per second of `window_s`.
+/// Adds up at least one shard. Rates are per second of `window_s`.
 fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
     let latencies = latencies(runs);
     let ops = runs.iter().flat_map(Run::operations).map(|row| &row.op);
     let mut ops = distinct(ops.filter(|op| *op != ALL));
-    // If a share lacks this row, the sum would be too low.
+    // If a shard lacks this row, the sum would be too low.
     if runs.iter().all(|run| run.row(ALL).is_some()) {
         ops.push(ALL);
     }
@@ -213,17 +261,18 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
     run
 }
 
-/// Returns the rows of the first share that has any.
+/// Returns the rows of the first shard that has any.
 fn first_filled<T: Clone>(runs: &[Run], rows: fn(&Run) -> &Vec<T>) -> Vec<T> {
     let found = runs.iter().map(rows).find(|rows| !rows.is_empty());
     found.cloned().unwrap_or_default()
 }
 
-/// Returns the measured time of all shares together in seconds, and how far apart they began if that is too much.
+/// Returns the measured time of all shards together in seconds, and how far apart they began if
+/// that is too much.
 ///
-/// The time is that from the first start to the last end, by the cluster's clock. Without the offsets of their clocks,
-/// the generators' own clocks count. If the time is then much longer than the longest share, the clocks probably differ,
-/// and the time is that of the longest share.
+/// The time is that from the first start to the last end, by the cluster's clock. Without the
+/// offsets of their clocks, the generators' own clocks are used. If the time is then much longer
+/// than the longest shard, the clocks probably differ, and the time is that of the longest shard.
 fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
     let durations = runs.iter().map(|run| run.config().duration_s);
     let longest = durations.clone().fold(0.0, f64::max);
@@ -235,24 +284,31 @@ fn window(runs: &[Run]) -> (f64, Option<StartSkew>) {
         .iter()
         .map(|run| run.config().clock_offset_ms)
         .collect();
-    let offset_s = |at: usize| offsets.as_ref().map_or(0.0, |all| all[at] / 1e3);
+    let offset_s = |index: usize| {
+        offsets
+            .as_ref()
+            .map_or(0.0, |offsets_ms| offsets_ms[index] / 1e3)
+    };
     let starts = starts.iter().enumerate();
-    let starts = starts.map(|(at, start)| start.as_secs_f64() - offset_s(at));
+    let starts = starts.map(|(index, start)| start.as_secs_f64() - offset_s(index));
     let first = starts.clone().fold(f64::INFINITY, f64::min);
     let begun_s = starts.map(|start| start - first);
-    let ended_s = begun_s.clone().zip(durations).map(|(at, took)| at + took);
-    let whole = ended_s.fold(0.0, f64::max);
-    if whole <= longest * APART {
-        return (whole, None);
+    let ended_s = begun_s
+        .clone()
+        .zip(durations)
+        .map(|(start, duration)| start + duration);
+    let span_s = ended_s.fold(0.0, f64::max);
+    if span_s <= longest * MAX_DURATION_RATIO {
+        return (span_s, None);
     }
     let apart = StartSkew {
         seconds: begun_s.fold(0.0, f64::max),
         is_certain: offsets.is_some(),
     };
-    (if apart.is_certain { whole } else { longest }, Some(apart))
+    (if apart.is_certain { span_s } else { longest }, Some(apart))
 }
 
-/// Adds the histograms of each tag. A tag is left out if a share has such operations but no
+/// Adds the histograms of each tag. A tag is left out if a shard has such operations but no
 /// histogram, because the percentiles would be wrong.
 fn latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
     let tags: BTreeSet<&String> = runs.iter().flat_map(|run| run.latencies.keys()).collect();
@@ -272,7 +328,7 @@ fn latencies(runs: &[Run]) -> BTreeMap<String, Latencies> {
     merged
 }
 
-/// Merges the shares' rows for one operation; none without rows.
+/// Merges the shards' rows for one operation; none without rows.
 fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
     let first = *rows.first()?;
     let total = |count: fn(&RunRow) -> u64| run::sum(rows.iter().map(|row| count(row)));
@@ -289,19 +345,13 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         None if first.arrival == ArrivalModel::Closed => response.clone(),
         found => found,
     };
-    let at = |latencies: &Option<Latencies>, per_mille| match latencies {
+    let percentile = |latencies: &Option<Latencies>, per_mille| match latencies {
         Some(latencies) => latencies.at(per_mille, missed),
         None => LatencyUs::None,
     };
     let cores = |cores: f64, row: &RunRow| cores * row.duration_s / window_s.max(f64::MIN_POSITIVE);
     let generators = rows.iter().map(|row| cores(row.generator_cpu_cores, row));
     let clusters = rows.iter().map(|row| row.cluster_cpu_cores);
-    let longest =
-        |value: fn(&RunRow) -> Option<u64>| rows.iter().filter_map(|row| value(row)).max();
-    let highest = |value: fn(&RunRow) -> Option<f64>| {
-        let values = rows.iter().filter_map(|row| value(row));
-        values.reduce(f64::max)
-    };
     let gaps = rows.iter().filter_map(|row| row.failover_ms);
     Some(RunRow {
         attempts: total(|row| row.attempts),
@@ -313,22 +363,25 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         duration_s: window_s,
         ok_per_s: per_s(rows.iter().map(|row| row.completed()).sum(), window_s),
         response_mean_us: mean(response.as_ref(), rows),
-        response_p50_us: at(&response, 500),
-        response_p90_us: at(&response, 900),
-        response_p95_us: at(&response, 950),
-        response_p99_us: at(&response, 990),
-        response_p999_us: at(&response, 999),
-        response_max_us: at(&response, 1000),
-        service_p50_us: at(&service, 500),
-        service_p99_us: at(&service, 990),
-        service_p999_us: at(&service, 999),
+        response_p50_us: percentile(&response, 500),
+        response_p90_us: percentile(&response, 900),
+        response_p95_us: percentile(&response, 950),
+        response_p99_us: percentile(&response, 990),
+        response_p999_us: percentile(&response, 999),
+        response_max_us: percentile(&response, 1000),
+        service_p50_us: percentile(&service, 500),
+        service_p99_us: percentile(&service, 990),
+        service_p999_us: percentile(&service, 999),
         generator_cpu_cores: generators.sum(),
         // All generators scraped the same cluster.
         cluster_cpu_cores: clusters.fold(0.0, f64::max),
-        // There are no histograms of these. The largest percentile of a share is an upper bound.
-        schedule_lag_p99_us: longest(|row| row.schedule_lag_p99_us),
-        queue_p99_us: longest(|row| row.queue_p99_us),
-        generator_delay_p99_us: longest(|row| row.generator_delay_p99_us),
+        // There are no histograms of these. The largest percentile of a shard is an upper bound.
+        schedule_lag_p99_us: rows.iter().filter_map(|row| row.schedule_lag_p99_us).max(),
+        queue_p99_us: rows.iter().filter_map(|row| row.queue_p99_us).max(),
+        generator_delay_p99_us: rows
+            .iter()
+            .filter_map(|row| row.generator_delay_p99_us)
+            .max(),
         // The outage ended when the first generator's write succeeded.
         failover_ms: gaps.reduce(f64::min),
         audit: audit(rows),
@@ -337,12 +390,16 @@ fn merged_row(rows: &[&RunRow], run: &Run, window_s: f64) -> Option<RunRow> {
         slo: slo(rows),
         // Each generator audited the replicas that it had as targets.
         audited_replicas: rows.iter().map(|row| row.audited_replicas).min().flatten(),
-        // The shares ran on different machines.
-        generator_busy: highest(|row| row.generator_busy),
-        machine_busy: highest(|row| row.machine_busy),
-        machine_stolen: highest(|row| row.machine_stolen),
+        // The shards ran on different machines.
+        generator_busy: highest(rows, |row| row.generator_busy),
+        machine_busy: highest(rows, |row| row.machine_busy),
+        machine_stolen: highest(rows, |row| row.machine_stolen),
         ..first.clone()
     })
+}
+
+fn highest(rows: &[&RunRow], column: fn(&RunRow) -> Option<f64>) -> Option<f64> {
+    rows.iter().filter_map(|row| column(row)).reduce(f64::max)
 }
 
 fn per_s(count: f64, seconds: f64) -> f64 {
@@ -362,7 +419,7 @@ fn mean(all: Option<&Latencies>, rows: &[&RunRow]) -> Option<f64> {
     Some(sum / means.iter().map(|(_, ok)| *ok as f64).sum::<f64>())
 }
 
-/// `ok` only if every share's audit is `ok`: one share without an audit makes the whole `skipped`.
+/// `ok` only if every shard's audit is `ok`: one shard without an audit makes the whole `skipped`.
 fn audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
     let findings = labelled(rows, |row| &row.audit);
     if findings.is_empty() {
@@ -376,7 +433,7 @@ fn audit(rows: &[&RunRow]) -> OrOther<AuditResult> {
 /// The worst verdict. One that this version does not know is worse than all others.
 fn verdict(rows: &[&RunRow]) -> OrOther<RunVerdict> {
     let verdicts = rows.iter().map(|row| &row.verdict);
-    let worst = verdicts.min_by_key(|it| it.known());
+    let worst = verdicts.min_by_key(|verdict| verdict.known());
     worst.cloned().unwrap_or_default()
 }
 
@@ -388,7 +445,7 @@ fn slo(rows: &[&RunRow]) -> OrOther<SloResult> {
     }
 }
 
-/// The value that all rows share; else the texts that are not known words, each with its shard.
+/// The value that all rows agree on; else the texts that are not known words, each with its shard.
 fn combined<W: Word>(rows: &[&RunRow], value: fn(&RunRow) -> &OrOther<W>) -> OrOther<W> {
     let first = value(rows[0]);
     if rows.iter().all(|row| value(row) == first) {

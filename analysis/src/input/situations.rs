@@ -9,15 +9,16 @@ use serde::Deserialize;
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "lowercase")]
 pub(crate) enum Standing {
-    /// The cluster broke a promise.
+    /// The cluster violated a consistency guarantee.
     Violated,
-    /// A replica ended by itself, or the cluster did not recover.
+    /// A replica crashed, or the cluster did not recover.
     Failed,
     #[strum(to_string = "not reached")]
     NotReached,
     Passed,
     Skipped,
-    /// The run was interrupted, its file cannot be read, or a later version has written another word.
+    /// The run was interrupted, its file cannot be read, or a later version has written another
+    /// word.
     #[default]
     #[serde(other)]
     Unknown,
@@ -43,7 +44,8 @@ pub(crate) struct Situation {
 }
 
 impl Situation {
-    /// Returns how it has ended. The name decides on snapshots, because earlier versions wrote no field `unseen`.
+    /// Describes the result. Snapshot situations are recognised by their name, because earlier
+    /// versions wrote no field `unseen`.
     pub(crate) fn result(&self) -> String {
         match self.standing {
             Standing::Passed if self.name.starts_with("snapshot-") => {

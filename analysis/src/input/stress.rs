@@ -30,36 +30,40 @@ pub(crate) struct ViolationPicture {
     pub(crate) svg: String,
 }
 
-/// Whether the cluster kept its promises in a run. The worst answer comes first.
+/// Whether the cluster stayed consistent in a run. The worst result comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub(crate) enum StressAnswer {
-    /// A promise was broken.
+    /// A consistency guarantee was violated.
     Violated,
-    /// No broken promise was found, but the run did not test everything that it should.
+    /// No violation was found, but the run did not test everything that it should.
     Inconclusive,
-    /// All promises were kept.
+    /// All guarantees held.
     Consistent,
 }
 
 impl Stress {
-    /// Returns the system in the run's name, `SYSTEM-3-stress-s1`, because a verdict may have no row. Empty for another name.
+    /// Returns the system in the run's name, `SYSTEM-3-stress-s1`, because a verdict may have no
+    /// row. Empty for another name.
     pub(crate) fn system(&self) -> &str {
-        let cluster = self.run_id.rsplit_once("-stress").unwrap_or_default().0;
-        cluster.rsplit_once('-').unwrap_or_default().0
+        let (cluster, _seed) = self.run_id.rsplit_once("-stress").unwrap_or_default();
+        let (system, _replicas) = cluster.rsplit_once('-').unwrap_or_default();
+        system
     }
 
     /// Returns the run's answer. It is the file's judgement, unless something in the file is worse.
     pub(crate) fn answer(&self) -> StressAnswer {
-        let broken = |verdict: &StressVerdict| {
+        let has_violation = |verdict: &StressVerdict| {
             verdict.judgement == Judgement::Violated
                 || !verdict.check.is_consistent()
                 || verdict.wrong_answers > 0
         };
-        match self.verdict.as_ref().is_some_and(broken) {
-            true => StressAnswer::Violated,
-            false if self.inconclusive_reasons().is_empty() => StressAnswer::Consistent,
-            false => StressAnswer::Inconclusive,
+        if self.verdict.as_ref().is_some_and(has_violation) {
+            StressAnswer::Violated
+        } else if self.inconclusive_reasons().is_empty() {
+            StressAnswer::Consistent
+        } else {
+            StressAnswer::Inconclusive
         }
     }
 
@@ -88,10 +92,15 @@ impl Stress {
         if verdict.faults.is_empty() {
             inconclusive_reasons.push("no fault was requested".to_owned());
         }
-        let never = Vec::from_iter(missing(&verdict.faults).into_iter().map(FaultKind::name));
-        if !never.is_empty() {
-            let never = never.join(", ");
-            inconclusive_reasons.push(format!("requested faults with no observed effect: {never}"));
+        let ineffective: Vec<_> = missing(&verdict.faults)
+            .into_iter()
+            .map(FaultKind::name)
+            .collect();
+        if !ineffective.is_empty() {
+            let ineffective = ineffective.join(", ");
+            inconclusive_reasons.push(format!(
+                "requested faults with no observed effect: {ineffective}"
+            ));
         }
         if check.acknowledged == 0 {
             inconclusive_reasons
@@ -112,7 +121,7 @@ impl Stress {
     pub(crate) fn operations(&self) -> u64 {
         let verdict = self.verdict.iter();
         let operations = verdict.flat_map(|verdict| &verdict.check.operations);
-        sum(operations.flat_map(|of| [of.ok, of.failed, of.unknown]))
+        sum(operations.flat_map(|counts| [counts.ok, counts.failed, counts.unknown]))
     }
 
     /// The number of violations of all rules, including wrong answers.

@@ -3,7 +3,7 @@
 use telegraft_formats::results::{DelayBy, ReadConsistency, RunLine, RunRow, Word as _};
 use telegraft_formats::systems::{Promise, System};
 
-/// The system that the answers are about.
+/// The system that a report's findings are about.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Subject {
     #[default]
@@ -45,22 +45,26 @@ pub(crate) fn with_replicas(row: &RunRow) -> String {
     }
 }
 
-/// Whether a system file described the system. Only those number their messages without having Telegraft's metrics.
+/// Whether a system file described the system. Only those number their messages without having
+/// Telegraft's metrics.
 pub(crate) fn has_system_file(row: &RunRow) -> bool {
     row.promises().has(Promise::Numbers) && !row.promises().has(Promise::Metrics)
 }
 
-/// Whether two systems may have been asked for the same reads. A row has the consistency that
-/// its reads got.
+/// Whether two runs may have requested the same read consistency. A row records the consistency
+/// that its system provided, which can be a fallback.
 pub(crate) fn asked_for_same_reads(one: &RunRow, other: &RunRow) -> bool {
-    let replaces = |got: &RunRow, asked: &RunRow| {
-        got.has_only_local_reads()
-            || (asked.consistency == ReadConsistency::Lease
-                && got.consistency == ReadConsistency::Linearizable
-                && !is_null_system(got)
-                && !got.promises().has(Promise::Lease))
-    };
-    one.consistency == other.consistency || replaces(one, other) || replaces(other, one)
+    one.consistency == other.consistency
+        || is_read_fallback(one, other)
+        || is_read_fallback(other, one)
+}
+
+fn is_read_fallback(provided: &RunRow, requested: &RunRow) -> bool {
+    provided.has_only_local_reads()
+        || (requested.consistency == ReadConsistency::Lease
+            && provided.consistency == ReadConsistency::Linearizable
+            && !is_null_system(provided)
+            && !provided.promises().has(Promise::Lease))
 }
 
 /// Returns what slowed the links between the replicas; `None` if nothing did.
@@ -90,6 +94,7 @@ pub(crate) fn delay_label<'a>(
     row: &RunRow,
     mut others: impl Iterator<Item = &'a RunLine>,
 ) -> Option<String> {
-    let mechanism = delay_by(row).filter(|_| others.any(|other| delays_differ(row, other)));
-    mechanism.map(|name| format!("delayed by {name}"))
+    let mechanism = delay_by(row)?;
+    let differs = others.any(|other| delays_differ(row, other));
+    differs.then(|| format!("delayed by {mechanism}"))
 }

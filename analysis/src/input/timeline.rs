@@ -1,4 +1,4 @@
-//! The single seconds of a run that is drawn over time.
+//! The per-second values of a run that is plotted over time.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +8,13 @@ use super::run::sum;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::{ALL, Op, is_apart};
 
-/// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show them.
+/// Tenths of a second are kept only for this many seconds. A plot of a longer run could not show
+/// them.
 const MAX_FINE_S: u32 = 60;
 
-/// If a run ends within a second, that second gets a rate only if it lasted at least this long, in seconds.
-const SHORTEST_REST_S: f64 = 0.2;
+/// If a run ends within a second, that second gets a rate only if it lasted at least this long, in
+/// seconds.
+const MIN_PARTIAL_SECOND_S: f64 = 0.2;
 
 /// The seconds of a run. They count from the start of the measured time.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -31,23 +33,24 @@ pub(crate) struct OpSecond {
     pub(crate) second: u32,
     /// Operations that succeeded.
     pub(crate) ok: u64,
-    /// The successes from which the rate is computed. They include operations that began in the warm-up, but none that ended
-    /// after the measured time.
+    /// The successes from which the rate is computed. They include operations that began in the
+    /// warm-up, but none that ended after the measured time.
     answered: u64,
     /// Operations that were due and did not succeed.
     pub(crate) missed: u64,
-    /// The 99th percentile of the response times of successful operations; unknown for a merged run.
+    /// The 99th percentile of the response times of successful operations; unknown for a merged
+    /// run.
     p99_us: Option<u64>,
     /// The median response time of successful operations; unknown for a merged run.
     pub(crate) p50_us: Option<u64>,
 }
 
 impl OpSecond {
-    /// Returns the successes per second, in a run that lasts `duration_s`. Returns `None` if the run ended too early in this
-    /// second.
+    /// Returns the successes per second, in a run that lasts `duration_s`. Returns `None` if the
+    /// run ended too early in this second.
     pub(crate) fn ok_per_s(&self, duration_s: f64) -> Option<f64> {
         let measured_s = (duration_s - f64::from(self.second)).min(1.0);
-        (measured_s >= SHORTEST_REST_S).then(|| self.answered as f64 / measured_s)
+        (measured_s >= MIN_PARTIAL_SECOND_S).then(|| self.answered as f64 / measured_s)
     }
 
     /// Returns the 99th percentile of the response times of all operations that were due. It is
@@ -82,18 +85,20 @@ impl OpSecond {
 impl Timeline {
     /// Adds a row of `intervals.csv`. After the last row, call [`Timeline::sort`].
     pub(crate) fn add(&mut self, row: &IntervalRow) {
-        let in_time = |tenths: Tenths| tenths.0.into_iter().map(u64::from).sum();
+        let sum_of_tenths = |tenths: Tenths| tenths.0.into_iter().map(u64::from).sum();
         let second = OpSecond {
             second: row.second,
             ok: row.ok,
-            answered: row.ok_per_100ms.map_or(row.ok, in_time),
+            answered: row.ok_per_100ms.map_or(row.ok, sum_of_tenths),
             missed: sum([row.failed, row.unknown, row.unfinished].into_iter()),
             p99_us: row.response_p99_us,
             p50_us: row.response_p50_us,
         };
-        if let Some(tenths) = row.ok_per_100ms.filter(|_| row.second < MAX_FINE_S) {
-            let of_op = self.tenths.entry(row.op.clone()).or_default();
-            of_op.insert(row.second, tenths);
+        if let Some(tenths) = row.ok_per_100ms
+            && row.second < MAX_FINE_S
+        {
+            let by_second = self.tenths.entry(row.op.clone()).or_default();
+            by_second.insert(row.second, tenths);
         }
         let seconds = self.operations.entry(row.op.clone()).or_default();
         seconds.push(second);
@@ -106,17 +111,17 @@ impl Timeline {
         if self.operations.get(op)?.len() != tenths.len() {
             return None;
         }
-        let of_second = |(second, tenths): (&u32, &Tenths)| {
-            let begins = f64::from(*second);
-            let rates = tenths.0.map(|ok| f64::from(ok) * 10.0);
-            (0_u8..)
-                .zip(rates)
-                .map(move |(nth, rate)| (begins + f64::from(nth) / 10.0, rate))
-        };
-        let points = tenths.iter().flat_map(of_second);
-        // Drop the last 100 ms if the run ends inside them, because their rate would be too low.
-        let whole = |point: &(f64, f64)| point.0 + 0.0999 <= duration_s;
-        Some(points.filter(whole).collect())
+        let mut points = Vec::new();
+        for (second, Tenths(counts)) in tenths {
+            for (nth, ok) in (0_u8..).zip(counts) {
+                let start_s = f64::from(*second) + f64::from(nth) / 10.0;
+                // Drop the last 100 ms if the run ends inside them: their rate would be too low.
+                if start_s + 0.0999 <= duration_s {
+                    points.push((start_s, f64::from(*ok) * 10.0));
+                }
+            }
+        }
+        Some(points)
     }
 
     /// Returns a timeline that has the operation [`ALL`]. Percentiles cannot be merged, so each
@@ -127,12 +132,12 @@ impl Timeline {
         }
         let mut seconds: BTreeMap<u32, OpSecond> = BTreeMap::new();
         let mut tenths: BTreeMap<u32, Tenths> = BTreeMap::new();
-        for (op, own) in self
+        for (op, op_seconds) in self
             .operations
             .iter()
             .filter(|(op, _)| !is_apart(op.as_str()))
         {
-            for second in own {
+            for second in op_seconds {
                 let add = |sum: &mut OpSecond| {
                     sum.add_counts(second);
                     sum.p50_us = sum.p50_us.max(second.p50_us);
@@ -155,7 +160,7 @@ impl Timeline {
     }
 
     /// Whether the tenths of all seconds are known.
-    fn is_fine(&self) -> bool {
+    fn has_all_tenths(&self) -> bool {
         let mut operations = self.operations.iter();
         operations.all(|(op, seconds)| {
             let tenths = self.tenths.get(op);
@@ -170,27 +175,27 @@ impl Timeline {
         }
     }
 
-    /// Merges the shares of one run by adding their counts. Percentiles cannot be merged. The
-    /// replicas are the same in all shares.
-    pub(crate) fn sum<'a>(shares: impl IntoIterator<Item = &'a Timeline>) -> Timeline {
+    /// Merges the shards of one run by adding their counts. Percentiles cannot be merged. The
+    /// replicas are the same in all shards.
+    pub(crate) fn sum<'a>(shards: impl IntoIterator<Item = &'a Timeline>) -> Timeline {
         let mut sum = Timeline::default();
-        let mut all_fine = true;
+        let mut all_have_tenths = true;
         let mut operations: BTreeMap<&Op, BTreeMap<u32, OpSecond>> = BTreeMap::new();
-        for share in shares {
+        for shard in shards {
             if sum.replicas.is_empty() {
-                sum.replicas.clone_from(&share.replicas);
+                sum.replicas.clone_from(&shard.replicas);
             }
-            all_fine &= share.is_fine();
-            for (op, seconds) in &share.tenths {
-                let of_op = sum.tenths.entry(op.clone()).or_default();
+            all_have_tenths &= shard.has_all_tenths();
+            for (op, seconds) in &shard.tenths {
+                let by_second = sum.tenths.entry(op.clone()).or_default();
                 for (second, tenths) in seconds {
-                    of_op.entry(*second).or_default().add(tenths);
+                    by_second.entry(*second).or_default().add(tenths);
                 }
             }
-            for (op, seconds) in &share.operations {
-                let of_op = operations.entry(op).or_default();
+            for (op, seconds) in &shard.operations {
+                let by_second = operations.entry(op).or_default();
                 for second in seconds {
-                    of_op
+                    by_second
                         .entry(second.second)
                         .and_modify(|sum| {
                             sum.add_counts(second);
@@ -201,7 +206,7 @@ impl Timeline {
                 }
             }
         }
-        if !all_fine {
+        if !all_have_tenths {
             // Some shards have no tenths, so the sums of the tenths would be too low.
             sum.tenths.clear();
         }

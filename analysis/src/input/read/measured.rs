@@ -23,13 +23,15 @@ use crate::input::timeline::Timeline;
 /// of this program's logs.
 const MAX_HLOG_BYTES: u64 = 64 << 20;
 
-/// The histograms of many runs in one log, which `scripts/commit-run` writes. Its tags are `RUN/TAG`.
+/// The histograms of many runs in one log, which `scripts/commit-run` writes. Its tags are
+/// `RUN/TAG`.
 const PACKED: &str = "latency/totals.hlog";
 
 /// The most threads that decode histograms. Each has the latencies of one run in memory.
 const MAX_DECODERS: usize = 8;
 
-/// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their single seconds.
+/// Reads the large files into the runs of `directory`. Only the `drawn` runs keep their per-second
+/// values.
 pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let Some(dir) = &directory.dir else { return };
     let packed = read_packed(dir, &directory.by_id, &mut directory.problems);
@@ -37,51 +39,52 @@ pub(super) fn read(directory: &mut Directory, drawn: &BTreeSet<usize>) {
     let decoders = thread::available_parallelism().map_or(1, usize::from);
     let (intervals, cluster, decoded) = thread::scope(|scope| {
         let intervals = scope.spawn(|| {
-            let mut found = Seconds::new(directory, drawn, IntervalRow::FILE);
-            let read = stream::<IntervalRow>(dir, |line, row| found.interval(line, &row));
-            found.finish(read)
+            let mut reader = SecondsReader::new(directory, drawn, IntervalRow::FILE);
+            let problems = stream::<IntervalRow>(dir, |line, row| reader.interval(line, &row));
+            reader.finish(problems)
         });
         let cluster = scope.spawn(|| {
-            let mut found = Seconds::new(directory, drawn, ClusterLine::FILE);
+            let mut reader = SecondsReader::new(directory, drawn, ClusterLine::FILE);
             if !exists(dir.path(), ClusterLine::FILE) {
-                return found.finish(Vec::new());
+                return reader.finish(Vec::new());
             }
-            let read = stream::<ClusterLine>(dir, |line, row| found.replica(line, &row));
-            found.finish(read)
+            let problems = stream::<ClusterLine>(dir, |line, row| reader.replica(line, &row));
+            reader.finish(problems)
         });
         let decode = || {
             let mut decoded = Vec::new();
             loop {
-                let at = next.fetch_add(1, Ordering::Relaxed);
-                let Some(run) = directory.runs.get(at) else {
+                let index = next.fetch_add(1, Ordering::Relaxed);
+                let Some(run) = directory.runs.get(index) else {
                     return decoded;
                 };
-                decoded.push((at, Decoded::read(dir, run, packed.get(&at))));
+                decoded.push((index, RunHistograms::read(dir, run, packed.get(&index))));
             }
         };
         let threads = decoders.clamp(1, MAX_DECODERS);
         let threads: Vec<_> = (0..threads).map(|_| scope.spawn(decode)).collect();
         // The map restores the order of the runs.
-        let decoded: BTreeMap<usize, Decoded> = threads.into_iter().flat_map(joined).collect();
+        let decoded: BTreeMap<usize, RunHistograms> =
+            threads.into_iter().flat_map(joined).collect();
         (joined(intervals), joined(cluster), decoded)
     });
-    for found in [intervals, cluster] {
-        directory.problems.extend(found.problems);
-        for (id, place) in found.unrecorded {
+    for content in [intervals, cluster] {
+        directory.problems.extend(content.problems);
+        for (id, place) in content.unrecorded {
             directory.unrecorded.entry(id).or_insert(place);
         }
-        for (at, cluster) in found.clusters {
-            directory.runs[at].cluster = Some(cluster);
+        for (index, cluster) in content.clusters {
+            directory.runs[index].cluster = Some(cluster);
         }
-        for (at, timeline) in found.timelines {
-            let kept = directory.runs[at].timeline.get_or_insert_default();
+        for (index, timeline) in content.timelines {
+            let kept = directory.runs[index].timeline.get_or_insert_default();
             kept.operations.extend(timeline.operations);
             kept.tenths.extend(timeline.tenths);
             kept.replicas.extend(timeline.replicas);
         }
     }
-    for (at, decoded) in decoded {
-        let run = &mut directory.runs[at];
+    for (index, decoded) in decoded {
+        let run = &mut directory.runs[index];
         run.latencies = decoded.latencies;
         run.start = decoded.start;
         // The row for all operations is the last one. Without it, other rows may be missing too.
@@ -106,7 +109,7 @@ fn stream<T: Row>(dir: &ResultDir, each: impl FnMut(u64, T)) -> Vec<Problem> {
 }
 
 /// Reads the rows of `intervals.csv` or `cluster.csv`, in which all rows of a run are together.
-struct Seconds<'a> {
+struct SecondsReader<'a> {
     directory: &'a Directory,
     drawn: &'a BTreeSet<usize>,
     skipped: SkippedRows,
@@ -121,13 +124,13 @@ struct Seconds<'a> {
     /// The current run's rows of `cluster.csv`.
     rows: RunRows,
     /// The current run's operations that have no row in `runs.csv`.
-    others: BTreeSet<Op>,
-    found: Found,
+    unknown_ops: BTreeSet<Op>,
+    content: FileContent,
 }
 
 /// The result of reading a file.
 #[derive(Default)]
-struct Found {
+struct FileContent {
     /// By the index of the run.
     clusters: BTreeMap<usize, Cluster>,
     /// By the index of the run.
@@ -137,9 +140,9 @@ struct Found {
     problems: Vec<Problem>,
 }
 
-impl<'a> Seconds<'a> {
+impl<'a> SecondsReader<'a> {
     fn new(directory: &'a Directory, drawn: &'a BTreeSet<usize>, file: &'static str) -> Self {
-        Seconds {
+        SecondsReader {
             directory,
             drawn,
             skipped: SkippedRows::new(file),
@@ -148,8 +151,8 @@ impl<'a> Seconds<'a> {
             done: HashSet::new(),
             seen: HashSet::new(),
             rows: RunRows::default(),
-            others: BTreeSet::new(),
-            found: Found::default(),
+            unknown_ops: BTreeSet::new(),
+            content: FileContent::default(),
         }
     }
 
@@ -161,9 +164,9 @@ impl<'a> Seconds<'a> {
             self.id.push_str(id);
             self.run = self.directory.by_id.get(id).copied();
             match self.run {
-                None if self.found.unrecorded.len() < MAX_UNRECORDED => {
+                None if self.content.unrecorded.len() < MAX_UNRECORDED => {
                     let place = || format!("{}:{line}", self.skipped.file);
-                    let unrecorded = &mut self.found.unrecorded;
+                    let unrecorded = &mut self.content.unrecorded;
                     unrecorded.entry(id.to_owned()).or_insert_with(place);
                 }
                 Some(run) if !self.done.insert(run) => {
@@ -179,14 +182,14 @@ impl<'a> Seconds<'a> {
     }
 
     fn interval(&mut self, line: u64, row: &IntervalRow) {
-        let Some(at) = self.run(line, &row.run_id) else {
+        let Some(index) = self.run(line, &row.run_id) else {
             return;
         };
-        let rows = &self.directory.runs[at].rows;
+        let rows = &self.directory.runs[index].rows;
         let Some(op) = rows.iter().position(|known| known.op == row.op) else {
-            if self.others.len() < MAX_UNRECORDED && self.others.insert(row.op.clone()) {
+            if self.unknown_ops.len() < MAX_UNRECORDED && self.unknown_ops.insert(row.op.clone()) {
                 self.skipped.add(line, || {
-                    let (op, id) = (&row.op, &row.run_id);
+                    let IntervalRow { op, run_id: id, .. } = row;
                     format!("{} has no row of {op} for {id}: skipped", RunRow::FILE)
                 });
             }
@@ -200,8 +203,8 @@ impl<'a> Seconds<'a> {
                 )
             });
         }
-        if self.drawn.contains(&at) {
-            self.found.timelines.entry(at).or_default().add(row);
+        if self.drawn.contains(&index) {
+            self.content.timelines.entry(index).or_default().add(row);
         }
     }
 
@@ -214,50 +217,51 @@ impl<'a> Seconds<'a> {
     /// Ends the current run after its last row.
     fn end(&mut self) {
         self.seen.clear();
-        self.others.clear();
-        let Some(at) = self.run.take() else { return };
+        self.unknown_ops.clear();
+        let Some(index) = self.run.take() else { return };
         if self.rows.is_empty() {
             return;
         }
         let finished = self.rows.finish();
-        for twice in finished.twice {
-            self.skipped.add(twice.line, || {
+        for duplicate in finished.duplicates {
+            self.skipped.add(duplicate.line, || {
                 format!(
                     "second {} of replica {} of {} is duplicated: the first is used",
-                    twice.second, twice.replica, self.id
+                    duplicate.second, duplicate.replica, self.id
                 )
             });
         }
-        if self.drawn.contains(&at) {
-            let timeline = self.found.timelines.entry(at).or_default();
+        if self.drawn.contains(&index) {
+            let timeline = self.content.timelines.entry(index).or_default();
             timeline.replicas = finished.seconds;
         }
-        self.found.clusters.insert(at, finished.cluster);
+        self.content.clusters.insert(index, finished.cluster);
     }
 
-    fn finish(mut self, read: Vec<Problem>) -> Found {
+    fn finish(mut self, problems: Vec<Problem>) -> FileContent {
         self.end();
-        for timeline in self.found.timelines.values_mut() {
+        for timeline in self.content.timelines.values_mut() {
             timeline.sort();
         }
-        self.found.problems = read;
-        self.found.problems.append(&mut self.skipped.finish());
-        self.found
+        self.content.problems = problems;
+        self.content.problems.append(&mut self.skipped.finish());
+        self.content
     }
 }
 
-/// Returns the histograms in [`PACKED`] by the index of their run. It skips those of other runs, as it would their files.
+/// Returns the histograms in [`PACKED`] by the index of their run. Skips runs that `runs.csv`
+/// lacks.
 fn read_packed(
     dir: &ResultDir,
     by_id: &HashMap<String, usize>,
     problems: &mut Vec<Problem>,
-) -> HashMap<usize, Decoded> {
-    let mut runs: HashMap<usize, Decoded> = HashMap::new();
+) -> HashMap<usize, RunHistograms> {
+    let mut runs: HashMap<usize, RunHistograms> = HashMap::new();
     let keep = |interval: HlogInterval| {
         if let Some((id, tag)) = interval.tag.split_once('/')
-            && let Some(at) = by_id.get(id)
+            && let Some(index) = by_id.get(id)
         {
-            let run = runs.entry(*at).or_default();
+            let run = runs.entry(*index).or_default();
             run.start = Some(interval.start);
             run.add(tag, &interval);
         }
@@ -275,7 +279,7 @@ fn read_packed(
 
 /// The histograms of a whole run.
 #[derive(Clone, Default)]
-struct Decoded {
+struct RunHistograms {
     start: Option<Duration>,
     /// By tag.
     latencies: BTreeMap<String, Latencies>,
@@ -284,29 +288,38 @@ struct Decoded {
     problems: Vec<Problem>,
 }
 
-impl Decoded {
+impl RunHistograms {
     fn add(&mut self, tag: &str, interval: &HlogInterval) {
         let latencies = self.latencies.entry(tag.to_owned()).or_default();
         latencies.merge(&Latencies::of(&interval.histogram));
     }
 
     /// Reads a run's own log. Only a run without one gets its `packed` histograms.
-    fn read(dir: &ResultDir, run: &Run, packed: Option<&Decoded>) -> Decoded {
+    fn read(dir: &ResultDir, run: &Run, packed: Option<&RunHistograms>) -> RunHistograms {
         let run_id = &run.config().run_id;
         let file = format!("latency/{run_id}.total.hlog");
-        if let Some(mut decoded) = packed.filter(|_| !exists(dir.path(), &file)).cloned() {
+        if let Some(packed) = packed
+            && !exists(dir.path(), &file)
+        {
+            let mut decoded = packed.clone();
             decoded.check(PACKED, run);
             for problem in &mut decoded.problems {
                 problem.reason = format!("for {run_id}, {}", problem.reason).into();
             }
             return decoded;
         }
-        let (mut decoded, mut unread) = (Decoded::default(), Decoded::default());
+        let mut decoded = RunHistograms::default();
         let keep = |interval: HlogInterval| decoded.add(&interval.tag, &interval);
         let log = check_file(dir.path(), &file, MAX_HLOG_BYTES)
             .and_then(|()| Ok(dir.for_each_total_hlog(run_id, keep)?));
-        let Ok(log) = log.map_err(|problem| unread.problems.push(problem)) else {
-            return unread;
+        let log = match log {
+            Ok(log) => log,
+            Err(problem) => {
+                return RunHistograms {
+                    problems: vec![problem],
+                    ..RunHistograms::default()
+                };
+            }
         };
         decoded.problems = log.problems;
         decoded.start = log.start;
@@ -337,15 +350,15 @@ impl Decoded {
                 .map_or_else(|| run.total(|row| row.ok), |row| row.ok);
             let service = format!("{op}{SERVICE_SUFFIX}");
             for tag in [op.as_str(), &service] {
-                let held = self.latencies.get(tag).map(Latencies::count);
+                let count = self.latencies.get(tag).map(Latencies::count);
                 // There may be no histogram for all operations, and none for service times.
                 let needed = tag == op.as_str() && run.operations().any(|row| row.op == *op);
-                if held == Some(ok) || (held.is_none() && !(needed && ok > 0)) {
+                if count == Some(ok) || (count.is_none() && !(needed && ok > 0)) {
                     continue;
                 }
                 add_problem(format!(
                     "it has {} latencies of {tag}, but {ok} successes according to {}: skipped",
-                    held.unwrap_or(0),
+                    count.unwrap_or(0),
                     RunRow::FILE
                 ));
                 self.latencies.remove(tag);

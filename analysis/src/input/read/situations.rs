@@ -1,4 +1,5 @@
-//! Reads `situations.json` of a result directory, and of the directories in it: a suite has one for each program.
+//! Reads `situations.json` of a result directory, and of the directories in it: a suite has one for
+//! each program.
 
 use std::path::Path;
 
@@ -16,7 +17,8 @@ struct File {
     situations: Vec<Situation>,
 }
 
-/// Returns the situations. One entry with an unknown standing stands for those that a file lacks.
+/// Returns the situations. An interrupted or unreadable file adds one entry with an unknown result,
+/// in place of the missing ones.
 pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situation> {
     let mut inside = subdirectories(directory).unwrap_or_default();
     inside.retain(|path| has_only_situations(path));
@@ -26,16 +28,17 @@ pub(super) fn read(directory: &Path, problems: &mut Vec<Problem>) -> Vec<Situati
     let mut found = Vec::new();
     for name in own.into_iter().chain(inside) {
         let read = json::<File>(directory, &name).map_err(|problem| problems.push(problem));
-        let lack = match &read {
+        let why_incomplete = match &read {
             Ok(file) => file.interrupted.then_some("the run was interrupted"),
             Err(()) => Some("the file cannot be read"),
         };
         let mut file = read.unwrap_or_default();
-        file.situations.extend(lack.map(|reason| Situation {
-            name: "the rest".to_owned(),
-            reason: Some(reason.to_owned()),
-            ..Situation::default()
-        }));
+        file.situations
+            .extend(why_incomplete.map(|reason| Situation {
+                name: "the rest".to_owned(),
+                reason: Some(reason.to_owned()),
+                ..Situation::default()
+            }));
         for mut situation in file.situations {
             situation.system.clone_from(&file.system);
             found.push(situation);

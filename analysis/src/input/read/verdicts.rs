@@ -23,7 +23,7 @@ const MAX_PICTURE_BYTES: u64 = 1 << 20;
 /// The most files that are listed.
 const MAX_FILES: usize = 10_000;
 
-/// Returns the runs that are stress runs by their rows, and those that have a verdict but no row.
+/// Returns the stress runs in `runs.csv`, and those that have a verdict but no row.
 pub(super) fn read(data: &mut Directory, path: &Path) -> Vec<Stress> {
     let names = names(data, path);
     let stressed = data.runs.iter().filter(|run| run.is_stress());
@@ -87,20 +87,24 @@ fn verdict(directory: &Path, run_id: &str) -> Result<StressVerdict, Problem> {
 /// Reads a JSON file, unless it has a later format version.
 pub(super) fn json<T: DeserializeOwned>(directory: &Path, file: &str) -> Result<T, Problem> {
     let text = text(directory, file, MAX_BYTES)?;
-    let bad = |error: serde_json::Error| Problem {
+    let to_problem = |error: serde_json::Error| Problem {
         line: u64::try_from(error.line()).ok().filter(|line| *line > 0),
         ..Problem::of_file(file, error.to_string())
     };
-    let json: serde_json::Value = serde_json::from_str(&text).map_err(bad)?;
+    let json: serde_json::Value = serde_json::from_str(&text).map_err(to_problem)?;
     let version = json
         .get("schema_version")
         .and_then(serde_json::Value::as_u64);
     if let Some(version) = version.filter(|version| *version > u64::from(SCHEMA_VERSION)) {
-        let (file, line, found) = (file.to_owned(), 1, version.to_string());
-        return Err(ResultsError::Newer { file, line, found }.into());
+        return Err(ResultsError::Newer {
+            file: file.to_owned(),
+            line: 1,
+            found: version.to_string(),
+        }
+        .into());
     }
     // Parse the text again, because errors of the parsed value have no line.
-    serde_json::from_str(&text).map_err(bad)
+    serde_json::from_str(&text).map_err(to_problem)
 }
 
 /// Returns the readable pictures of a run's violations.
@@ -118,10 +122,11 @@ fn pictures(
     for (name, nth) in names.iter().filter_map(|name| Some((name, nth(name)?))) {
         let file = format!("{VERDICTS}/{name}");
         let picture = text(path, &file, MAX_PICTURE_BYTES).and_then(|svg| {
-            let is_one = nth > 0 && svg.contains("<svg");
-            is_one
-                .then_some(svg)
-                .ok_or_else(|| Problem::of_file(&file, "it is not a violation diagram"))
+            if nth > 0 && svg.contains("<svg") {
+                Ok(svg)
+            } else {
+                Err(Problem::of_file(&file, "it is not a violation diagram"))
+            }
         });
         match picture {
             Ok(svg) => pictures.push(ViolationPicture {

@@ -13,7 +13,7 @@ use super::*;
 const DURATION_S: f64 = 10.0;
 
 /// Latencies over four orders of magnitude.
-fn known() -> Vec<u64> {
+fn known_latencies() -> Vec<u64> {
     (0..50_021_u64)
         .map(|n| 37 + n * n * 7_919 % 90_000_049 / (1 + n % 211))
         .collect()
@@ -85,19 +85,24 @@ pub(crate) fn run(shard: &str, latencies: &[u64], failed: u64) -> Run {
     }
 }
 
-/// Four shares, each with every fourth latency of `known` and `failed` failed operations.
-fn dealt(failed: u64) -> Vec<Run> {
-    let known = known();
+/// Four shards, each with every fourth latency of `known_latencies` and `failed` failed operations.
+fn four_shards(failed: u64) -> Vec<Run> {
+    let known_latencies = known_latencies();
     (0..4)
         .map(|part| {
-            let share: Vec<u64> = known.iter().skip(part).step_by(4).copied().collect();
+            let share: Vec<u64> = known_latencies
+                .iter()
+                .skip(part)
+                .step_by(4)
+                .copied()
+                .collect();
             run(&format!("{}/4", part + 1), &share, failed)
         })
         .collect()
 }
 
 /// Merges runs that began at the same time.
-fn together(runs: &[Run], shares: Shares) -> Run {
+fn merge_simultaneous(runs: &[Run], shares: Shares) -> Run {
     let (window_s, apart) = window(runs);
     assert_eq!(apart, None);
     sum(runs, shares, window_s)
@@ -116,8 +121,8 @@ fn shares() -> Shares {
 #[test]
 fn a_merged_row_equals_the_row_of_a_single_generator() {
     for failed in [0, 2, 20, 200, 3_000] {
-        let whole = run("1/4", &known(), 4 * failed);
-        let merged = together(&dealt(failed), shares());
+        let whole = run("1/4", &known_latencies(), 4 * failed);
+        let merged = merge_simultaneous(&four_shards(failed), shares());
         assert_eq!(merged.latencies, whole.latencies, "bucket by bucket");
         let mut expected = whole.rows[0].clone();
         expected.generator_cpu_cores = 1.0;
@@ -125,13 +130,13 @@ fn a_merged_row_equals_the_row_of_a_single_generator() {
     }
 }
 
-/// The mean of the shares' percentiles would be another number.
+/// The mean of the shards' percentiles would be another number.
 #[test]
-fn shares_of_different_size_and_speed_have_the_right_percentiles() {
-    let mut known = known();
-    known.sort_unstable();
-    // One share has the fastest nine tenths, and three others have the rest.
-    let (fast, slow) = known.split_at(known.len() * 9 / 10);
+fn shards_of_different_size_and_speed_have_the_right_percentiles() {
+    let mut known_latencies = known_latencies();
+    known_latencies.sort_unstable();
+    // One shard has the fastest nine tenths, and three others have the rest.
+    let (fast, slow) = known_latencies.split_at(known_latencies.len() * 9 / 10);
     let third = slow.len() / 3;
     let parts = [
         fast,
@@ -143,8 +148,8 @@ fn shares_of_different_size_and_speed_have_the_right_percentiles() {
         .zip(parts)
         .map(|(number, part)| run(&format!("{number}/4"), part, 0))
         .collect();
-    let merged = together(&runs, shares());
-    let whole = run("1/4", &known, 0);
+    let merged = merge_simultaneous(&runs, shares());
+    let whole = run("1/4", &known_latencies, 0);
     let columns = |run: &Run| {
         let row = &run.rows[0];
         (
@@ -167,7 +172,7 @@ fn shares_of_different_size_and_speed_have_the_right_percentiles() {
 
 #[test]
 fn a_merged_row_has_the_worst_value_of_each_column() {
-    let mut runs = dealt(0);
+    let mut runs = four_shards(0);
     runs[1].rows[0].schedule_lag_p99_us = Some(900);
     runs[2].rows[0].queue_p99_us = None;
     runs[2].rows[0].cluster_cpu_cores = 1.75;
@@ -185,7 +190,7 @@ fn a_merged_row_has_the_worst_value_of_each_column() {
     {
         runs[at].rows[0].verdict = verdict.into();
     }
-    let merged = together(&runs, shares());
+    let merged = merge_simultaneous(&runs, shares());
     let row = &merged.rows[0];
     assert_eq!(row.schedule_lag_p99_us, Some(900));
     assert_eq!(row.queue_p99_us, Some(30));
@@ -199,23 +204,23 @@ fn a_merged_row_has_the_worst_value_of_each_column() {
     assert_eq!(row.verdict, RunVerdict::GeneratorSaturated);
 
     runs[0].rows[0].verdict = "invalid:of-a-later-version".into();
-    let merged = together(&runs, shares());
+    let merged = merge_simultaneous(&runs, shares());
     let verdict = merged.rows[0].verdict.as_str();
     assert_eq!(verdict, "invalid:of-a-later-version");
 }
 
 #[test]
-fn shares_without_a_judgement_add_no_text() {
-    let mut runs = dealt(0);
+fn unchecked_shards_add_no_text() {
+    let mut runs = four_shards(0);
     for run in &mut runs[1..3] {
         run.rows[0].slo = SloResult::NotJudged.into();
         run.rows[0].steady = SteadyResult::NotChecked.into();
     }
-    let merged = together(&runs, shares());
+    let merged = merge_simultaneous(&runs, shares());
     assert_eq!(merged.rows[0].slo, SloResult::NotJudged);
     assert_eq!(merged.rows[0].steady, SteadyResult::NotChecked);
     runs[1].rows[0].steady = "not judged: it has faults".into();
-    let merged = together(&runs, shares());
+    let merged = merge_simultaneous(&runs, shares());
     assert_eq!(
         merged.rows[0].steady.as_str(),
         "shard 2/4: not judged: it has faults"
@@ -223,19 +228,19 @@ fn shares_without_a_judgement_add_no_text() {
 }
 
 #[test]
-fn a_row_that_one_share_lacks_is_missing() {
-    let mut runs = dealt(0);
+fn a_row_that_one_shard_lacks_is_missing() {
+    let mut runs = four_shards(0);
     let whole = Shares { of: 4, ..shares() };
-    let merged = together(&runs, whole.clone());
+    let merged = merge_simultaneous(&runs, whole.clone());
     assert!(merged.valid());
     runs[3].lacking = vec![ALL.clone()];
-    let merged = together(&runs, whole);
+    let merged = merge_simultaneous(&runs, whole);
     assert!(!merged.valid());
     assert_eq!(merged.verdict(), "incomplete: its row \"all\" is missing");
 }
 
 #[test]
-fn shares_are_placed_by_the_clusters_clock() {
+fn shards_are_aligned_by_the_clusters_clock() {
     let window_of = |starts_and_offsets: [(f64, Option<f64>); 2]| {
         window(&starts_and_offsets.map(|(start_s, offset_s)| {
             let mut run = run("1/2", &[100], 0);

@@ -22,7 +22,7 @@ fn second(second: u32, ok: u64) -> OpSecond {
 
 #[test]
 fn the_p99_of_a_second_is_unknown_if_one_in_100_operations_fails() {
-    let of = |ok, missed, p99_us| {
+    let p99 = |ok, missed, p99_us| {
         let second = OpSecond {
             missed,
             p99_us,
@@ -30,25 +30,25 @@ fn the_p99_of_a_second_is_unknown_if_one_in_100_operations_fails() {
         };
         second.p99()
     };
-    assert_eq!(of(100, 0, Some(900)), LatencyUs::Known(900));
-    assert_eq!(of(100, 1, Some(900)), LatencyUs::Known(900));
-    assert_eq!(of(99, 1, Some(900)), LatencyUs::BeyondTimeout);
-    assert_eq!(of(0, 3, None), LatencyUs::BeyondTimeout);
-    assert_eq!(of(0, 0, None), LatencyUs::None);
+    assert_eq!(p99(100, 0, Some(900)), LatencyUs::Known(900));
+    assert_eq!(p99(100, 1, Some(900)), LatencyUs::Known(900));
+    assert_eq!(p99(99, 1, Some(900)), LatencyUs::BeyondTimeout);
+    assert_eq!(p99(0, 3, None), LatencyUs::BeyondTimeout);
+    assert_eq!(p99(0, 0, None), LatencyUs::None);
     // A merged run has no percentile.
-    assert_eq!(of(200, 0, None), LatencyUs::None);
-    assert_eq!(of(u64::MAX, u64::MAX, Some(900)), LatencyUs::BeyondTimeout);
+    assert_eq!(p99(200, 0, None), LatencyUs::None);
+    assert_eq!(p99(u64::MAX, u64::MAX, Some(900)), LatencyUs::BeyondTimeout);
 }
 
 #[test]
-fn shares_have_the_sum_of_their_counts_and_no_percentiles() {
-    let of = |seconds: Vec<OpSecond>| Timeline {
+fn merged_shards_have_the_sum_of_their_counts_and_no_percentiles() {
+    let timeline = |seconds: Vec<OpSecond>| Timeline {
         operations: [(SEND.clone(), seconds)].into(),
         ..Timeline::default()
     };
     let sum = Timeline::sum([
-        &of(vec![second(0, u64::MAX), second(1, 5)]),
-        &of(vec![second(0, 7), second(2, 8)]),
+        &timeline(vec![second(0, u64::MAX), second(1, 5)]),
+        &timeline(vec![second(0, 7), second(2, 8)]),
     ]);
     let both = OpSecond {
         missed: 2,
@@ -60,8 +60,8 @@ fn shares_have_the_sum_of_their_counts_and_no_percentiles() {
 }
 
 #[test]
-fn tenths_are_kept_for_short_runs_and_added_if_all_shares_have_them() {
-    let share = |seconds: u32, ok_per_100ms: Option<Tenths>| {
+fn tenths_are_kept_for_short_runs_and_added_if_all_shards_have_them() {
+    let shard = |seconds: u32, ok_per_100ms: Option<Tenths>| {
         let mut timeline = Timeline::default();
         for second in 0..seconds {
             let row = IntervalRow {
@@ -72,7 +72,7 @@ fn tenths_are_kept_for_short_runs_and_added_if_all_shares_have_them() {
         }
         timeline
     };
-    let gap = share(2, Some(Tenths([5, 0, 0, 0, 0, 0, 0, 0, 0, 5])));
+    let gap = shard(2, Some(Tenths([5, 0, 0, 0, 0, 0, 0, 0, 0, 5])));
     let points = gap.tenths(SEND, 1.25).expect("they are known");
     assert_eq!(points.len(), 12, "the run ends within the last tenth");
     assert_eq!(points[..2], [(0.0, 50.0), (0.1, 0.0)]);
@@ -83,9 +83,9 @@ fn tenths_are_kept_for_short_runs_and_added_if_all_shares_have_them() {
         both.tenths(SEND, 2.0).expect("they are known")[0],
         (0.0, 100.0)
     );
-    let older = Timeline::sum([&gap, &share(2, None)]);
+    let older = Timeline::sum([&gap, &shard(2, None)]);
     assert_eq!(older.tenths(SEND, 2.0), None);
-    let long = share(MAX_FINE_S + 1, Some(Tenths([1; 10])));
+    let long = shard(MAX_FINE_S + 1, Some(Tenths([1; 10])));
     assert_eq!(long.tenths(SEND, 61.0), None);
 }
 
@@ -183,11 +183,11 @@ fn a_directory_is_read_into_seconds_and_sums() {
         panic!("{:?}", data.runs);
     };
     let timeline = one.timeline.as_ref().expect("it is the first trial");
-    let of = |at, ok| OpSecond {
+    let expected = |at, ok| OpSecond {
         missed: 6,
         ..second(at, ok)
     };
-    assert_eq!(timeline.operations[SEND], [of(0, 9), of(1, 8)]);
+    assert_eq!(timeline.operations[SEND], [expected(0, 9), expected(1, 8)]);
     assert_eq!(timeline.replicas.keys().collect::<Vec<_>>(), [&1, &2]);
     let seen = timeline.replicas[&2][1];
     assert_eq!((seen.second, seen.role), (1, Some(ReplicaRole::Leader)));
