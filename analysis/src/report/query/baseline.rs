@@ -15,6 +15,14 @@ pub(super) struct Baselines<'a> {
     pub(super) rows: Vec<Row>,
 }
 
+/// How far a candidate baseline is from a row. The fields are compared in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Distance {
+    differing_dimensions: usize,
+    is_filtered_out: bool,
+    non_default_settings: usize,
+}
+
 impl Selection<'_> {
     /// Names the value of `--relative-to`.
     pub(super) fn baseline_label(&self) -> Option<String> {
@@ -37,38 +45,40 @@ impl Selection<'_> {
     fn differences(&self, row: Row, other: Row) -> impl Iterator<Item = &Dimension> {
         self.dimensions
             .iter()
-            .filter(move |own| own.spelled(row) != own.spelled(other))
+            .filter(move |dimension| dimension.spelled(row) != dimension.spelled(other))
     }
 
     /// Whether two rows differ only in the `changed` dimension. Two systems may also differ in
     /// settings that one of them lacks.
     fn is_counterpart(&self, row: Row, other: Row, changed: &Dimension) -> bool {
         let is_by_system = changed.setting == Some(Setting::System);
-        self.differences(row, other).all(|own| {
-            let is_lacking =
-                own.value(row).and(own.value(other)).is_none() && own.role != Role::Load;
-            own == changed || own.role == Role::Tiebreak || is_by_system && is_lacking
+        self.differences(row, other).all(|dimension| {
+            let is_lacking = dimension.value(row).and(dimension.value(other)).is_none()
+                && dimension.role != Role::Load;
+            dimension == changed || dimension.role == Role::Tiebreak || is_by_system && is_lacking
         })
     }
 
     /// The closest row is in the same directory, is selected too, and has the default settings.
-    fn distance(&self, row: Row, other: Row) -> (usize, bool, usize) {
+    fn distance(&self, row: Row, other: Row) -> Distance {
         let unusual = self
             .differences(row, other)
-            .flat_map(|own| &own.levels[other])
+            .flat_map(|dimension| &dimension.levels[other])
             .filter(|level| !level.is_default);
-        (
-            self.differences(row, other).count(),
-            !self.rows.contains(&other),
-            unusual.count(),
-        )
+        Distance {
+            differing_dimensions: self.differences(row, other).count(),
+            is_filtered_out: !self.rows.contains(&other),
+            non_default_settings: unusual.count(),
+        }
     }
 
     /// Like [`Selection::read`], divided by the baseline. Returns `None` without `--relative-to`.
     pub(super) fn ratio(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let changed = self.baselines.as_ref()?.dimension;
-        let own = self.read(row, metric).filter(|own| !own.is_lacking())?;
-        let mut flags = own.flags;
+        let reading = self
+            .read(row, metric)
+            .filter(|reading| !reading.is_lacking())?;
+        let mut flags = reading.flags;
         let mut estimate = None;
         if let Some(baseline) = self.baseline(row)
             && let Some(divisor) = self.read(baseline, metric)

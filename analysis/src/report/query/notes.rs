@@ -1,4 +1,4 @@
-//! What readers must know about a selection: its operation, its filters and its marked values.
+//! Writes the caption and notes of a table or plot: its operation, filters and flagged values.
 
 use super::Filter;
 use super::dataset::{Annotations, Dimension, Flag, MetricInfo, Row, label, partition};

@@ -32,6 +32,21 @@ fn unknown(kind: &str, given: &str, valid: Vec<String>) -> QueryError {
     }
 }
 
+/// Returns a row's value in each dimension; `None` if it is missing or the default. Clients and
+/// rate always keep their value.
+fn non_default_values<'d>(row: Row, dimensions: &[&'d Dimension]) -> Vec<Option<&'d str>> {
+    let mut values = Vec::new();
+    for &dimension in dimensions {
+        values.push(match &dimension.levels[row] {
+            Some(level) if !level.is_default || dimension.role == Role::Load => {
+                Some(level.spelled.as_str())
+            }
+            _ => None,
+        });
+    }
+    values
+}
+
 impl<'a> Selection<'a> {
     pub(crate) fn new(
         dataset: &'a dyn Dataset,
@@ -131,10 +146,10 @@ impl<'a> Selection<'a> {
     }
 
     pub(super) fn dimension(&self, name: &str) -> Result<&'a Dimension, QueryError> {
-        let is_named = |own: &&Dimension| {
-            [&own.name, &own.key, &own.head]
+        let is_named = |dimension: &&Dimension| {
+            [&dimension.name, &dimension.key, &dimension.head]
                 .iter()
-                .any(|own| same_name(own, name))
+                .any(|alias| same_name(alias, name))
         };
         let valid = self
             .known_dimensions()
@@ -211,7 +226,8 @@ impl<'a> Selection<'a> {
         Ok(metrics)
     }
 
-    /// Finds the dimensions of a layout. Drops the rows that lack one, such as `null` in a table by replicas.
+    /// Finds the dimensions of a layout. Drops the rows that lack one, such as `null` in a table by
+    /// replicas.
     pub(super) fn place(&mut self, names: &[String]) -> Result<Vec<&'a Dimension>, QueryError> {
         let mut placed = Vec::new();
         for name in names {
@@ -228,7 +244,8 @@ impl<'a> Selection<'a> {
         Ok(placed)
     }
 
-    /// Whether the rows differ in a dimension. A system that lacks the setting altogether makes no difference.
+    /// Whether the rows differ in a dimension. A system that lacks the setting altogether makes no
+    /// difference.
     pub(super) fn varies(&self, dimension: &Dimension) -> bool {
         let mut values = self.rows.iter().filter_map(|row| dimension.value(*row));
         let first = values.next();
@@ -240,17 +257,18 @@ impl<'a> Selection<'a> {
             || !dimension.follows_from(system.as_slice(), &self.rows)
     }
 
-    /// Returns the dimensions that vary besides the `placed` ones. ⚠ Together they tell all rows apart.
+    /// Returns the dimensions that vary besides the `placed` ones. ⚠ Together they tell all rows
+    /// apart.
     pub(super) fn further(&self, placed: &[&'a Dimension]) -> Vec<&'a Dimension> {
         let mut all = placed.to_vec();
         let (tiebreaks, settings): (Vec<_>, Vec<_>) = self
             .dimensions
             .iter()
-            .partition(|own| own.role == Role::Tiebreak);
+            .partition(|dimension| dimension.role == Role::Tiebreak);
         all.extend(
             settings
                 .into_iter()
-                .filter(|own| !placed.contains(own) && self.varies(own)),
+                .filter(|dimension| !placed.contains(dimension) && self.varies(dimension)),
         );
         for dimension in tiebreaks {
             if !dimension.follows_from(&all, &self.rows) {
@@ -260,25 +278,17 @@ impl<'a> Selection<'a> {
         all.split_off(placed.len())
     }
 
-    /// Splits the rows by the dimensions `by` into lines that run along `across`. Across systems, one that lacks a setting joins
-    /// the line with its default value, so that etcd stands beside Telegraft over HTTP.
+    /// Splits the rows by the dimensions `by` into lines that run along `across`. Across systems,
+    /// one that lacks a setting joins the line with its default value, so that etcd stands beside
+    /// Telegraft over HTTP.
     pub(super) fn lines(&self, by: &[&Dimension], across: &[&Dimension]) -> Vec<Vec<Row>> {
         let exact = partition(&self.rows, by);
-        let merged = grouped_by(exact.concat(), |row| {
-            let unusual = by.iter().map(|own| {
-                own.levels[*row]
-                    .as_ref()
-                    .filter(|level| !level.is_default || own.role == Role::Load)
-            });
-            unusual
-                .map(|level| Some(&level?.spelled))
-                .collect::<Vec<_>>()
-        });
+        let merged = grouped_by(exact.concat(), |row| non_default_values(*row, by));
         let is_across_systems = across
             .iter()
-            .any(|own| own.setting == Some(Setting::System));
-        let are_apart = |line: &Vec<Row>| partition(line, across).len() == line.len();
-        if is_across_systems && merged.iter().all(are_apart) {
+            .any(|dimension| dimension.setting == Some(Setting::System));
+        let has_no_collisions = |line: &Vec<Row>| partition(line, across).len() == line.len();
+        if is_across_systems && merged.iter().all(has_no_collisions) {
             merged
         } else {
             exact
@@ -299,17 +309,21 @@ impl<'a> Selection<'a> {
 
     pub(super) fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         let mut reading = self.dataset.read(row, metric)?;
-        if let Some(estimate) = &mut reading.estimate {
-            estimate.interval.take_if(|_| self.without_intervals);
+        if self.without_intervals
+            && let Some(estimate) = &mut reading.estimate
+        {
+            estimate.interval = None;
         }
         Some(reading)
     }
 
     /// Lists the settings with their values, and the metrics.
     pub(crate) fn list(&self) -> String {
-        let (mut varying, mut constant) = (Vec::new(), Vec::new());
+        let mut varying = Vec::new();
+        let mut constant = Vec::new();
         for dimension in self.known_dimensions() {
-            let (name, mut rows) = (&dimension.name, self.rows.clone());
+            let name = &dimension.name;
+            let mut rows = self.rows.clone();
             if !self.varies(dimension) {
                 rows.retain(|row| dimension.value(*row).is_some());
                 constant.push(format!("{name}={}", dimension.spelled(rows[0])));

@@ -49,9 +49,9 @@ pub enum TableFormat {
 enum Digits {
     /// To three significant digits.
     Measurement,
-    /// To no less than whole numbers.
+    /// Never to tens or more, so that a count stays exact.
     Count,
-    /// So that an interval that excludes 1 shows it.
+    /// With enough digits to show whether a confidence interval excludes 1.
     Ratio,
 }
 
@@ -106,7 +106,7 @@ pub(super) fn build(
     let (implied, further): (Vec<_>, Vec<_>) = selection
         .further(&placed)
         .into_iter()
-        .partition(|own| own.follows_from(across, &selection.rows));
+        .partition(|dimension| dimension.follows_from(across, &selection.rows));
     let down = [down, &further].concat();
     let mut annotations = selection.annotate(&metrics, &[&down, across].concat());
     annotations
@@ -141,7 +141,7 @@ pub(super) fn build(
             let in_part = |line: &Vec<Row>| line.iter().copied().find(|row| part.contains(row));
             let values = across
                 .iter()
-                .map(|own| format!("{}_{}_", own.key, own.spelled(part[0])));
+                .map(|dimension| format!("{}_{}_", dimension.key, dimension.spelled(part[0])));
             let key = values.collect::<String>() + &metric.key;
             let head = join_filled([label(part[0], across), metric.head.clone()], " ");
             builder.add_metric(
@@ -213,7 +213,7 @@ impl Builder<'_> {
 
     /// Whether a program reads the table. Its cells are then plain numbers, and their flags get a
     /// column.
-    fn is_data(&self) -> bool {
+    fn is_machine_readable(&self) -> bool {
         matches!(self.format, TableFormat::Csv | TableFormat::Json)
     }
 
@@ -250,10 +250,10 @@ impl Builder<'_> {
         readings: impl Iterator<Item = Option<Reading>>,
         digits: Digits,
     ) {
-        let is_data = self.is_data();
+        let is_machine_readable = self.is_machine_readable();
         let mut values = Vec::new();
         let mut intervals = Vec::new();
-        for (reading, of_line) in readings.zip(&mut self.flags) {
+        for (reading, line_flags) in readings.zip(&mut self.flags) {
             let Reading { estimate, flags } = reading.unwrap_or_default();
             let [mut value, interval] = cells::estimate(estimate);
             if let Cell::Number(count) = &mut value
@@ -263,9 +263,9 @@ impl Builder<'_> {
                 let is_whole = (count.value - count.value.round()).abs() < 1e-6;
                 count.decimals = if is_whole { 0 } else { count.decimals.max(0) };
             }
-            of_line.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
+            line_flags.extend(flags.iter().map(|flag| format!("{}: {flag}", column.key)));
             values.push(match value {
-                plain if is_data => plain,
+                plain if is_machine_readable => plain,
                 _ if flags.contains(&Flag::BeyondTimeout) => Cell::BeyondTimeout,
                 Cell::Number(bound) if flags.contains(&Flag::LowerBound) => {
                     Cell::text(format!("≥{bound}"))
@@ -292,11 +292,11 @@ impl Builder<'_> {
             .iter()
             .map(|flags| Cell::text(flags.join("; ")))
             .collect();
-        if self.is_data() {
+        if self.is_machine_readable() {
             self.push(Column::text("flags", "flags"), flags);
         }
         // Programs get the same columns for any number of trials.
-        let keeps_empty = self.is_data() && !self.selection.without_intervals;
+        let keeps_empty = self.is_machine_readable() && !self.selection.without_intervals;
         self.table.without_columns(|column, cells| {
             column.kind == ColumnKind::Interval && are_unknown(cells) && !keeps_empty
         })

@@ -1,4 +1,4 @@
-//! The value of `--size`.
+//! Parses `plot --size`, and converts it to the pixels in which plots are laid out.
 
 use std::str::FromStr;
 
@@ -29,9 +29,11 @@ impl FromStr for Size {
 
     fn from_str(text: &str) -> Result<Size, Self::Err> {
         const FORM: &str = "write WIDTHxHEIGHT with a unit, such as 8.5x6cm, 5x3in or 1600x900px";
-        /// The bounds of each side. They leave room for the labels, and keep a PNG below 150 MB of memory.
+        /// The bounds of each side. They leave room for the labels, and keep a PNG below 150 MB of
+        /// memory.
         const BOUNDS: &str = "each side must be from 4 to 40 cm, or from 200 to 6000 px";
-        /// A wide picture is laid out at least this high, so that its text does not crowd out the data.
+        /// A wide picture is laid out at least this high, so that its text does not crowd out the
+        /// data.
         const LEAST_HEIGHT: f64 = 380.0;
         let unit = ["cm", "in"].into_iter().find(|unit| text.ends_with(unit));
         let numbers = text.replace(unit.unwrap_or("px"), "");
@@ -39,20 +41,21 @@ impl FromStr for Size {
         let [Ok(width), Ok(height)] = [width, height].map(|side| side.trim().parse::<f64>()) else {
             return Err(FORM);
         };
-        let fitting = (width / WIDTH).min(height / LEAST_HEIGHT);
-        let (bounds, per_unit, png_scale) = match unit {
+        let zoom = (width / WIDTH).min(height / LEAST_HEIGHT);
+        let (bounds, pixels_per_unit, png_scale) = match unit {
             Some("cm") => (4.0..=40.0, PIXELS_PER_CM, PNG_SCALE),
             Some(_) => (4.0 / 2.54..=40.0 / 2.54, PIXELS_PER_CM * 2.54, PNG_SCALE),
-            None => (200.0..=6000.0, 1.0 / fitting, fitting),
+            None => (200.0..=6000.0, 1.0 / zoom, zoom),
         };
-        let sides = [width, height].map(|side| (side * per_unit * 100.0).round() / 100.0);
-        (bounds.contains(&width) && bounds.contains(&height))
-            .then_some(Size {
-                sides,
-                png_scale,
-                given: [width, height],
-                unit,
-            })
-            .ok_or(BOUNDS)
+        let sides = [width, height].map(|side| (side * pixels_per_unit * 100.0).round() / 100.0);
+        if !bounds.contains(&width) || !bounds.contains(&height) {
+            return Err(BOUNDS);
+        }
+        Ok(Size {
+            sides,
+            png_scale,
+            given: [width, height],
+            unit,
+        })
     }
 }

@@ -20,7 +20,7 @@ enum XAxis<'a> {
 }
 
 /// A position on the x axis.
-struct Place {
+struct XPosition {
     rows: Vec<Row>,
     name: String,
     /// `None` for a group of bars.
@@ -29,7 +29,7 @@ struct Place {
 
 struct Arrangement<'a> {
     lines: Lines<'a>,
-    places: Vec<Place>,
+    places: Vec<XPosition>,
 }
 
 pub(crate) struct Plotter<'a> {
@@ -215,8 +215,8 @@ impl<'a> Plotter<'a> {
         }
     }
 
-    fn place_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<Place> {
-        Some(Place {
+    fn place_by_setting(&self, rows: Vec<Row>, dimension: &Dimension) -> Option<XPosition> {
+        Some(XPosition {
             name: dimension.shown(rows[0])?,
             number: if self.layout.bars {
                 None
@@ -227,9 +227,9 @@ impl<'a> Plotter<'a> {
         })
     }
 
-    fn place_by_metric(&self, row: Row, metric: &MetricInfo) -> Option<Place> {
+    fn place_by_metric(&self, row: Row, metric: &MetricInfo) -> Option<XPosition> {
         let x = self.selection.read(row, metric)?.estimate?.value;
-        Some(Place {
+        Some(XPosition {
             rows: vec![row],
             name: sig3(x),
             number: Some(x),
@@ -332,13 +332,13 @@ impl<'a> Plotter<'a> {
         }
     }
 
-    fn points(&self, line: &[Row], metric: &MetricInfo, places: &[Place]) -> Vec<Point> {
+    fn points(&self, line: &[Row], metric: &MetricInfo, places: &[XPosition]) -> Vec<Point> {
         line.iter()
             .filter_map(|row| self.point(*row, metric, places))
             .collect()
     }
 
-    fn point(&self, row: Row, metric: &MetricInfo, places: &[Place]) -> Option<Point> {
+    fn point(&self, row: Row, metric: &MetricInfo, places: &[XPosition]) -> Option<Point> {
         let mut reading = self.selection.ratio_or_value(row, metric)?;
         if let XAxis::Metric(x) = &self.x
             && self
@@ -388,7 +388,9 @@ fn swept_load<'a>(selection: &Selection<'a>, series: &[&'a Dimension]) -> Option
     {
         return Some(only);
     }
-    let loads = further.into_iter().filter(|own| own.role == Role::Load);
+    let loads = further
+        .into_iter()
+        .filter(|dimension| dimension.role == Role::Load);
     loads.max_by_key(|load| load.values(rows).len())
 }
 

@@ -137,6 +137,13 @@ fn y_name(metric: &MetricInfo, is_mixed: bool) -> String {
     with_unit(&head, metric.unit)
 }
 
+/// A fault in the run of the line with the index `line`.
+#[derive(Clone, Copy)]
+struct LineFault<'a> {
+    line: usize,
+    event: &'a EventRow,
+}
+
 /// Marks all events of a single run. Of several runs, marks only the faults, and names the lines
 /// that have a fault unless all do.
 fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
@@ -145,20 +152,21 @@ fn marks(runs: &[&Run], names: &[String]) -> Vec<Mark> {
     }
     let mut faults = Vec::new();
     for (nth, run) in runs.iter().enumerate() {
-        let own = run.events.iter().filter(|event| is_injected(event));
-        faults.extend(own.map(|event| (nth, event)));
+        let injected = run.events.iter().filter(|event| is_injected(event));
+        faults.extend(injected.map(|event| LineFault { line: nth, event }));
     }
     let mut marks = Vec::new();
     // Two faults of one run keep two marks.
-    let shared = grouped_by_fit(faults, |same, (nth, event)| {
-        is_same_fault(same[0].1, event) && same.iter().all(|(other, _)| other != nth)
+    let shared = grouped_by_fit(faults, |same, fault| {
+        is_same_fault(same[0].event, fault.event)
+            && same.iter().all(|other| other.line != fault.line)
     });
     for same in shared {
-        let (_, event) = same[0];
+        let event = same[0].event;
         let role = target(event).map(|role| role.to_string());
         let mut label = join_filled([event.event.to_string(), role.unwrap_or_default()], " ");
         if same.len() < runs.len() {
-            let lines = same.iter().map(|(nth, _)| names[*nth].clone());
+            let lines = same.iter().map(|fault| names[fault.line].clone());
             label += &format!(": {}", join_filled(lines, "; "));
         }
         marks.push(Mark {
@@ -200,7 +208,7 @@ fn json_points<'a>(input: &'a TimelinePlot, axes: &'a Axes) -> Vec<JsonPoint<'a>
                 .map(|(at_s, y)| (*at_s, Some(*y)));
             let beyond = curves.beyond_s[nth].iter().map(|at_s| (*at_s, None));
             let mut points: Vec<_> = known.chain(beyond).collect();
-            points.sort_by(|one, other| one.0.total_cmp(&other.0));
+            points.sort_by(|(one_s, _), (other_s, _)| one_s.total_cmp(other_s));
             for (at_s, y) in points {
                 // Sums of tenths have rounding errors.
                 all.push(JsonPoint::new(

@@ -18,7 +18,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 use crate::report::wording::trials;
 
-/// What a report says at its top. A table or a plot that stands alone must repeat it.
+/// A report's consistency verdict and warnings, which a standalone table or plot must repeat.
 pub(crate) struct Review {
     pub(crate) consistent: Option<bool>,
     pub(crate) verdict: String,
@@ -54,11 +54,11 @@ impl Results<'_> {
                 "The values come from several directories, so their trials are not paired.",
             ));
         }
-        let doubt = self
+        let unless_consistent = self
             .review
             .as_ref()
             .filter(|review| review.consistent != Some(true));
-        notes.extend(doubt.map(|review| Text::plain(&review.verdict)));
+        notes.extend(unless_consistent.map(|review| Text::plain(&review.verdict)));
 
         let described = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
@@ -66,7 +66,7 @@ impl Results<'_> {
             conditions: Conditions::of(self.context.data, described).line(),
             notes,
             operation: (!self.split.by_op).then(|| operation(&groups)),
-            has_violation: doubt.is_some_and(|review| review.consistent == Some(false)),
+            has_violation: unless_consistent.is_some_and(|review| review.consistent == Some(false)),
         }
     }
 

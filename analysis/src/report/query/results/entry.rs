@@ -12,8 +12,8 @@ use crate::lists::{distinct, grouped_by};
 use crate::report::query::dataset::same_name;
 use crate::report::wording::context::Context;
 
-/// What gets rows of its own. By default, a row has all operations and replicas together, and pools
-/// equal configurations from several directories as a report does.
+/// The dimensions by which a configuration is split into several rows. By default, a row covers all
+/// operations and replicas, and pools equal configurations from several directories.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Split {
     pub(super) by_op: bool,

@@ -14,7 +14,7 @@ use crate::report::query::dataset::{Flag, MetricInfo, MetricKind, Reading, same_
 use crate::stats::Estimate;
 
 /// The metrics that `--list` has after the throughput and the response times.
-const FURTHER: [Metric; 11] = [
+const OTHER_METRICS: [Metric; 11] = [
     Metric::ErrorRate,
     Metric::MessageBytesPerS,
     Metric::Cpu(Replicas::All),
@@ -28,7 +28,7 @@ const FURTHER: [Metric; 11] = [
     Metric::DeliveryLatency,
 ];
 
-/// The metrics that a role has. Each row puts in its own role.
+/// The metrics that can be split by role. [`Entry::metric`] replaces `Leader` by each row's role.
 const BY_ROLE: [Metric; 2] = [
     Metric::Cpu(Replicas::Leader),
     Metric::Memory(Replicas::Leader),
@@ -51,14 +51,14 @@ impl Results<'_> {
         [Metric::AchievedPerS, Metric::Mean]
             .into_iter()
             .chain(PER_MILLE.map(|at| Metric::Response(at.into())))
-            .chain(FURTHER)
+            .chain(OTHER_METRICS)
             .map(|metric| self.describe(metric))
             .chain([max_rate])
             .collect()
     }
 
     pub(super) fn find_metric(&self, name: &str) -> Option<MetricInfo> {
-        let is_among = |names: &[&str]| names.iter().any(|own| same_name(own, name));
+        let is_among = |names: &[&str]| names.iter().any(|candidate| same_name(candidate, name));
         let mut listed = self.listed_metrics().into_iter();
         let found = listed.find(|metric| is_among(&[&metric.name, &metric.key, &metric.head]));
         if found.is_some() || self.split.by_role {
@@ -149,7 +149,7 @@ impl<'a> Entry<'a> {
                 .iter()
                 .all(|run| metric.of(run, self.op).is_none())
         {
-            return is_expected(metric, &group).then(Reading::default);
+            return keeps_row_without(metric, &group).then(Reading::default);
         }
         let lacks_histograms = matches!(metric, Metric::Response(_))
             && group
@@ -160,8 +160,8 @@ impl<'a> Entry<'a> {
                 .figure(self.op, Metric::ErrorRate)
                 .known()
                 .is_some_and(|rate| rate.value > 0.0);
-        let is_of_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
-        let has_errors = is_of_load && group.valid_runs.len() > self.group.valid_runs.len();
+        let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
+        let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
         Some(Reading {
             estimate: measured.figure.known(),
             flags: present([
@@ -173,7 +173,7 @@ impl<'a> Entry<'a> {
                 lacks_histograms.then_some(Flag::MissingHistograms),
                 (group.valid_runs.len() < group.runs.len()).then_some(Flag::InvalidRuns),
                 has_errors.then_some(Flag::RunsWithErrors),
-                (is_of_load && group.is_overloaded()).then_some(Flag::Overloaded),
+                (depends_on_load && group.is_overloaded()).then_some(Flag::Overloaded),
             ]),
         })
     }
@@ -181,7 +181,7 @@ impl<'a> Entry<'a> {
 
 /// Whether a configuration that lacks a metric keeps its row, with a dash, even if it has none of
 /// the other chosen metrics.
-fn is_expected(metric: Metric, group: &Group<'_>) -> bool {
+fn keeps_row_without(metric: Metric, group: &Group<'_>) -> bool {
     match metric {
         Metric::Cpu(_) | Metric::Memory(_) | Metric::MessagesPerOp => true,
         Metric::CatchUp => group.has_faults(),
