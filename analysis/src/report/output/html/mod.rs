@@ -1,7 +1,7 @@
 //! Writes reports as HTML pages that load no other files.
 //!
-//! The page is complete without the files that it links, and without its script, which only makes tables sortable. Text from files is
-//! escaped; plots are embedded as they are.
+//! The page is complete without the files that it links, and without its script, which only makes
+//! tables sortable. Text from files is escaped; plots are embedded as they are.
 //!
 //! | file | contents |
 //! |---|---|
@@ -50,7 +50,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
     .remove(b':');
 
 /// The deepest level of headings in HTML.
-const DEEPEST: usize = 6;
+const MAX_HEADING_LEVEL: usize = 6;
 
 /// Returns the page.
 pub(crate) fn html(document: &Document) -> String {
@@ -121,7 +121,7 @@ fn contents(sections: &[Section]) -> String {
 
 fn section(part: &Section, level: usize) -> String {
     let anchor = attribute(part.anchor);
-    // A question with nothing but folds takes one line.
+    // A question that has only collapsed blocks takes one line.
     let is_brief = part.is_question && part.sections.is_empty() && part.blocks.iter().all(is_fold);
     let class = if is_brief { " class=\"brief\"" } else { "" };
     let mut html = format!(
@@ -131,7 +131,7 @@ fn section(part: &Section, level: usize) -> String {
         blocks(&part.blocks)
     );
     for inner in with_content(&part.sections) {
-        html += &section(inner, (level + 1).min(DEEPEST));
+        html += &section(inner, (level + 1).min(MAX_HEADING_LEVEL));
     }
     html + "</section>\n"
 }
@@ -140,9 +140,23 @@ fn is_fold(block: &Block) -> bool {
     matches!(block, Block::Folded { .. })
 }
 
-/// Converts blocks. Plots that follow each other stand side by side, and so do folds.
+/// Converts blocks. Consecutive plots stand side by side, and so do collapsed blocks.
 fn blocks(all: &[Block]) -> String {
-    let block = |block: &Block| match block {
+    let rows = all.chunk_by(|one, next| discriminant(one) == discriminant(next));
+    rows.map(blocks_of_one_kind).collect()
+}
+
+fn blocks_of_one_kind(row: &[Block]) -> String {
+    let html: String = row.iter().map(block).collect();
+    match row[0] {
+        Block::Figure(_) => format!("<div class=\"plots\">\n{html}</div>\n"),
+        Block::Folded { .. } => format!("<div class=\"folds\">\n{html}</div>\n"),
+        _ => html,
+    }
+}
+
+fn block(block: &Block) -> String {
+    match block {
         Block::Answer(answer) => format!("<p class=\"answer\">{}</p>\n", marked_up(answer)),
         Block::Paragraph(paragraph) => format!("<p>{}</p>\n", marked_up(paragraph)),
         Block::List(items) => list(items, ""),
@@ -154,11 +168,12 @@ fn blocks(all: &[Block]) -> String {
         ),
         Block::Table(table) => table::table(&table.brief()),
         Block::Filed(table) => {
-            let (text, files) = (marked_up(&table.reference()), table::files(table));
+            let text = marked_up(&table.reference());
+            let files = table::files(table);
             format!("<p>{text} {files}</p>\n")
         }
-        Block::Figure(figure) => picture(figure),
-        Block::Picture(picture) => foreign(picture),
+        Block::Figure(figure) => plot(figure),
+        Block::Picture(picture) => sandboxed_picture(picture),
         Block::Folded {
             title,
             blocks: inside,
@@ -172,17 +187,7 @@ fn blocks(all: &[Block]) -> String {
             attribute(language),
             lines(text)
         ),
-    };
-    let row = |row: &[Block]| {
-        let html: String = row.iter().map(block).collect();
-        match row[0] {
-            Block::Figure(_) => format!("<div class=\"plots\">\n{html}</div>\n"),
-            Block::Folded { .. } => format!("<div class=\"folds\">\n{html}</div>\n"),
-            _ => html,
-        }
-    };
-    let rows = all.chunk_by(|one, next| discriminant(one) == discriminant(next));
-    rows.map(row).collect()
+    }
 }
 
 /// Returns a list with `sign` before each item that does not start with it.
@@ -201,18 +206,19 @@ fn list(items: &[Text], sign: &str) -> String {
 
 /// Lists answers beside the questions, which lead to their sections.
 fn links(links: &[Link]) -> String {
-    let question = |same: &[Link]| {
-        let (anchor, title) = &same[0].section;
-        let (anchor, title) = (attribute(anchor), escaped_line(title));
-        let answer = |link: &Link| format!("<dd>{}</dd>\n", marked_up(&link.text));
-        let answers: String = same.iter().map(answer).collect();
-        format!("<dt><a href=\"#{anchor}\">{title}</a></dt>\n{answers}")
-    };
-    let questions = links.chunk_by(|one, next| one.section == next.section);
-    format!(
-        "<dl class=\"answers\">\n{}</dl>\n",
-        String::from_iter(questions.map(question))
-    )
+    let mut items = String::new();
+    for answers in links.chunk_by(|one, next| one.section == next.section) {
+        let (anchor, title) = &answers[0].section;
+        items += &format!(
+            "<dt><a href=\"#{}\">{}</a></dt>\n",
+            attribute(anchor),
+            escaped_line(title)
+        );
+        for answer in answers {
+            items += &format!("<dd>{}</dd>\n", marked_up(&answer.text));
+        }
+    }
+    format!("<dl class=\"answers\">\n{items}</dl>\n")
 }
 
 /// Links the files `name` in `directory`. Each of the `formats` has its name and its extension.
@@ -226,16 +232,20 @@ fn file_links(directory: &str, name: &str, formats: [(&str, &str); 2]) -> String
 }
 
 fn facts(facts: &[(String, Text)]) -> String {
-    let fact = |(label, text): &(String, Text)| {
-        let (label, text) = (escaped_line(label), marked_up(text));
-        format!("<dt>{label}</dt>\n<dd>{text}</dd>\n")
-    };
-    format!("<dl>\n{}</dl>\n", String::from_iter(facts.iter().map(fact)))
+    let mut items = String::new();
+    for (label, text) in facts {
+        items += &format!(
+            "<dt>{}</dt>\n<dd>{}</dd>\n",
+            escaped_line(label),
+            marked_up(text)
+        );
+    }
+    format!("<dl>\n{items}</dl>\n")
 }
 
 /// Embeds a picture from a file as an image, so that browsers neither run its scripts nor load
 /// anything for it.
-fn foreign(picture: &Picture) -> String {
+fn sandboxed_picture(picture: &Picture) -> String {
     let data = utf8_percent_encode(&picture.svg, ESCAPED);
     format!(
         "<figure>\n<img src=\"data:image/svg+xml,{data}\" alt=\"{}\">\n\
@@ -246,7 +256,7 @@ fn foreign(picture: &Picture) -> String {
 }
 
 /// Embeds a plot, which has its own role, title and description.
-fn picture(figure: &Figure) -> String {
+fn plot(figure: &Figure) -> String {
     let svg = figure.svg.trim_end();
     let title = escaped_line(&figure.title);
     let caption = if figure.caption.is_empty() {

@@ -13,13 +13,13 @@ const WIDE: usize = 42;
 const VERY_WIDE: usize = 96;
 
 /// The width from which on cells wrap, in characters.
-const LONG: usize = 34;
+const WRAP_WIDTH: usize = 34;
 
 /// The maximum number of rows of a table that stays on one printed page.
-const SHORT: usize = 24;
+const MAX_ROWS_ON_PAGE: usize = 24;
 
 /// The minimum number of rows of a sortable table.
-const SORTABLE: usize = 3;
+const MIN_SORTABLE_ROWS: usize = 3;
 
 /// The space between two columns, in characters.
 const GAP: usize = 3;
@@ -28,7 +28,7 @@ const GAP: usize = 3;
 pub(super) fn table(table: &Table) -> String {
     let id = format!("table-{}", attribute(table.name));
     let long: Vec<bool> = (0..table.columns.len())
-        .map(|at| longest(table, at) > LONG)
+        .map(|index| column_width(table, index) > WRAP_WIDTH)
         .collect();
     let title = match table.title() {
         "" => String::new(),
@@ -39,9 +39,10 @@ pub(super) fn table(table: &Table) -> String {
     } else {
         title + &marked_up(&table.caption)
     };
-    let (mut noted, mut notes) = (String::new(), String::new());
+    let mut described_by = String::new();
+    let mut notes = String::new();
     if !table.notes.is_empty() {
-        noted = format!(" aria-describedby=\"{id}-notes\"");
+        described_by = format!(" aria-describedby=\"{id}-notes\"");
         let line = |note| format!("<p>{}</p>\n", marked_up(note));
         let lines: String = table.notes.iter().map(line).collect();
         notes = format!("<div class=\"notes\" id=\"{id}-notes\">\n{lines}</div>\n");
@@ -52,7 +53,7 @@ pub(super) fn table(table: &Table) -> String {
     format!(
         "<div class=\"{}\" id=\"{id}\">\n\
          <div class=\"scroll\" role=\"group\" tabindex=\"0\" aria-labelledby=\"{id}-caption\">\n\
-         <table{}{noted}>\n<caption id=\"{id}-caption\"><span>{caption} {}</span></caption>\n\
+         <table{}{described_by}>\n<caption id=\"{id}-caption\"><span>{caption} {}</span></caption>\n\
          <thead>\n<tr>\n{heads}</tr>\n</thead>\n<tbody>\n{rows}</tbody>\n</table>\n</div>\n\
          <p class=\"hint\" aria-hidden=\"true\">Scroll sideways for more columns.</p>\n\
          {notes}{}</div>\n",
@@ -70,27 +71,31 @@ pub(super) fn files(table: &Table) -> String {
 
 fn sortable(table: &Table) -> bool {
     let is_number = |column: &Column| column.kind != ColumnKind::Text;
-    table.columns.iter().any(is_number) && table.rows.len() >= SORTABLE
+    table.columns.iter().any(is_number) && table.rows.len() >= MIN_SORTABLE_ROWS
 }
 
 fn classes(table: &Table) -> String {
-    let widths = (0..table.columns.len()).map(|at| longest(table, at).min(LONG) + GAP);
+    let widths =
+        (0..table.columns.len()).map(|index| column_width(table, index).min(WRAP_WIDTH) + GAP);
     let mut classes = match widths.sum::<usize>() {
         VERY_WIDE.. => "table wide very-wide",
         WIDE.. => "table wide",
         _ => "table",
     }
     .to_owned();
-    if table.rows.len() <= SHORT {
+    if table.rows.len() <= MAX_ROWS_ON_PAGE {
         classes += " short";
     }
     classes
 }
 
 /// The width of a column's longest cell or longest word of the head, in characters.
-fn longest(table: &Table, at: usize) -> usize {
-    let title = table.columns[at].title();
-    let cells = table.rows.iter().map(|row| row[at].shown().chars().count());
+fn column_width(table: &Table, index: usize) -> usize {
+    let title = table.columns[index].title();
+    let cells = table
+        .rows
+        .iter()
+        .map(|row| row[index].shown().chars().count());
     let head = title.split(' ').map(|word| word.chars().count());
     cells.chain(head).max().unwrap_or(0)
 }
@@ -111,14 +116,14 @@ fn head(column: &Column) -> String {
 fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
     let class = text_if(cells.iter().any(Cell::is_marked), " class=\"marked\"");
     let mut row = format!("<tr{class}>");
-    for (at, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
+    for (index, (cell, column)) in cells.iter().zip(&table.columns).enumerate() {
         let classes = present([
             (column.kind != ColumnKind::Text).then_some("number"),
-            long[at].then_some("long"),
+            long[index].then_some("long"),
             (*cell == Cell::Unknown).then_some("unknown"),
         ]);
         // The first cell names the row.
-        let (tag, mut attributes) = if at == 0 && column.kind == ColumnKind::Text {
+        let (tag, mut attributes) = if index == 0 && column.kind == ColumnKind::Text {
             ("th", " scope=\"row\"".to_owned())
         } else {
             ("td", String::new())
@@ -126,8 +131,8 @@ fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
         if !classes.is_empty() {
             attributes += &format!(" class=\"{}\"", classes.join(" "));
         }
-        if let Some(key) = key(cell, column.kind) {
-            attributes += &format!(" data-value=\"{}\"", attribute(&key));
+        if let Some(sort_key) = sort_key(cell, column.kind) {
+            attributes += &format!(" data-value=\"{}\"", attribute(&sort_key));
         }
         row += &format!("<{tag}{attributes}>{}</{tag}>", escaped_line(&cell.shown()));
     }
@@ -135,7 +140,7 @@ fn row(table: &Table, cells: &[Cell], long: &[bool]) -> String {
 }
 
 /// Returns the value by which a cell is sorted, if that is not its text.
-fn key(cell: &Cell, kind: ColumnKind) -> Option<String> {
+fn sort_key(cell: &Cell, kind: ColumnKind) -> Option<String> {
     let number = |value: f64| match value {
         f64::INFINITY => Some("Infinity".to_owned()),
         f64::NEG_INFINITY => Some("-Infinity".to_owned()),
@@ -147,7 +152,7 @@ fn key(cell: &Cell, kind: ColumnKind) -> Option<String> {
         Cell::Interval(low, _) => number(low.value),
         Cell::BeyondTimeout => number(f64::INFINITY),
         Cell::Unknown => None,
-        Cell::Marked(cell) if kind != ColumnKind::Text => key(cell, kind),
+        Cell::Marked(cell) if kind != ColumnKind::Text => sort_key(cell, kind),
         cell => {
             let text = cell.shown();
             let bare = text.trim_start_matches(MARK).trim();

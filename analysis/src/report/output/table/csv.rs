@@ -40,29 +40,29 @@ impl Table {
     /// Returns the table without caption and notes.
     pub(crate) fn csv(&self) -> String {
         let mut writer = csv::Writer::from_writer(Vec::new());
-        let mut put = |record: Vec<String>| {
+        let mut write_record = |record: Vec<String>| {
             let written = writer.write_record(record);
             written.expect("rows have a cell for each column, and memory takes all of them");
         };
-        let more = self.more_columns();
+        let extra = self.extra_columns();
         let mut head: Vec<String> = self.columns.iter().flat_map(heads).collect();
-        head.extend(more.iter().map(|(key, _)| key.clone()));
-        put(head);
+        head.extend(extra.iter().map(|(key, _)| key.clone()));
+        write_record(head);
         for (at, row) in self.rows.iter().enumerate() {
             let cells = self.columns.iter().zip(row);
             let mut record: Vec<String> = cells
                 .flat_map(|(column, cell)| fields(column, cell))
                 .collect();
-            record.extend(more.iter().map(|(_, fields)| fields[at].clone()));
-            put(record);
+            record.extend(extra.iter().map(|(_, fields)| fields[at].clone()));
+            write_record(record);
         }
         let bytes = writer.into_inner().expect("memory takes all of them");
         String::from_utf8(bytes).expect("it is made of text")
     }
 
     /// Returns the additional columns that have values: the key of each, and its field in each row.
-    fn more_columns(&self) -> Vec<(String, Vec<String>)> {
-        let mut more = Vec::new();
+    fn extra_columns(&self) -> Vec<(String, Vec<String>)> {
+        let mut extra = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
             let mut cells = self.rows.iter().map(|row| unmarked(&row[at]));
             let Some(cell) = cells.find(|cell| second_number(cell).is_some()) else {
@@ -75,15 +75,16 @@ impl Table {
             };
             if !self.columns.iter().any(|column| column.key == key) {
                 let numbers = self.rows.iter().map(|row| second_number(&row[at]));
-                let fields = numbers.map(|it| it.map_or(String::new(), |it| it.to_string()));
-                more.push((key, fields.collect()));
+                let fields =
+                    numbers.map(|number| number.as_ref().map_or(String::new(), u64::to_string));
+                extra.push((key, fields.collect()));
             }
         }
         if self.rows.iter().flatten().any(Cell::is_marked) {
             let fields = self.rows.iter().map(|row| self.marked(row));
-            more.push(("marked".to_owned(), fields.collect()));
+            extra.push(("marked".to_owned(), fields.collect()));
         }
-        more
+        extra
     }
 
     /// Returns the keys of the marked cells in a row.
@@ -95,7 +96,7 @@ impl Table {
     }
 }
 
-/// Returns the number that a cell has in addition to its own field.
+/// Returns the number that goes into an extra column: a system's replicas, or the 3 of `2/3`.
 fn second_number(cell: &Cell) -> Option<u64> {
     match unmarked(cell) {
         Cell::System(_, replicas) => *replicas,

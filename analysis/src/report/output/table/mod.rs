@@ -51,7 +51,7 @@ impl Table {
         join_filled(parts, "\n\n") + "\n"
     }
 
-    /// Returns the same, followed by the conditions of the measurements.
+    /// Like [`Table::markdown_with_caption`], followed by the conditions of the measurements.
     pub(crate) fn markdown_with_conditions(&self) -> String {
         let text = self.markdown_with_caption();
         match self.conditions.as_str() {

@@ -14,7 +14,7 @@ pub(crate) const TERMINAL_WIDTH: usize = 110;
 const GAP: usize = 2;
 
 /// Cells up to this width are never wrapped.
-const WHOLE_CELL: usize = 24;
+const MAX_UNWRAPPED_CELL: usize = 24;
 
 /// The only line is below the heads.
 const STYLE: TableStyle =
@@ -26,10 +26,11 @@ impl Table {
         self.lines(TERMINAL_WIDTH, 0).join("\n") + "\n"
     }
 
-    /// Returns the table with its caption and notes. A wide table exceeds the terminal, so that no number is broken.
+    /// Returns the table with its caption and notes. A wide table exceeds the terminal, so that no
+    /// number is broken.
     pub(crate) fn text_with_notes(&self) -> String {
         let needed: usize = (0..self.columns.len())
-            .map(|at| self.least_width(at, 0) + GAP)
+            .map(|index| self.least_width(index, 0) + GAP)
             .sum();
         let mut lines = self.lines(needed.max(WIDTH), 0);
         lines.push(String::new());
@@ -46,63 +47,71 @@ impl Table {
 
     /// Returns the width that the table needs if nothing is wrapped.
     pub(crate) fn unwrapped_width(&self) -> usize {
-        let lines = self.unwrapped_lines().into_iter().filter(|it| !is_rule(it));
-        lines.map(|it| it.chars().count()).max().unwrap_or(0)
+        let lines = self
+            .unwrapped_lines()
+            .into_iter()
+            .filter(|line| !is_rule(line));
+        lines.map(|line| line.chars().count()).max().unwrap_or(0)
     }
 
-    /// Returns the lines of the heads and of the rows for a narrow terminal. Columns that do not fit go into further parts, which
-    /// repeat the names of the rows.
+    /// Returns the lines of the heads and of the rows for a narrow terminal. Columns that do not
+    /// fit go into further parts, which repeat the names of the rows.
     pub(crate) fn narrow_parts(&self) -> Vec<[Vec<String>; 2]> {
         if self.is_empty() {
             return Vec::new();
         }
-        let mut first = self.clone().without_columns(|it, _| it.page_only);
+        let mut first = self.clone().without_columns(|column, _| column.page_only);
         let mut rest = first.clone();
         // In a table of texts alone, the first column names the rows.
-        let names = first
+        let label_columns = first
             .columns
             .iter()
-            .position(|it| it.kind != ColumnKind::Text)
+            .position(|column| column.kind != ColumnKind::Text)
             .unwrap_or(1);
-        let width = |it: &Table| {
-            (0..it.columns.len())
-                .map(|at| it.least_width(at, names) + GAP)
+        let width = |table: &Table| {
+            (0..table.columns.len())
+                .map(|index| table.least_width(index, label_columns) + GAP)
                 .sum::<usize>()
         };
-        while first.columns.len() > names + 1 && width(&first) > WIDTH + GAP {
+        while first.columns.len() > label_columns + 1 && width(&first) > WIDTH + GAP {
             first.remove_column(first.columns.len() - 1);
         }
-        (names..first.columns.len()).for_each(|_| rest.remove_column(names));
+        for _ in label_columns..first.columns.len() {
+            rest.remove_column(label_columns);
+        }
         // The padding of the last column is trimmed.
-        let mut lines = first.lines(WIDTH + 1, names).into_iter();
-        let heads = lines.by_ref().take_while(|it| !is_rule(it)).collect();
+        let mut lines = first.lines(WIDTH + 1, label_columns).into_iter();
+        let heads = lines.by_ref().take_while(|line| !is_rule(line)).collect();
         let mut parts = vec![[heads, lines.collect()]];
-        rest.rows
-            .retain(|row| row[names..].iter().any(|it| *it != Cell::Unknown));
-        if rest.columns.len() > names {
+        rest.rows.retain(|row| {
+            row[label_columns..]
+                .iter()
+                .any(|cell| *cell != Cell::Unknown)
+        });
+        if rest.columns.len() > label_columns {
             parts.extend(rest.narrow_parts());
         }
         parts
     }
 
-    /// Lays the table out. In the first `names` columns, short cells may be wrapped too.
-    fn lines(&self, width: usize, names: usize) -> Vec<String> {
+    /// Lays the table out. In the first `label_columns` columns, short cells may be wrapped too.
+    fn lines(&self, width: usize, label_columns: usize) -> Vec<String> {
         let shown: Vec<usize> = (0..self.columns.len())
-            .filter(|at| !self.columns[*at].page_only)
+            .filter(|index| !self.columns[*index].page_only)
             .collect();
         let mut table = comfy_table::Table::new();
         table
             .load_style(STYLE)
             .set_content_arrangement(ContentArrangement::Dynamic)
             .set_width(u16::try_from(width).unwrap_or(u16::MAX))
-            .set_header(shown.iter().map(|at| self.columns[*at].title()));
+            .set_header(shown.iter().map(|index| self.columns[*index].title()));
         for row in &self.rows {
             // A line break in the text of an audit would look like another row.
-            table.add_row(shown.iter().map(|at| one_line(&row[*at].shown())));
+            table.add_row(shown.iter().map(|index| one_line(&row[*index].shown())));
         }
         let mut widths: Vec<usize> = shown
             .iter()
-            .map(|at| self.least_width(*at, names))
+            .map(|index| self.least_width(*index, label_columns))
             .collect();
         let needed: usize = widths.iter().map(|width| width + GAP).sum();
         let fits = needed.saturating_sub(1) <= width;
@@ -111,10 +120,11 @@ impl Table {
         for (least, whole) in widths
             .iter_mut()
             .zip(table.column_max_content_widths())
-            .take(names)
+            .take(label_columns)
         {
             let more = spare.min(usize::from(whole).saturating_sub(*least));
-            (*least, spare) = (*least + more, spare - more);
+            *least += more;
+            spare -= more;
         }
         for (nth, column) in table.column_iter_mut().enumerate() {
             // The table's style adds another space between columns.
@@ -124,7 +134,7 @@ impl Table {
                 ColumnKind::Number | ColumnKind::Interval => CellAlignment::Right,
             });
             // If the table is too wide anyway, comfy-table chooses where to break words.
-            if let (true, Ok(width)) = (fits, u16::try_from(widths[nth] + 1)) {
+            if fits && let Ok(width) = u16::try_from(widths[nth] + 1) {
                 column.set_constraint(ColumnConstraint::LowerBoundary(Width::Fixed(width)));
             }
         }
@@ -132,15 +142,15 @@ impl Table {
     }
 
     /// Returns the width at which no number is wrapped and no word is broken.
-    fn least_width(&self, at: usize, names: usize) -> usize {
+    fn least_width(&self, index: usize, label_columns: usize) -> usize {
         let longest_word = |text: &str| text.split(' ').map(|w| w.chars().count()).max();
-        let of_cell = |text: String| match text.chars().count() {
-            width if width <= WHOLE_CELL && at >= names => width,
-            width if self.columns[at].kind != ColumnKind::Text => width,
+        let cell_width = |text: String| match text.chars().count() {
+            width if width <= MAX_UNWRAPPED_CELL && index >= label_columns => width,
+            width if self.columns[index].kind != ColumnKind::Text => width,
             _ => longest_word(&text).unwrap_or(0),
         };
-        let cells = self.rows.iter().map(|row| of_cell(row[at].shown()));
-        let head = longest_word(&self.columns[at].title());
+        let cells = self.rows.iter().map(|row| cell_width(row[index].shown()));
+        let head = longest_word(&self.columns[index].title());
         cells.chain(head).max().unwrap_or(0)
     }
 }

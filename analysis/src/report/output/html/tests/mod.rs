@@ -1,3 +1,5 @@
+//! Checks the structure, escaping and Content-Security-Policy of the HTML page.
+
 mod gallery;
 
 use std::collections::HashSet;
@@ -18,7 +20,8 @@ const VOID: [&str; 2] = ["meta", "img"];
 /// Returns the elements of a page in order. Panics if they are not properly nested, or an attribute
 /// is not written as ours are.
 fn tags(page: &str) -> Vec<(String, Vec<(String, String)>)> {
-    let (mut found, mut open) = (Vec::new(), Vec::<String>::new());
+    let mut found = Vec::new();
+    let mut open: Vec<String> = Vec::new();
     let mut rest = page.strip_prefix("<!DOCTYPE html>").unwrap();
     while let Some(at) = rest.find('<') {
         assert!(!rest[..at].contains('>'), "{}", &rest[..at]);

@@ -6,20 +6,20 @@ use crate::number::Number;
 use crate::report::document::{Cell, Column, ColumnKind, MARK, Table, UNKNOWN};
 
 /// The maximum number of digits in a column. Longer numbers have an exponent.
-const WIDE: usize = 14;
+const MAX_DIGITS: usize = 14;
 
 /// The width from which on a text may wrap, in points at 10 pt: some twenty letters.
-const LONG: f64 = 100.0;
+const WRAP_WIDTH: f64 = 100.0;
 
 /// The head of columns with the intervals of the numbers before them.
 pub(crate) const CONFIDENCE: &str = "95 % CI";
 
-/// How many times larger than the other part one part of an interval may be, if only one is shown.
-const SYMMETRIC: f64 = 1.5;
+/// An interval is written with ± only if its longer side is at most this multiple of its shorter.
+const MAX_ASYMMETRY: f64 = 1.5;
 
 /// A column in LaTeX.
 #[derive(Debug)]
-pub(super) struct Set {
+pub(super) struct LatexColumn {
     pub(super) align: Align,
     /// The lines of the head, not escaped.
     pub(super) head: Vec<String>,
@@ -30,7 +30,7 @@ pub(super) struct Set {
     /// The visible text of the cells.
     pub(super) shown: Vec<String>,
     /// The width of the widest cell, in points at 10 pt.
-    pub(super) content: f64,
+    pub(super) content_width: f64,
     /// The width of the widest part that cannot be broken, in points at 10 pt.
     pub(super) widest_piece: f64,
     /// The width of the unit, which is below the head and cannot be broken.
@@ -47,34 +47,38 @@ pub(super) enum Align {
     Point(String),
 }
 
-impl Set {
+impl LatexColumn {
     /// Converts the column with the index `at`.
-    pub(super) fn new(table: &Table, at: usize) -> Set {
+    pub(super) fn new(table: &Table, at: usize) -> LatexColumn {
         let column = &table.columns[at];
         let cells: Vec<&Cell> = table.rows.iter().map(|row| &row[at]).collect();
-        let format = (column.kind == ColumnKind::Number)
-            .then(|| table_format(&cells))
-            .flatten();
+        let format = if column.kind == ColumnKind::Number {
+            table_format(&cells)
+        } else {
+            None
+        };
         let align = match (&format, column.kind) {
             (Some((format, _)), _) => Align::Point(format.clone()),
-            // This keeps an interval closer to its own number than to the number in the next column.
+            // This keeps an interval closer to its own number than to the number in the next
+            // column.
             (None, ColumnKind::Interval) if column.head == CONFIDENCE => Align::Left,
             (None, ColumnKind::Number | ColumnKind::Interval) => Align::Right,
             (None, ColumnKind::Text) if cells.iter().all(|cell| is_count(cell)) => Align::Right,
             (None, ColumnKind::Text) => Align::Left,
         };
         // A column that is aligned at the point needs room for the widest part on either side.
-        let least = format.map_or(0.0, |(_, width)| width);
+        let min_width = format.map_or(0.0, |(_, width)| width);
         let shown = cells.iter().map(|cell| shown(cell)).collect();
         let cells = cells.iter().map(|cell| latex(cell, &align)).collect();
-        Set::with(column, align, cells, shown, least)
+        LatexColumn::from_cells(column, align, cells, shown, min_width)
     }
 
     /// Converts the column with the index `at` together with the next one, which has the intervals
-    /// of its numbers, to `18800 ± 2200`. Returns `None` if the columns are others, or if a number
-    /// is not in the middle of its interval.
-    pub(super) fn with_margins(table: &Table, at: usize) -> Option<Set> {
-        let (column, next) = (&table.columns[at], table.columns.get(at + 1)?);
+    /// of its numbers, to `18800 ± 2200`. Returns `None` for any other pair of columns, or if a
+    /// number is far from the middle of its interval.
+    pub(super) fn with_margins(table: &Table, at: usize) -> Option<LatexColumn> {
+        let column = &table.columns[at];
+        let next = table.columns.get(at + 1)?;
         if column.kind != ColumnKind::Number
             || next.kind != ColumnKind::Interval
             || next.head != CONFIDENCE
@@ -101,29 +105,35 @@ impl Set {
             cells.push(cell);
             texts.push(text);
         }
-        Some(Set::with(column, align, cells, texts, 0.0))
+        Some(LatexColumn::from_cells(column, align, cells, texts, 0.0))
     }
 
-    /// Creates a column from its cells and their visible text. It needs at least the width `least`.
-    fn with(
+    /// Creates a column from its cells and their visible text. It needs at least the width
+    /// `min_width`.
+    fn from_cells(
         column: &Column,
         align: Align,
         cells: Vec<String>,
         shown: Vec<String>,
-        least: f64,
-    ) -> Set {
-        let content = shown.iter().map(|text| width(text)).fold(least, f64::max);
-        let head = head_lines(column.head, content);
-        Set {
-            widest_piece: Set::widest_piece_of(&head, &shown).max(width(column.unit)),
+        min_width: f64,
+    ) -> LatexColumn {
+        let content_width = shown
+            .iter()
+            .map(|text| width(text))
+            .fold(min_width, f64::max);
+        let head = head_lines(column.head, content_width);
+        LatexColumn {
+            widest_piece: LatexColumn::widest_piece_of(&head, &shown).max(width(column.unit)),
             unit_width: width(column.unit),
-            wraps: column.kind == ColumnKind::Text && align == Align::Left && content > LONG,
+            wraps: column.kind == ColumnKind::Text
+                && align == Align::Left
+                && content_width > WRAP_WIDTH,
             unit: unit(column),
             align,
             head,
             cells,
             shown,
-            content,
+            content_width,
         }
     }
 }
@@ -131,17 +141,18 @@ impl Set {
 /// Returns the larger distance of a value to the ends of its interval; `None` if the other one is
 /// much smaller.
 fn margin(value: Number, low: Number, high: Number) -> Option<Number> {
-    let (below, above) = (value.value - low.value, high.value - value.value);
+    let below = value.value - low.value;
+    let above = high.value - value.value;
     let larger = below.max(above);
-    (larger <= SYMMETRIC * below.min(above)).then_some(Number {
+    (larger <= MAX_ASYMMETRY * below.min(above)).then_some(Number {
         value: larger,
         decimals: value.decimals,
     })
 }
 
 /// Splits a head into two lines if it is wider than the cells.
-fn head_lines(head: &str, content: f64) -> Vec<String> {
-    if width(head) <= content {
+fn head_lines(head: &str, content_width: f64) -> Vec<String> {
+    if width(head) <= content_width {
         return vec![head.to_owned()];
     }
     let breaks = head
@@ -197,16 +208,20 @@ fn is_count(cell: &Cell) -> bool {
                 .all(|c| c.is_ascii_digit() || ",./".contains(c))
 }
 
-/// Returns siunitx's `table-format` for all numbers of a column, and its width in points at 10 pt. `None` without numbers.
+/// Returns siunitx's `table-format` for all numbers of a column, and its width in points at 10 pt.
+/// `None` without numbers.
 fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
-    let numbers = Vec::from_iter(cells.iter().filter_map(|cell| match cell {
-        Cell::Number(number) | Cell::Sparse(number) => digits(*number),
-        _ => None,
-    }));
-    let bare = numbers.iter().map(|it| it.trim_start_matches('-'));
-    let parts = bare.map(|it| it.split_once('.').unwrap_or((it, "")));
-    let whole = parts.clone().map(|it| it.0.len()).max()?;
-    let decimals = parts.map(|it| it.1.len()).max()?;
+    let numbers: Vec<String> = cells
+        .iter()
+        .filter_map(|cell| match cell {
+            Cell::Number(number) | Cell::Sparse(number) => digits(*number),
+            _ => None,
+        })
+        .collect();
+    let unsigned = numbers.iter().map(|number| number.trim_start_matches('-'));
+    let parts = unsigned.map(|number| number.split_once('.').unwrap_or((number, "")));
+    let whole = parts.clone().map(|(whole, _)| whole.len()).max()?;
+    let decimals = parts.map(|(_, decimals)| decimals.len()).max()?;
     // siunitx puts a thin space before every third digit.
     let width_of = |digits: usize| 5.0 * digits as f64 + 1.7 * ((digits - 1) / 3) as f64;
     let (format, width) = match decimals {
@@ -216,7 +231,7 @@ fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
             width_of(whole) + width_of(decimals) + 2.8,
         ),
     };
-    if numbers.iter().any(|it| it.starts_with('-')) {
+    if numbers.iter().any(|number| number.starts_with('-')) {
         return Some((format!("-{format}"), width + 7.8));
     }
     Some((format, width))
@@ -225,7 +240,7 @@ fn table_format(cells: &[&Cell]) -> Option<(String, f64)> {
 /// Returns the digits of a number if a column can be aligned by them.
 fn digits(number: Number) -> Option<String> {
     let digits = number.digits();
-    (number.value.is_finite() && digits.len() <= WIDE).then_some(digits)
+    (number.value.is_finite() && digits.len() <= MAX_DIGITS).then_some(digits)
 }
 
 /// Returns a number in LaTeX.
@@ -275,25 +290,31 @@ mod tests {
     use super::*;
     use crate::report::document::Text;
 
-    fn column(cells: Vec<Cell>, kind: Column) -> Set {
+    fn column(cells: Vec<Cell>, kind: Column) -> LatexColumn {
         let mut table = Table::new("t", Text::default(), &[kind]);
         for cell in cells {
             table.row(vec![cell]);
         }
-        Set::new(&table, 0)
+        LatexColumn::new(&table, 0)
     }
 
     #[test]
     fn a_format_has_room_for_every_number() {
-        let of = |values: &[f64]| {
+        let number_column = |values: &[f64]| {
             let cells = values.iter().map(|v| Cell::number(Some(*v))).collect();
             column(cells, Column::number("n", "n", "ms"))
         };
-        assert_eq!(of(&[12_345.0, 0.123]).align, Align::Point("5.3".to_owned()));
-        assert_eq!(of(&[-0.5, 12.0]).align, Align::Point("-2.3".to_owned()));
-        assert_eq!(of(&[100.0]).align, Align::Point("3".to_owned()));
-        assert_eq!(of(&[]).align, Align::Right);
-        let wild = of(&[1e-300, 1.0, f64::INFINITY]);
+        assert_eq!(
+            number_column(&[12_345.0, 0.123]).align,
+            Align::Point("5.3".to_owned())
+        );
+        assert_eq!(
+            number_column(&[-0.5, 12.0]).align,
+            Align::Point("-2.3".to_owned())
+        );
+        assert_eq!(number_column(&[100.0]).align, Align::Point("3".to_owned()));
+        assert_eq!(number_column(&[]).align, Align::Right);
+        let wild = number_column(&[1e-300, 1.0, f64::INFINITY]);
         assert_eq!(wild.align, Align::Point("1.2".to_owned()));
         assert_eq!(wild.cells, ["{\\num{1.00e-300}}", "1.00", "{$\\infty$}"]);
     }
@@ -306,25 +327,25 @@ mod tests {
             Cell::Unknown,
             Cell::text("⚠ none"),
         ];
-        let set = column(cells, Column::number("n", "n", "ms"));
+        let converted = column(cells, Column::number("n", "n", "ms"));
         assert_eq!(
-            set.cells,
+            converted.cells,
             ["4.20", "{$>$timeout}", "{--}", "{$\\dagger$\\,none}"]
         );
-        assert_eq!(set.unit.as_deref(), Some("\\unit{\\milli\\second}"));
+        assert_eq!(converted.unit.as_deref(), Some("\\unit{\\milli\\second}"));
     }
 
     #[test]
     fn counts_are_aligned_right_and_heads_wrap() {
         let counts = vec![Cell::text("1,234"), Cell::text("⚠ 2/3"), Cell::Unknown];
-        let set = column(counts, Column::text("c", "valid trials"));
-        assert_eq!(set.align, Align::Right);
-        assert_eq!(set.head, ["valid", "trials"]);
-        let set = column(
+        let converted = column(counts, Column::text("c", "valid trials"));
+        assert_eq!(converted.align, Align::Right);
+        assert_eq!(converted.head, ["valid", "trials"]);
+        let converted = column(
             vec![Cell::text("3 of 4")],
             Column::text("c", "95 % interval"),
         );
-        assert_eq!(set.align, Align::Left);
-        assert_eq!(set.head, ["95 %", "interval"]);
+        assert_eq!(converted.align, Align::Left);
+        assert_eq!(converted.head, ["95 %", "interval"]);
     }
 }

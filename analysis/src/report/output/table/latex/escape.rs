@@ -10,10 +10,10 @@ use crate::report::document::Span;
 use crate::report::document::text::one_line;
 
 /// The number of letters after which a word may be broken.
-const RUN: usize = 16;
+const MAX_UNBROKEN: usize = 16;
 
 /// The number of letters after which a name may be broken at `/` and similar characters.
-const SHORT_RUN: usize = 4;
+const MIN_BEFORE_SEPARATOR: usize = 4;
 
 /// Accents: the TeX command, the letters that can have it, and the composed characters.
 const ACCENTS: [(&str, &str, &str); 8] = [
@@ -39,70 +39,73 @@ pub(in crate::report) fn marked_up(spans: &[Span]) -> String {
 
 /// Joins each time to its unit with a space that does not break.
 fn with_tied_units(text: &str) -> String {
-    let join = |text: String, word: &str| {
-        let is_unit = ["s", "ms", "µs"].contains(&word.trim_end_matches(['.', ',', ';', ':', ')']));
-        let is_tied = is_unit && text.ends_with(|c: char| c.is_ascii_digit());
-        text + if is_tied { "\u{a0}" } else { " " } + word
-    };
     let mut words = text.split(' ');
-    let first = words.next().unwrap_or_default().to_owned();
-    words.fold(first, join)
+    let mut joined = words.next().unwrap_or_default().to_owned();
+    for word in words {
+        let is_unit = ["s", "ms", "µs"].contains(&word.trim_end_matches(['.', ',', ';', ':', ')']));
+        let is_tied = is_unit && joined.ends_with(|c: char| c.is_ascii_digit());
+        joined.push(if is_tied { '\u{a0}' } else { ' ' });
+        joined.push_str(word);
+    }
+    joined
 }
 
 /// Escapes text. Long words may be broken.
 pub(in crate::report) fn escape(text: &str) -> String {
-    set(text, false)
+    escape_with_breaks(text, false)
 }
 
 /// Escapes text for a typewriter font, in which hyphens do not allow a line break.
 fn code(text: &str) -> String {
-    set(text, true)
+    escape_with_breaks(text, true)
 }
 
-fn set(text: &str, code: bool) -> String {
+fn escape_with_breaks(text: &str, is_code: bool) -> String {
     let text = one_line(text);
-    let mut set = String::new();
-    let mut run = 0;
-    let mut before = None;
+    let mut latex = String::new();
+    let mut unbroken = 0;
+    let mut previous = None;
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
         // Repeated characters would become a dash or a quotation mark.
-        if before == Some(c) && matches!(c, '-' | '\'' | ',') {
-            set.push_str("{}");
+        if previous == Some(c) && matches!(c, '-' | '\'' | ',') {
+            latex.push_str("{}");
         }
-        before = Some(c);
+        previous = Some(c);
         match (c, chars.peek()) {
             // Keep a number and its percent sign together.
-            (' ', Some('%')) if set.ends_with(|c: char| c.is_ascii_digit()) => {
-                set.push_str("\\,");
+            (' ', Some('%')) if latex.ends_with(|c: char| c.is_ascii_digit()) => {
+                latex.push_str("\\,");
                 continue;
             }
             // Keep a mark and the marked text together.
-            ('⚠', Some(' ')) if set.is_empty() => {
-                set.push_str("$\\dagger$\\,");
+            ('⚠', Some(' ')) if latex.is_empty() => {
+                latex.push_str("$\\dagger$\\,");
                 chars.next();
                 continue;
             }
-            _ => put(&mut set, c),
+            _ => push_escaped(&mut latex, c),
         }
-        run = match c {
+        unbroken = match c {
             ' ' | '\u{a0}' | '–' | '—' => 0,
-            '-' if !code => 0,
-            _ => run + 1,
+            '-' if !is_code => 0,
+            _ => unbroken + 1,
         };
         let is_in_number = matches!(c, '.' | ',') && chars.peek().is_some_and(char::is_ascii_digit);
-        let place =
+        let is_separator =
             !is_in_number && matches!(c, '-' | '/' | '_' | '.' | ':' | ';' | ',' | '=' | '+' | '@');
-        let inside = chars.peek().is_some_and(|next| *next != ' ');
-        if inside && (run >= RUN || place && run >= SHORT_RUN) {
-            set.push_str("\\allowbreak{}");
-            run = 0;
+        let is_inside_word = chars.peek().is_some_and(|next| *next != ' ');
+        if is_inside_word
+            && (unbroken >= MAX_UNBROKEN || is_separator && unbroken >= MIN_BEFORE_SEPARATOR)
+        {
+            latex.push_str("\\allowbreak{}");
+            unbroken = 0;
         }
     }
-    set
+    latex
 }
 
-fn put(set: &mut String, c: char) {
+fn push_escaped(latex: &mut String, c: char) {
     let known = match c {
         '#' => "\\#",
         '$' => "\\$",
@@ -126,7 +129,7 @@ fn put(set: &mut String, c: char) {
         ']' => "{]}",
         '*' => "{*}",
         ' '..='~' => {
-            set.push(c);
+            latex.push(c);
             return;
         }
         // OT1 lacks the German and Italian quotation marks, so these are imitations.
@@ -176,24 +179,24 @@ fn put(set: &mut String, c: char) {
         'Ø' => "\\O{}",
         'ł' => "\\l{}",
         'Ł' => "\\L{}",
-        _ => return put_other(set, c),
+        _ => return push_accented_or_code_point(latex, c),
     };
-    set.push_str(known);
+    latex.push_str(known);
 }
 
 /// Appends an accented letter, or the number of a character that may lack a glyph.
-fn put_other(set: &mut String, c: char) {
+fn push_accented_or_code_point(latex: &mut String, c: char) {
     for (accent, letters, composed) in ACCENTS {
         let at = composed.chars().position(|known| known == c);
         if let Some(letter) = at.and_then(|at| letters.chars().nth(at)) {
             let _ = match letter {
-                'i' => write!(set, "{accent}{{\\i}}"),
-                _ => write!(set, "{accent}{{{letter}}}"),
+                'i' => write!(latex, "{accent}{{\\i}}"),
+                _ => write!(latex, "{accent}{{{letter}}}"),
             };
             return;
         }
     }
-    let _ = write!(set, "{{[}}U+{:04X}{{]}}", u32::from(c));
+    let _ = write!(latex, "{{[}}U+{:04X}{{]}}", u32::from(c));
 }
 
 #[cfg(test)]

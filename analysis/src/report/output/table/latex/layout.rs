@@ -6,27 +6,28 @@
 
 use std::ops::Range;
 
-use super::columns::Set;
+use super::columns::LatexColumn;
 use super::width::{widest_piece, width};
 
 /// The widths for which a layout is computed, in points, with a font of 10 pt.
-const LINES: [f64; 4] = [
-    // A column of `article` with two columns on A4. IEEEtran and acmart have wider ones.
-    221.0, // The text of `article` with one column.
-    345.0, // The text of `article` with two columns on A4, or a margin of an inch.
-    452.0,
-    // The height of the text of `article` on letter paper, for a table that is turned.
-    HEIGHT,
+const LINE_WIDTHS: [f64; 4] = [
+    221.0,  // A column of two-column `article` on A4. IEEEtran and acmart have wider ones.
+    345.0,  // The text of `article` with one column.
+    452.0,  // The text of `article` with two columns on A4, or a margin of an inch.
+    HEIGHT, // For a rotated table.
 ];
 
 /// The height of the text of `article` on letter paper, in points. A4 is higher.
 const HEIGHT: f64 = 550.0;
 
 /// The height that caption, heads and rules need, in points.
-const AROUND: f64 = 75.0;
+const FRAME_HEIGHT: f64 = 75.0;
 
-/// The height of a line of the notes, in points, and the width of its letters relative to 10 pt.
-const NOTE: (f64, f64) = (9.5, 0.85);
+/// The height of a line of the notes, in points.
+const NOTE_LINE_HEIGHT: f64 = 9.5;
+
+/// The width of the notes' letters relative to 10 pt.
+const NOTE_SCALE: f64 = 0.85;
 
 /// The number of lines that a part of a table has at least, even if its notes are very long.
 const LEAST_LINES: f64 = 6.0;
@@ -35,14 +36,14 @@ const LEAST_LINES: f64 = 6.0;
 const SLACK: f64 = 1.02;
 
 /// The number of rows above which a table counts as a long list.
-const LIST: usize = 12;
+const LONG_TABLE_ROWS: usize = 12;
 
 /// The maximum number of lines in a cell.
 const CELL_LINES: f64 = 4.0;
 
 /// A font size.
 #[derive(Debug, PartialEq)]
-pub(super) struct Size {
+pub(super) struct FontSize {
     pub(super) command: &'static str,
     /// The width of letters relative to 10 pt. Small fonts are wider than their size suggests.
     scale: f64,
@@ -53,20 +54,20 @@ pub(super) struct Size {
 }
 
 /// All sizes, the largest first.
-const SIZES: [Size; 3] = [
-    Size {
+const SIZES: [FontSize; 3] = [
+    FontSize {
         command: "\\small",
         scale: 0.925,
         gap: 5.0,
         line: 11.0,
     },
-    Size {
+    FontSize {
         command: "\\footnotesize",
         scale: 0.85,
         gap: 3.5,
         line: 9.5,
     },
-    Size {
+    FontSize {
         command: "\\scriptsize",
         scale: 0.797,
         gap: 2.0,
@@ -81,19 +82,19 @@ pub(super) enum Space {
     Column,
     /// The width of the page.
     Page,
-    /// The width of a page with small margins. The table is turned on other pages.
+    /// The width of a page with small margins. The table is rotated on other pages.
     WidePage,
     /// The height of the page.
-    Turned,
+    Rotated,
 }
 
 impl Space {
-    const ALL: [Space; 4] = [Space::Column, Space::Page, Space::WidePage, Space::Turned];
+    const ALL: [Space; 4] = [Space::Column, Space::Page, Space::WidePage, Space::Rotated];
 
     /// The width of the place in points, and that of the next wider one.
-    pub(super) fn lines(self) -> (f64, Option<f64>) {
+    pub(super) fn line_widths(self) -> (f64, Option<f64>) {
         let at = self as usize;
-        (LINES[at], LINES.get(at + 1).copied())
+        (LINE_WIDTHS[at], LINE_WIDTHS.get(at + 1).copied())
     }
 }
 
@@ -101,9 +102,9 @@ impl Space {
 #[derive(Debug)]
 pub(super) struct Layout {
     pub(super) place: Space,
-    pub(super) size: &'static Size,
+    pub(super) size: &'static FontSize,
     /// A larger size, and the width of a line from which on it fits, in points.
-    pub(super) larger: Option<(f64, &'static Size)>,
+    pub(super) larger: Option<(f64, &'static FontSize)>,
     /// Whether the table must be scaled to fit.
     pub(super) scaled: bool,
     /// For each column that wraps, its share of the line width.
@@ -113,44 +114,51 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// Chooses the layout for the `narrowest` place or a wider one. `notes` is the width of the notes' text at 10 pt, in points.
-    pub(super) fn of(columns: &[Set], notes: f64, narrowest: Space) -> Layout {
-        let mut layout = Layout::place(columns, narrowest);
+    /// Chooses the layout for the `narrowest` place or a wider one. `notes` is the width of the
+    /// notes' text at 10 pt, in points.
+    pub(super) fn choose(columns: &[LatexColumn], notes: f64, narrowest: Space) -> Layout {
+        let mut layout = Layout::first_fitting(columns, narrowest);
         layout.parts = layout.parts(columns, notes);
         layout
     }
 
-    fn place(columns: &[Set], narrowest: Space) -> Layout {
-        for place in Space::ALL.into_iter().skip_while(|it| *it != narrowest) {
-            let (line, next) = place.lines();
+    fn first_fitting(columns: &[LatexColumn], narrowest: Space) -> Layout {
+        for place in Space::ALL
+            .into_iter()
+            .skip_while(|space| *space != narrowest)
+        {
+            let (line, next) = place.line_widths();
             // Try without wrapping first: a name that is broken in every row reads worse than a
             // small one.
-            for most in [1.0, most_lines(place)] {
+            for max_lines in [1.0, most_lines(place)] {
                 let sizes = match narrowest {
-                    // On a page that is known to be wide, a few wrapped cells read better than the smallest font.
-                    Space::WidePage if most == 1.0 => &SIZES[..2],
+                    // On a page that is known to be wide, a few wrapped cells read better than the
+                    // smallest font.
+                    Space::WidePage if max_lines == 1.0 => &SIZES[..2],
                     Space::WidePage => &SIZES[1..],
                     _ => &SIZES,
                 };
                 for size in sizes {
-                    let Some(widths) = paragraphs(columns, size, line, most) else {
+                    let Some(widths) = wrapped_widths(columns, size, line, max_lines) else {
                         continue;
                     };
-                    if broken(columns, size, &widths, place) {
+                    if wraps_too_much(columns, size, &widths, place) {
                         continue;
                     }
                     let wraps = widths.iter().any(Option::is_some);
-                    let larger = next.filter(|_| !wraps).and_then(|next| {
-                        let unwrapped = |size: &&Size| fits(columns, size, next);
-                        let larger = SIZES.iter().find(unwrapped)?;
-                        (larger != size).then_some((next, larger))
-                    });
+                    let larger = match next {
+                        Some(wider_line) if !wraps => larger_font(columns, size, wider_line),
+                        _ => None,
+                    };
                     return Layout {
                         place,
                         size,
                         larger,
                         scaled: false,
-                        shares: widths.iter().map(|w| w.map(|w| w / line)).collect(),
+                        shares: widths
+                            .iter()
+                            .map(|width| width.map(|width| width / line))
+                            .collect(),
                         parts: Vec::new(),
                     };
                 }
@@ -158,7 +166,7 @@ impl Layout {
         }
         let [.., smallest] = &SIZES;
         Layout {
-            place: Space::Turned,
+            place: Space::Rotated,
             size: smallest,
             larger: None,
             scaled: true,
@@ -168,16 +176,20 @@ impl Layout {
     }
 
     /// Divides the rows among as many floats as they need, if possible between groups of rows.
-    fn parts(&self, columns: &[Set], notes: f64) -> Vec<Range<usize>> {
+    fn parts(&self, columns: &[LatexColumn], notes: f64) -> Vec<Range<usize>> {
         let (width, height) = match self.place {
-            Space::Column => (LINES[0], HEIGHT),
-            Space::Page => (LINES[1], HEIGHT),
-            Space::WidePage | Space::Turned => (HEIGHT, LINES[1]),
+            Space::Column => (LINE_WIDTHS[0], HEIGHT),
+            Space::Page => (LINE_WIDTHS[1], HEIGHT),
+            Space::WidePage | Space::Rotated => (HEIGHT, LINE_WIDTHS[1]),
         };
         let largest = self.larger.map_or(self.size, |(_, size)| size);
-        let notes = (notes * NOTE.1 / width).ceil() * NOTE.0;
-        let room = ((height - AROUND - notes) / largest.line).max(LEAST_LINES);
-        let widths: Vec<Option<f64>> = self.shares.iter().map(|s| s.map(|s| s * width)).collect();
+        let notes = (notes * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
+        let room = ((height - FRAME_HEIGHT - notes) / largest.line).max(LEAST_LINES);
+        let widths: Vec<Option<f64>> = self
+            .shares
+            .iter()
+            .map(|share| share.map(|share| share * width))
+            .collect();
         let lines = lines(columns, self.size, &widths);
         let begins_group = |row: &usize| {
             let names = columns.first().map(|column| &column.shown);
@@ -204,34 +216,57 @@ impl Layout {
     }
 }
 
+/// Returns the value of [`Layout::larger`] for a wider line; `None` if `size` stays the best.
+fn larger_font(
+    columns: &[LatexColumn],
+    size: &FontSize,
+    line: f64,
+) -> Option<(f64, &'static FontSize)> {
+    let largest = SIZES
+        .iter()
+        .find(|candidate| fits(columns, candidate, line))?;
+    (largest != size).then_some((line, largest))
+}
+
 /// Returns the maximum number of lines in a cell.
 fn most_lines(place: Space) -> f64 {
     match place {
         Space::Column | Space::Page | Space::WidePage => CELL_LINES,
-        Space::Turned => f64::INFINITY,
+        Space::Rotated => f64::INFINITY,
     }
 }
 
 /// Whether so many cells wrap that a wider place is better.
-fn broken(columns: &[Set], size: &Size, widths: &[Option<f64>], place: Space) -> bool {
+fn wraps_too_much(
+    columns: &[LatexColumn],
+    size: &FontSize,
+    widths: &[Option<f64>],
+    place: Space,
+) -> bool {
     let lines = lines(columns, size, widths);
     let many = lines.iter().sum::<f64>() > 1.5 * lines.len() as f64;
     match place {
         Space::Column => many,
-        Space::Page | Space::WidePage => many && lines.len() > LIST,
-        Space::Turned => false,
+        Space::Page | Space::WidePage => many && lines.len() > LONG_TABLE_ROWS,
+        Space::Rotated => false,
     }
 }
 
 /// Whether the table fits a line without wrapping.
-fn fits(columns: &[Set], size: &Size, line: f64) -> bool {
-    paragraphs(columns, size, line, 1.0).is_some_and(|widths| widths.iter().all(Option::is_none))
+fn fits(columns: &[LatexColumn], size: &FontSize, line: f64) -> bool {
+    wrapped_widths(columns, size, line, 1.0)
+        .is_some_and(|widths| widths.iter().all(Option::is_none))
 }
 
 /// Returns the widths of the columns that must wrap so that the table fits; `None` if it cannot
 /// fit.
-fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<Option<f64>>> {
-    let natural = |column: &Set| column.width() * size.scale * SLACK;
+fn wrapped_widths(
+    columns: &[LatexColumn],
+    size: &FontSize,
+    page: f64,
+    max_lines: f64,
+) -> Option<Vec<Option<f64>>> {
+    let natural = |column: &LatexColumn| column.width() * size.scale * SLACK;
     let gaps = 2.0 * size.gap * columns.len().saturating_sub(1) as f64;
     let free = page - gaps;
     let total: f64 = columns.iter().map(natural).sum();
@@ -242,36 +277,36 @@ fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<
     // others.
     let mut wrapped: Vec<bool> = columns.iter().map(|column| column.wraps).collect();
     loop {
-        let of = |yes: bool| {
-            let some = columns
-                .iter()
-                .zip(&wrapped)
-                .filter(move |(_, w)| **w == yes);
-            some.map(|(column, _)| natural(column))
-        };
-        let wanted: f64 = of(true).sum();
-        let left = free - of(false).sum::<f64>();
-        let count = of(true).count();
+        let mut wanted = 0.0_f64;
+        let mut fixed = 0.0_f64;
+        let mut count = 0_usize;
+        for (column, wraps) in columns.iter().zip(&wrapped) {
+            if *wraps {
+                wanted += natural(column);
+                count += 1;
+            } else {
+                fixed += natural(column);
+            }
+        }
+        let left = free - fixed;
         if count == 0 || left <= 0.0 {
             return None;
         }
         let fair = left / count as f64;
-        let small = |(column, wrapped): (&Set, &bool)| *wrapped && natural(column) <= fair;
+        let small = |(column, wrapped): (&LatexColumn, &bool)| *wrapped && natural(column) <= fair;
         if let Some(at) = columns.iter().zip(&wrapped).position(small) {
             wrapped[at] = false;
             continue;
         }
         // Divide the room by the amount of text, but no part of a text may stick out.
-        let share = |column: &Set| (left * natural(column) / wanted).max(0.5 * fair);
-        let wrapping = columns.iter().zip(&wrapped).filter(|it| *it.1);
-        let over = wrapping.map(|it| share(it.0)).sum::<f64>() / left;
+        let share = |column: &LatexColumn| (left * natural(column) / wanted).max(0.5 * fair);
+        let wrapping = columns.iter().zip(&wrapped).filter(|(_, wraps)| **wraps);
+        let excess_factor = wrapping.map(|(column, _)| share(column)).sum::<f64>() / left;
         let mut widths = Vec::new();
         for (column, wraps) in columns.iter().zip(wrapped) {
-            let (width, least) = (
-                share(column) / over,
-                column.widest_piece * size.scale * SLACK,
-            );
-            let has_room = least <= width && natural(column) / width <= most;
+            let width = share(column) / excess_factor;
+            let least = column.widest_piece * size.scale * SLACK;
+            let has_room = least <= width && natural(column) / width <= max_lines;
             if wraps && !has_room {
                 return None;
             }
@@ -282,26 +317,26 @@ fn paragraphs(columns: &[Set], size: &Size, page: f64, most: f64) -> Option<Vec<
 }
 
 /// Estimates the number of lines of each row.
-fn lines(columns: &[Set], size: &Size, widths: &[Option<f64>]) -> Vec<f64> {
+fn lines(columns: &[LatexColumn], size: &FontSize, widths: &[Option<f64>]) -> Vec<f64> {
     let rows = columns.first().map_or(0, |column| column.shown.len());
-    let of_cell = |column: &Set, width: f64, row: usize| {
+    let cell_lines = |column: &LatexColumn, width: f64, row: usize| {
         // Wrapped lines are not full.
         let text = column.shown.get(row).map_or(0.0, |text| self::width(text));
         (1.15 * text * size.scale / width).ceil().max(1.0)
     };
-    let of_row = |row: usize| {
+    let row_lines = |row: usize| {
         let cells = columns.iter().zip(widths);
-        let cells = cells.filter_map(|(column, width)| Some(of_cell(column, (*width)?, row)));
+        let cells = cells.filter_map(|(column, width)| Some(cell_lines(column, (*width)?, row)));
         cells.fold(1.0, f64::max)
     };
-    (0..rows).map(of_row).collect()
+    (0..rows).map(row_lines).collect()
 }
 
-impl Set {
+impl LatexColumn {
     /// The width of the widest cell, head or unit at 10 pt.
     fn width(&self) -> f64 {
         let head = self.head.iter().map(|line| width(line));
-        head.fold(self.content.max(self.unit_width), f64::max)
+        head.fold(self.content_width.max(self.unit_width), f64::max)
     }
 
     /// The width of the widest part of cells and head that cannot be broken, at 10 pt.

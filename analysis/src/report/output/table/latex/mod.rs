@@ -18,14 +18,14 @@ use std::ops::Range;
 
 use crate::report::document::{Cell, Table, Text};
 pub(crate) use columns::CONFIDENCE;
-use columns::{Align, Set};
-use layout::{Layout, Size, Space};
+use columns::{Align, LatexColumn};
+use layout::{FontSize, Layout, Space};
 
 /// The number of rows from which on groups of rows are separated by space.
 const ROWS_WITH_SPACE: usize = 6;
 
-/// The number of floats after which all are placed. LaTeX can hold back 18 in old versions.
-const FLOATS: usize = 10;
+/// A `\clearpage` follows after this many floats. Old LaTeX versions can hold back only 18.
+const MAX_PENDING_FLOATS: usize = 10;
 
 /// The explanation of intervals if the notes have none.
 const MARGIN_NOTE: &str = "±: 95 % CI.";
@@ -33,77 +33,103 @@ const MARGIN_NOTE: &str = "±: 95 % CI.";
 /// The explanation of the mark if the notes have none.
 const MARK_NOTE: &str = "⚠ marks a failure or an invalid result; the report says why.";
 
+/// The LaTeX source of a table, and the space that it needs.
+struct Typeset {
+    space: Space,
+    source: String,
+}
+
+impl Typeset {
+    fn may_be_rotated(&self) -> bool {
+        matches!(self.space, Space::WidePage | Space::Rotated)
+    }
+}
+
 impl Table {
-    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A summary loses columns
-    /// until it fits a column of the page.
+    /// Returns the table as one or several floats, with caption, notes and the label `tab:NAME`. A
+    /// summary loses columns until it fits a column of the page.
     pub(crate) fn latex(&self) -> String {
-        let set = |table: &Table| table.set(Space::Column);
-        let mut shorter = self.shortened().into_iter().map(|table| set(&table));
-        let fitting = shorter.find(|(place, _)| *place == Space::Column);
-        match (fitting.unwrap_or_else(|| set(self)), self.transposed()) {
-            ((Space::WidePage | Space::Turned, _), Some(transposed)) => set(&transposed).1,
-            ((_, text), _) => text,
+        let mut shorter = self
+            .shortened()
+            .into_iter()
+            .map(|table| table.typeset(Space::Column));
+        let fitting = shorter.find(|typeset| typeset.space == Space::Column);
+        let typeset = fitting.unwrap_or_else(|| self.typeset(Space::Column));
+        if typeset.may_be_rotated()
+            && let Some(transposed) = self.transposed()
+        {
+            return transposed.typeset(Space::Column).source;
         }
+        typeset.source
     }
 
     /// Like [`Table::latex`], but keeps all columns, and is never transposed.
     pub(crate) fn latex_as_arranged(&self) -> String {
-        match self.set(Space::Column) {
-            (Space::WidePage | Space::Turned, _) => self.stacked().set(Space::Column).1,
-            (_, text) => text,
+        let typeset = self.typeset(Space::Column);
+        if typeset.may_be_rotated() {
+            return self.stacked().typeset(Space::Column).source;
         }
+        typeset.source
     }
 
     /// Like [`Table::latex`], with all columns, for a page with one column and small margins.
     pub(crate) fn latex_on_wide_page(&self) -> String {
-        self.set(Space::WidePage).1
+        self.typeset(Space::WidePage).source
     }
 
-    /// Returns the place that the table needs, from the `narrowest` on, and its file.
-    fn set(&self, narrowest: Space) -> (Space, String) {
+    /// Typesets the table for the `narrowest` space, or a wider one if it does not fit.
+    fn typeset(&self, narrowest: Space) -> Typeset {
         let mut notes = self.all_notes();
         let explanation = self.explanation();
         let texts = notes.iter().chain([&explanation]);
-        let length = texts.map(|text| width::width(&text.terminal())).sum();
-        let mut columns = self.sets();
-        let mut layout = Layout::of(&columns, length, narrowest);
+        let notes_width = texts.map(|text| width::width(&text.terminal())).sum();
+        let mut columns = self.latex_columns();
+        let mut layout = Layout::choose(&columns, notes_width, narrowest);
         if layout.place != Space::Column {
-            let short = self.sets_with_margins();
-            let shorter = Layout::of(&short, length, narrowest);
-            if shorter.place == Space::Column {
-                let has_margins = short.len() < columns.len();
-                (columns, layout) = (short, shorter);
+            let compact_columns = self.latex_columns_with_margins();
+            let compact_layout = Layout::choose(&compact_columns, notes_width, narrowest);
+            if compact_layout.place == Space::Column {
+                let has_margins = compact_columns.len() < columns.len();
+                columns = compact_columns;
+                layout = compact_layout;
                 if has_margins && !notes.iter().any(|note| note.terminal().contains('±')) {
                     notes.push(Text::plain(MARGIN_NOTE));
                 }
             }
         }
-        let written = Written {
+        let writer = TableWriter {
             table: self,
             explanation,
             notes,
             columns: &columns,
             layout: &layout,
         };
-        (layout.place, written.file())
+        Typeset {
+            space: layout.place,
+            source: writer.file(),
+        }
     }
 
-    fn sets(&self) -> Vec<Set> {
+    fn latex_columns(&self) -> Vec<LatexColumn> {
         (0..self.columns.len())
-            .map(|at| Set::new(self, at))
+            .map(|at| LatexColumn::new(self, at))
             .collect()
     }
 
     /// Returns the columns with as many intervals as possible in the column of their numbers.
-    fn sets_with_margins(&self) -> Vec<Set> {
-        let mut sets = Vec::new();
+    fn latex_columns_with_margins(&self) -> Vec<LatexColumn> {
+        let mut latex_columns = Vec::new();
         let mut at = 0;
         while at < self.columns.len() {
-            let with_margins = Set::with_margins(self, at);
-            at += if with_margins.is_some() { 2 } else { 1 };
-            sets.push(with_margins.unwrap_or_else(|| Set::new(self, at - 1)));
+            if let Some(with_margins) = LatexColumn::with_margins(self, at) {
+                latex_columns.push(with_margins);
+                at += 2;
+            } else {
+                latex_columns.push(LatexColumn::new(self, at));
+                at += 1;
+            }
         }
-        sets
+        latex_columns
     }
 
     /// Returns the explanation of the columns, with the conditions of the measurements.
@@ -131,17 +157,19 @@ impl Table {
 /// Returns the beginning of the names of a table's macros: `LatencyTypical` for
 /// `latency-typical`.
 pub(in crate::report) fn macro_name(table: &str) -> String {
-    let word = |word: &str| {
+    let mut name = String::new();
+    for word in table.split('-') {
         let (first, rest) = word.split_at(word.len().min(1));
-        first.to_ascii_uppercase() + rest
-    };
-    // A macro's name has only letters.
-    let letter = |it: char| {
-        it.to_digit(10)
-            .map_or(it, |digit| char::from(b'A' + digit as u8))
-    };
-    let name = String::from_iter(table.split('-').map(word));
-    name.chars().map(letter).collect()
+        name += &first.to_ascii_uppercase();
+        name += rest;
+    }
+    name.chars().map(digit_as_letter).collect()
+}
+
+/// A macro's name may have only letters, so 0 becomes A, 1 becomes B, and so on.
+fn digit_as_letter(c: char) -> char {
+    c.to_digit(10)
+        .map_or(c, |digit| char::from(b'A' + digit as u8))
 }
 
 impl Cell {
@@ -152,15 +180,15 @@ impl Cell {
 }
 
 /// A table with its layout.
-struct Written<'a> {
+struct TableWriter<'a> {
     table: &'a Table,
     explanation: Text,
     notes: Vec<Text>,
-    columns: &'a [Set],
+    columns: &'a [LatexColumn],
     layout: &'a Layout,
 }
 
-impl Written<'_> {
+impl TableWriter<'_> {
     fn file(&self) -> String {
         let mut text = self.packages();
         let name = macro_name(self.table.name);
@@ -174,7 +202,7 @@ impl Written<'_> {
             Space::Page => "table*",
             Space::WidePage => {
                 // The environment has a name of its own because its end must match its beginning.
-                let (line, _) = self.layout.place.lines();
+                let (line, _) = self.layout.place.line_widths();
                 let _ = write!(
                     text,
                     "\\begingroup\n\
@@ -184,11 +212,11 @@ impl Written<'_> {
                 );
                 "\\TableFloat"
             }
-            Space::Turned => "sidewaystable*",
+            Space::Rotated => "sidewaystable*",
         };
         let parts = &self.layout.parts;
         for (at, rows) in parts.iter().enumerate() {
-            if at > 0 && at % FLOATS == 0 {
+            if at > 0 && at % MAX_PENDING_FLOATS == 0 {
                 text += "\\clearpage\n";
             }
             let _ = writeln!(text, "\\begin{{{environment}}}[htbp]\n\\centering");
@@ -216,7 +244,7 @@ impl Written<'_> {
         if self.layout.scaled {
             packages.push("graphicx");
         }
-        if matches!(self.layout.place, Space::WidePage | Space::Turned) {
+        if matches!(self.layout.place, Space::WidePage | Space::Rotated) {
             packages.push("rotating");
         }
         packages.push("siunitx");
@@ -226,7 +254,8 @@ impl Written<'_> {
         )
     }
 
-    /// Returns the caption with its label. A second table of this name in a document gets `tab:NAME-2`.
+    /// Returns the caption with its label. A second table of this name in a document gets
+    /// `tab:NAME-2`.
     fn caption(&self) -> String {
         let name = macro_name(self.table.name);
         format!(
@@ -271,7 +300,12 @@ impl Written<'_> {
             text += "\\resizebox{\\linewidth}{!}{%\n";
         }
         let _ = writeln!(text, "\\begin{{tabular}}{{{}}}\n\\toprule", self.preamble());
-        if self.table.columns.iter().any(|it| !it.head.is_empty()) {
+        if self
+            .table
+            .columns
+            .iter()
+            .any(|column| !column.head.is_empty())
+        {
             let _ = writeln!(text, "{}\\midrule", self.heads());
         }
         text += &self.rows(rows);
@@ -281,26 +315,29 @@ impl Written<'_> {
     }
 
     fn size(&self) -> String {
-        let set = |size: &Size| {
+        let font_commands = |size: &FontSize| {
             format!(
                 "{}\\setlength{{\\tabcolsep}}{{{}pt}}",
                 size.command, size.gap
             )
         };
-        let size = set(self.layout.size);
+        let size = font_commands(self.layout.size);
         match self.layout.larger {
             None => size + "\n",
             Some((line, larger)) => {
                 format!(
                     "\\ifdim\\linewidth<{line}pt {size}\\else{}\\fi\n",
-                    set(larger)
+                    font_commands(larger)
                 )
             }
         }
     }
 
     fn preamble(&self) -> String {
-        let column = |(set, share): (&Set, &Option<f64>)| match (share, &set.align) {
+        let specification = |(column, share): (&LatexColumn, &Option<f64>)| match (
+            share,
+            &column.align,
+        ) {
             (Some(share), _) => {
                 format!(">{{\\raggedright\\arraybackslash}}p{{{share:.3}\\linewidth}}")
             }
@@ -314,7 +351,7 @@ impl Written<'_> {
             .columns
             .iter()
             .zip(&self.layout.shares)
-            .map(column)
+            .map(specification)
             .collect();
         if columns.iter().any(|column| column.len() > 1) {
             // Each column specification has its own line.
@@ -326,41 +363,46 @@ impl Written<'_> {
 
     /// Returns the heads, aligned at their last lines, with the units below them.
     fn heads(&self) -> String {
-        let heights = self.columns.iter().map(|set| set.head.len());
+        let heights = self.columns.iter().map(|column| column.head.len());
         let height = heights.max().unwrap_or(0);
         let mut text = String::new();
         for line in 0..height {
-            let of = |set: &Set| {
-                let at = (line + set.head.len()).checked_sub(height);
-                let head = at.and_then(|at| set.head.get(at));
+            let head_cell = |column: &LatexColumn| {
+                let at = (line + column.head.len()).checked_sub(height);
+                let head = at.and_then(|at| column.head.get(at));
                 head.map_or(String::new(), |head| {
                     format!("{{{}}}", escape::escape(head))
                 })
             };
-            text += &row(self.columns.iter().map(of));
+            text += &row(self.columns.iter().map(head_cell));
         }
-        if self.columns.iter().any(|set| set.unit.is_some()) {
-            let of = |set: &Set| set.unit.as_ref().map(|unit| format!("{{{unit}}}"));
-            text += &row(self.columns.iter().map(|set| of(set).unwrap_or_default()));
+        if self.columns.iter().any(|column| column.unit.is_some()) {
+            let unit_cell =
+                |column: &LatexColumn| column.unit.as_ref().map(|unit| format!("{{{unit}}}"));
+            text += &row(self
+                .columns
+                .iter()
+                .map(|column| unit_cell(column).unwrap_or_default()));
         }
         text
     }
 
     fn rows(&self, rows: Range<usize>) -> String {
         let wrapped = self.layout.shares.iter().any(Option::is_some);
-        let first = |at: usize| self.table.rows.get(at).and_then(|row| row.first());
+        let first_cell = |at: usize| self.table.rows.get(at).and_then(|row| row.first());
         let count = self.table.rows.len();
-        let in_groups = count > ROWS_WITH_SPACE && (1..count).any(|at| first(at) == first(at - 1));
+        let in_groups =
+            count > ROWS_WITH_SPACE && (1..count).any(|at| first_cell(at) == first_cell(at - 1));
         let mut text = String::new();
         for at in rows.clone() {
-            if at > rows.start && (wrapped || in_groups && first(at) != first(at - 1)) {
+            if at > rows.start && (wrapped || in_groups && first_cell(at) != first_cell(at - 1)) {
                 text += if wrapped {
                     "\\addlinespace[2pt]\n"
                 } else {
                     "\\addlinespace\n"
                 };
             }
-            text += &row(self.columns.iter().map(|set| set.cells[at].clone()));
+            text += &row(self.columns.iter().map(|column| column.cells[at].clone()));
         }
         text
     }

@@ -1,3 +1,5 @@
+//! Checks the floats, captions and notes of LaTeX tables.
+
 use super::*;
 use crate::report::document::Column;
 use crate::report::output::table::samples;
