@@ -14,7 +14,7 @@ const FILES: [&str; 6] = [
 ];
 
 /// Files that older directories lack.
-const LATER: [&str; 4] = ["cluster.csv", "stages.csv", "events.csv", "find-max.csv"];
+const OPTIONAL_FILES: [&str; 4] = ["cluster.csv", "stages.csv", "events.csv", "find-max.csv"];
 
 /// Applies `change` to each file in turn. The report must have the lines that `expected` returns,
 /// and must cover the other files.
@@ -49,7 +49,7 @@ fn a_complete_directory_has_no_warnings() {
     assert_eq!(missing(&whole), Vec::<String>::new());
     // Directories from before these files existed are complete, too.
     let older = copy("well");
-    for file in LATER {
+    for file in OPTIONAL_FILES {
         fs::remove_file(older.path().join(file)).unwrap();
     }
     assert_eq!(missing(&report(older.path())), Vec::<String>::new());
@@ -69,7 +69,7 @@ fn a_missing_column_is_named() {
 
 /// Converts CSV as a spreadsheet with decimal commas saves it: with semicolons, some words in
 /// capitals, and empty rows at the end.
-fn german(text: String) -> String {
+fn with_decimal_commas(text: String) -> String {
     let mut reader = ::csv::ReaderBuilder::new()
         .has_headers(false)
         .from_reader(text.as_bytes());
@@ -97,7 +97,7 @@ fn extra_columns_and_other_line_ends_change_nothing() {
     let expected = report(copy("well").path());
     let extra = |text: String| text.replace('\n', ",a note\n");
     let crlf = |text: String| text.replace('\n', "\r\n");
-    for change in [extra as fn(String) -> String, crlf, german] {
+    for change in [extra as fn(String) -> String, crlf, with_decimal_commas] {
         let copy = copy("well");
         for file in FILES {
             edit(&copy.path().join(file), change);
@@ -107,7 +107,7 @@ fn extra_columns_and_other_line_ends_change_nothing() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn rows_of_a_later_version_are_left_out_one_by_one() {
     each_file(
         |bytes| text(bytes).replacen("\n1,", "\n9,", 1).into_bytes(),
@@ -121,7 +121,7 @@ fn rows_of_a_later_version_are_left_out_one_by_one() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_partial_last_line_is_skipped() {
     each_file(
         |mut bytes| {
@@ -138,7 +138,7 @@ fn a_partial_last_line_is_skipped() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
     each_file(
         |bytes| bytes.trim_ascii_end().to_vec(),
@@ -151,7 +151,7 @@ fn a_whole_last_line_without_a_line_break_is_read_with_a_warning() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn malformed_lines_are_skipped_one_by_one() {
     each_file(
         |mut bytes| {
@@ -181,7 +181,7 @@ fn an_empty_file_is_reported() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn directories_in_place_of_files_are_reported() {
     for file in FILES.into_iter().chain(["suite.toml", "environment.json"]) {
         let copy = copy("well");
@@ -196,7 +196,7 @@ fn directories_in_place_of_files_are_reported() {
 /// Reading a device would never end.
 #[cfg(unix)]
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_device_is_not_read() {
     for file in FILES.into_iter().chain(["suite.toml", "environment.json"]) {
         let copy = copy("well");
@@ -260,7 +260,7 @@ fn runs_without_rows_and_operations_have_a_report() {
 
 /// Some numbers are impossible. The largest possible ones must not overflow sums.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn numbers_out_of_range() {
     for (from, to, reason) in [
         (
@@ -389,19 +389,20 @@ fn intervals_of_unknown_operations_are_reported() {
     );
 }
 
+/// Removes the rows of [`RUN`] for these operations from the text of `runs.csv`.
+fn without_rows(text: &str, ops: &[&str]) -> String {
+    let has_op = |line: &str| ops.iter().any(|op| line.contains(&format!(",{op},")));
+    let mut lines: Vec<&str> = text.lines().collect();
+    lines.retain(|line| !(line.contains(RUN) && has_op(line)));
+    lines.join("\n") + "\n"
+}
+
 /// A run that was interrupted while its rows were written must not pass for a complete one.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn runs_with_missing_rows_do_not_count() {
-    let cut = |dir: &Path, lost: &[&str]| {
-        edit(&dir.join("runs.csv"), |text| {
-            let mut lines: Vec<&str> = text.lines().collect();
-            lines.retain(|line| {
-                let mut lost = lost.iter().map(|op| format!(",{op},"));
-                !(line.contains(RUN) && lost.any(|op| line.contains(&op)))
-            });
-            lines.join("\n") + "\n"
-        });
+    let remove_rows = |dir: &Path, lost: &[&str]| {
+        edit(&dir.join("runs.csv"), |text| without_rows(&text, lost));
     };
     for (lost, wrong) in [
         (
@@ -412,7 +413,7 @@ fn runs_with_missing_rows_do_not_count() {
         (&["send"][..], "its row \"send\" is missing"),
     ] {
         let copy = copy("well");
-        cut(copy.path(), lost);
+        remove_rows(copy.path(), lost);
         let report = report(copy.path());
         let expected = format!("runs.csv: {RUN}: {wrong}: the run is invalid");
         assert!(

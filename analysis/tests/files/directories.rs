@@ -64,7 +64,7 @@ fn a_nested_result_directory_is_reported() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn nested_directories_without_runs_are_reported() {
     let root = tempfile::tempdir().unwrap();
     copy_into("well", &root.path().join("a"));

@@ -140,7 +140,8 @@ fn service_times_and_totals_are_checked_too() {
     let run = "telegraft-3-send-at-rate-t1";
     let file = format!("latency/{run}.total.hlog");
     let log = ResultDir::open(copy.path()).unwrap().read_total_hlog(run);
-    let (length, mut intervals) = (Duration::from_secs(10), log.unwrap().intervals);
+    let length = Duration::from_secs(10);
+    let mut intervals = log.unwrap().intervals;
     let mut all = Histogram::<u64>::new(3).unwrap();
     for interval in &mut intervals {
         match interval.tag.as_str() {
@@ -167,17 +168,17 @@ fn service_times_and_totals_are_checked_too() {
         problems.retain(|line| line.starts_with("latency/"));
         problems
     };
-    let of_service = format!(
+    let service_problem = format!(
         "{file}: it has 4501 latencies of send-service, but 4500 successes according to runs.csv: skipped"
     );
-    assert_eq!(write(&all), std::slice::from_ref(&of_service));
+    assert_eq!(write(&all), std::slice::from_ref(&service_problem));
     all.record(7).unwrap();
-    let of_all = |tag: &str| {
+    let total_problem = |tag: &str| {
         format!(
             "{file}: it has 5001 latencies of {tag}, but 5000 successes according to runs.csv: skipped"
         )
     };
-    assert_eq!(write(&all), [of_service, of_all("all")]);
+    assert_eq!(write(&all), [service_problem, total_problem("all")]);
     // The remaining histograms give the response times; those of all operations are their sum.
     report(copy.path());
     let row = |op: &str| {
@@ -190,10 +191,8 @@ fn service_times_and_totals_are_checked_too() {
 
 /// Moves the histograms of [`RUN`] into the packed log, and returns the path of that log.
 fn pack(dir: &Path) -> PathBuf {
-    let (own, packed) = (
-        fs::read_to_string(path(dir)).unwrap(),
-        dir.join("latency/totals.hlog"),
-    );
+    let own = fs::read_to_string(path(dir)).unwrap();
+    let packed = dir.join("latency/totals.hlog");
     fs::write(&packed, own.replace("Tag=", &format!("Tag={RUN}/"))).unwrap();
     fs::remove_file(path(dir)).unwrap();
     packed

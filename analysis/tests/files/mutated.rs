@@ -24,9 +24,9 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 
 #[derive(Clone, Debug)]
 enum Change {
-    Put(usize, u8),
-    Cut(usize),
-    Twice(usize, usize),
+    Overwrite(usize, u8),
+    Truncate(usize),
+    AppendCopy(usize, usize),
 }
 
 fn change() -> impl Strategy<Value = Change> {
@@ -35,9 +35,9 @@ fn change() -> impl Strategy<Value = Change> {
         prop::sample::select(b"\",\n\r0-9.=e[]".to_vec())
     ];
     prop_oneof![
-        8 => (any::<usize>(), byte).prop_map(|(at, byte)| Change::Put(at, byte)),
-        1 => any::<usize>().prop_map(Change::Cut),
-        1 => (any::<usize>(), any::<usize>()).prop_map(|(at, len)| Change::Twice(at, len)),
+        8 => (any::<usize>(), byte).prop_map(|(at, byte)| Change::Overwrite(at, byte)),
+        1 => any::<usize>().prop_map(Change::Truncate),
+        1 => (any::<usize>(), any::<usize>()).prop_map(|(at, len)| Change::AppendCopy(at, len)),
     ]
 }
 
@@ -45,7 +45,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn any_bytes_get_a_report(
         name in prop::sample::select(vec!["well", "troubled", "open"]),
         changes in vec((any::<usize>(), vec(change(), 1..8)), 1..6),
@@ -55,16 +55,19 @@ proptest! {
         for (file, changes) in changes {
             let path = &files[file % files.len()];
             let mut bytes = fs::read(path).unwrap();
-            for change in changes.iter().filter(|_| !bytes.is_empty()).collect::<Vec<_>>() {
+            if bytes.is_empty() {
+                continue;
+            }
+            for change in &changes {
                 let len = bytes.len().max(1);
                 match change {
-                    Change::Put(at, byte) => {
+                    Change::Overwrite(at, byte) => {
                         if let Some(old) = bytes.get_mut(at % len) {
                             *old = *byte;
                         }
                     }
-                    Change::Cut(at) => bytes.truncate(at % len),
-                    Change::Twice(at, more) => {
+                    Change::Truncate(at) => bytes.truncate(at % len),
+                    Change::AppendCopy(at, more) => {
                         let from = at % len;
                         let part = bytes[from.min(bytes.len())..].to_vec();
                         let part = &part[..part.len().min(more % 2_000)];

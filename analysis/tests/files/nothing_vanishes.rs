@@ -10,7 +10,7 @@ use telegraft_test_support::set_cells;
 use super::*;
 
 fn summary(paths: &[&Path]) -> Summary {
-    let paths = Vec::from_iter(paths.iter().map(|it| it.to_path_buf()));
+    let paths: Vec<PathBuf> = paths.iter().map(|path| path.to_path_buf()).collect();
     report::draft(&paths).unwrap().summary().clone()
 }
 
@@ -20,7 +20,7 @@ fn remarks(summary: &Summary) -> String {
 }
 
 /// Sets a column of `runs.csv` in the rows whose index `is_chosen`.
-fn set(dir: &Path, column: &str, text: &str, is_chosen: impl Fn(usize) -> bool) {
+fn set_column(dir: &Path, column: &str, text: &str, is_chosen: impl Fn(usize) -> bool) {
     let path = dir.join("runs.csv");
     if path.exists() {
         set_cells(&path, column, text, |row, _| {
@@ -74,7 +74,7 @@ fn situations_get_a_report_and_the_worst_one_decides() {
 fn the_error_of_a_formula_is_named_with_its_line_in_any_column() {
     for column in ["ok_per_s", "workload", "audit"] {
         let dir = copy("open");
-        set(dir.path(), column, "#REF!", |at| at == 0);
+        set_column(dir.path(), column, "#REF!", |at| at == 0);
         let found = summary(&[dir.path()]);
         let place = format!("runs.csv:2: column {column}: \"#REF!\"");
         assert!(remarks(&found).contains(&place), "{found:?}");
@@ -84,13 +84,20 @@ fn the_error_of_a_formula_is_named_with_its_line_in_any_column() {
 
 #[test]
 fn a_file_of_runs_has_a_report_with_or_without_its_directory() {
-    let (whole, dir) = (summary(&[&committed("well")]), copy("well"));
+    let whole = summary(&[&committed("well")]);
+    let dir = copy("well");
     assert_eq!(summary(&[&committed("well/runs.csv")]), whole);
 
     let file = dir.path().join("my runs.csv");
     fs::rename(dir.path().join("runs.csv"), &file).unwrap();
     let alone = summary(&[&file]);
-    let rates = |it: &Summary| Vec::from_iter(it.rows.iter().map(|row| row.ops_per_s));
+    let rates = |summary: &Summary| {
+        summary
+            .rows
+            .iter()
+            .map(|row| row.ops_per_s)
+            .collect::<Vec<_>>()
+    };
     assert_eq!(rates(&alone), rates(&whole));
     assert!(remarks(&alone).contains("median over the trials"));
     let rows = ResultDir::open(&committed("well"))
@@ -101,18 +108,21 @@ fn a_file_of_runs_has_a_report_with_or_without_its_directory() {
     let is_trial = |id: &str| id.starts_with("telegraft-1-write-heavy-t");
     let trials = rows
         .iter()
-        .filter(|(_, it)| is_trial(&it.run_id) && it.op.as_str() == "all");
-    let mut p99 = Vec::from_iter(trials.map(|(_, it)| match it.response_p99_us {
-        LatencyUs::Known(us) => us,
-        other => panic!("{other:?}"),
-    }));
+        .filter(|(_, row)| is_trial(&row.run_id) && row.op.as_str() == "all");
+    let mut p99: Vec<u64> = trials
+        .map(|(_, row)| match row.response_p99_us {
+            LatencyUs::Known(us) => us,
+            other => panic!("{other:?}"),
+        })
+        .collect();
     p99.sort_unstable();
     assert_eq!(alone.rows[0].p99, LatencyUs::Known(p99[p99.len() / 2]));
 }
 
 #[test]
 fn a_copied_file_of_runs_counts_once_in_either_order() {
-    let (whole, dir) = (committed("well"), tempfile::tempdir().unwrap());
+    let whole = committed("well");
+    let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("runs.csv");
     fs::copy(whole.join("runs.csv"), &file).unwrap();
     for found in [summary(&[&whole, &file]), summary(&[&file, &whole])] {
@@ -126,7 +136,8 @@ fn a_copied_file_of_runs_counts_once_in_either_order() {
 
 #[test]
 fn a_users_table_does_not_replace_the_report_of_results() {
-    let (results, own) = (copy("open"), tempfile::tempdir().unwrap());
+    let results = copy("open");
+    let own = tempfile::tempdir().unwrap();
     let file = own.path().join("runs.csv");
     fs::write(&file, "nodes,tps\n3,7\n").unwrap();
     let table = report::ForeignReport::of_tables(std::slice::from_ref(&file), &"".parse().unwrap())
@@ -138,7 +149,8 @@ fn a_users_table_does_not_replace_the_report_of_results() {
 
 #[test]
 fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
-    let (first, second) = (copy("well"), copy("well"));
+    let first = copy("well");
+    let second = copy("well");
     edit(&second.path().join("runs.csv"), |text| {
         let is_kept =
             |line: &&str| line.starts_with("schema") || line.contains("telegraft-1-write-heavy-t");
@@ -147,8 +159,8 @@ fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
             .flat_map(|line| [line, "\n"])
             .collect()
     });
-    set(second.path(), "replicas", "7", |_| true);
-    set(second.path(), "config_hash", "seven", |_| true);
+    set_column(second.path(), "replicas", "7", |_| true);
+    set_column(second.path(), "config_hash", "seven", |_| true);
     let both = [first.path(), second.path()];
     let draft = report::draft(&both.map(Path::to_owned)).unwrap();
     assert!(draft.summary().rows.iter().any(|row| row.replicas == 7));
@@ -159,21 +171,21 @@ fn a_size_from_another_directory_is_shown_unpaired_or_named_with_the_reason() {
             .contains("paired only within a directory")
     );
 
-    set(second.path(), "warmup_s", "7.5", |_| true);
+    set_column(second.path(), "warmup_s", "7.5", |_| true);
     let text = remarks(&summary(&both));
     assert!(text.contains("×7") && text.contains("warm-up"), "{text}");
 }
 
 /// What happens to a result directory.
 #[derive(Clone, Debug)]
-enum Harm {
+enum Damage {
     /// A column gets a text in some rows.
     Cells(&'static str, &'static str, std::ops::Range<usize>),
     Remove(&'static str),
     CutInHalf(&'static str),
 }
 
-fn harm() -> impl Strategy<Value = Harm> {
+fn damage() -> impl Strategy<Value = Damage> {
     use prop::sample::select;
     let files = [
         "runs.csv",
@@ -191,33 +203,35 @@ fn harm() -> impl Strategy<Value = Harm> {
         1..40_usize,
     );
     prop_oneof![
-        3 => cells.prop_map(|(column, text, from, rows)| Harm::Cells(column, text, from..from + rows)),
-        2 => select(files.to_vec()).prop_map(Harm::Remove),
-        1 => select(files[3..].to_vec()).prop_map(Harm::CutInHalf),
+        3 => cells.prop_map(|(column, text, from, rows)| Damage::Cells(column, text, from..from + rows)),
+        2 => select(files.to_vec()).prop_map(Damage::Remove),
+        1 => select(files[3..].to_vec()).prop_map(Damage::CutInHalf),
     ]
 }
 
-fn apply(harm: &Harm, dir: &Path) {
-    match harm {
-        Harm::Cells(column, text, rows) => set(dir, column, text, |at| rows.contains(&at)),
-        Harm::Remove(name) if dir.join(name).is_dir() => {
+fn apply(damage: &Damage, dir: &Path) {
+    match damage {
+        Damage::Cells(column, text, rows) => set_column(dir, column, text, |at| rows.contains(&at)),
+        Damage::Remove(name) if dir.join(name).is_dir() => {
             fs::remove_dir_all(dir.join(name)).unwrap()
         }
-        Harm::Remove(name) | Harm::CutInHalf(name) if !dir.join(name).exists() => {}
-        Harm::Remove(name) => fs::remove_file(dir.join(name)).unwrap(),
-        Harm::CutInHalf(name) => edit(&dir.join(name), |text| text[..text.len() / 2].to_owned()),
+        Damage::Remove(name) | Damage::CutInHalf(name) if !dir.join(name).exists() => {}
+        Damage::Remove(name) => fs::remove_file(dir.join(name)).unwrap(),
+        Damage::CutInHalf(name) => edit(&dir.join(name), |text| text[..text.len() / 2].to_owned()),
     }
 }
 
 /// Returns the number that follows these words, or 0 without them.
 fn number_after(words: &str, text: &str) -> usize {
-    let rest = text.split_once(words).map_or("0", |it| it.1);
+    let rest = text.split_once(words).map_or("0", |(_, rest)| rest);
     rest.split(' ').next().unwrap().parse().unwrap()
 }
 
 fn run_count(dir: &Path) -> usize {
     let rows = ResultDir::open(dir).unwrap().read_runs().unwrap().rows;
-    std::collections::BTreeSet::from_iter(rows.into_iter().map(|it| it.1.run_id)).len()
+    let ids: std::collections::BTreeSet<String> =
+        rows.into_iter().map(|(_, row)| row.run_id).collect();
+    ids.len()
 }
 
 proptest! {
@@ -225,39 +239,46 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 48, max_shrink_iters: 64, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "slow: the gate runs it"]
+    #[ignore = "slow: CI runs it"]
     fn each_run_is_used_or_counted_and_no_violation_is_lost(
-        inputs in vec((prop::sample::select(vec!["well", "open", "stress/five", "stress/violated"]), vec(harm(), 0..4), 0..10), 1..4),
+        inputs in vec((prop::sample::select(vec!["well", "open", "stress/five", "stress/violated"]), vec(damage(), 0..4), 0..10), 1..4),
     ) {
         let root = tempfile::tempdir().unwrap();
         copy_results(&committed("open"), &root.path().join("sound"));
-        let (mut given, mut is_violated, mut named) = (run_count(&committed("open")), false, Vec::new());
-        for (at, (name, harms, plant)) in inputs.iter().enumerate() {
+        let mut given = run_count(&committed("open"));
+        let mut is_violated = false;
+        let mut without_rows = Vec::new();
+        for (at, (name, damages, draw)) in inputs.iter().enumerate() {
+            // Each kind of violation is planted in one of ten inputs.
+            let fails_audit = *draw == 0;
+            let fails_situation = *draw == 1;
             let dir = root.path().join(format!("input-{at}"));
             copy_results(&committed(name), &dir);
             let runs = run_count(&dir);
-            if *plant == 0 {
-                set(&dir, "audit", "a message is lost", |row| row == 1);
+            if fails_audit {
+                set_column(&dir, "audit", "a message is lost", |row| row == 1);
             }
-            for harm in harms {
-                apply(harm, &dir);
+            for damage in damages {
+                apply(damage, &dir);
             }
-            let (has_rows, has_verdict) = (dir.join("runs.csv").exists(), dir.join("verdict").exists());
-            if *plant == 1 {
+            let has_rows = dir.join("runs.csv").exists();
+            let has_verdict = dir.join("verdict").exists();
+            if fails_situation {
                 let parent = if has_rows { &dir } else { root.path() };
                 write_situations(&parent.join("situations-mine"), "violated", false);
             }
-            is_violated |= *plant == 1 || *plant == 0 && has_rows || *name == "stress/violated" && (has_rows || has_verdict);
+            let fails_stress = *name == "stress/violated" && (has_rows || has_verdict);
+            is_violated |= fails_situation || (fails_audit && has_rows) || fails_stress;
             if has_rows {
                 given += runs;
             } else {
-                named.push(format!("input-{at}"));
+                without_rows.push(format!("input-{at}"));
             }
         }
         let draft = report::draft(&[root.path().to_owned()]).unwrap();
         let text = remarks(draft.summary());
         prop_assert_eq!(draft.summary().consistent == Some(false), is_violated, "{}", &draft.summary().verdict);
-        prop_assert!(named.iter().all(|it| text.contains(it)), "{}", text);
+        prop_assert!(without_rows.iter().all(|name| text.contains(name)), "{}", text);
         match draft.json() {
             Ok(json) => {
                 let used = serde_json::from_str::<Value>(&json).unwrap()["runs"].as_array().unwrap().len();

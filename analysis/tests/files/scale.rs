@@ -18,7 +18,7 @@ const MOST_TIME: Duration = Duration::from_secs(60);
 /// A twentieth of 1,000 runs.
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn large_directories_fit_into_little_memory() {
     let dir = tempfile::tempdir().unwrap();
     let large = dir.path().join("large");

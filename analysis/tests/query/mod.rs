@@ -100,20 +100,23 @@ fn report_tables(path: &Path) -> Value {
     serde_json::from_str::<Value>(&json).unwrap()["tables"].take()
 }
 
-/// Whether a cell of the report has the same value. The report's JSON has a marked value as text, with three digits.
-fn is_same_cell(own: &Value, reported: &Value) -> bool {
+/// Whether a cell of the report has the same value. The report's JSON has a marked value as text,
+/// with three digits.
+fn is_same_cell(queried: &Value, reported: &Value) -> bool {
     match reported.as_str().map(|text| text.trim_start_matches("⚠ ")) {
-        Some(">timeout") => own.is_null(),
+        Some(">timeout") => queried.is_null(),
         Some(text) => {
             let rounded: f64 = text.replace([',', '>'], "").parse().unwrap();
-            own.as_f64()
-                .is_some_and(|own| (own / rounded - 1.0).abs() < 0.006)
+            queried
+                .as_f64()
+                .is_some_and(|queried| (queried / rounded - 1.0).abs() < 0.006)
         }
-        None => own == reported,
+        None => queried == reported,
     }
 }
 
-/// Finds a row of its own for each row of the report. Returns the number of compared cells.
+/// Matches each row of the report to a different row of `table`. Returns the number of compared
+/// cells.
 fn assert_equal_to_report(path: &Path) -> usize {
     let reported = report_tables(path);
     let failover = if reported["failover"].is_null() {
@@ -141,16 +144,16 @@ fn assert_equal_to_report(path: &Path) -> usize {
                 .filter(|key| row.get(key).is_some())
                 .collect();
             let system = row["system"].as_str().unwrap();
-            let found = unused.iter().position(|own| {
-                own["workload"] == row["workload"]
-                    && own["op"] == row["op"].as_str().unwrap_or("all")
-                    && system.contains(own["system"].as_str().unwrap())
-                    && own["replicas"]
+            let found = unused.iter().position(|queried| {
+                queried["workload"] == row["workload"]
+                    && queried["op"] == row["op"].as_str().unwrap_or("all")
+                    && system.contains(queried["system"].as_str().unwrap())
+                    && queried["replicas"]
                         .as_u64()
                         .is_none_or(|count| system.contains(&format!("×{count}")))
                     && keys
                         .iter()
-                        .all(|key| is_same_cell(&own[key.replace("typical", "ops")], &row[key]))
+                        .all(|key| is_same_cell(&queried[key.replace("typical", "ops")], &row[key]))
             });
             unused.remove(found.unwrap_or_else(|| panic!("{}: no row like {row}", path.display())));
             compared += keys.len();
@@ -242,10 +245,10 @@ fn ratios_equal_the_report() {
         .collect();
     assert!(!others.is_empty());
     for row in others {
-        let is_same = |own: &Value| {
+        let is_same = |queried: &Value| {
             ["workload", "ops_per_s_ratio", "ops_per_s_ratio_95"]
                 .iter()
-                .all(|key| own[key] == row[key])
+                .all(|key| queried[key] == row[key])
         };
         assert!(rows.iter().any(is_same), "{row}");
     }
@@ -326,7 +329,8 @@ fn labels_and_titles_are_escaped() {
             };
             String::from_utf8(query(&path).table(&layout).unwrap().bytes).unwrap()
         };
-        let (latex, markdown) = (text(TableFormat::Latex), text(TableFormat::Markdown));
+        let latex = text(TableFormat::Latex);
+        let markdown = text(TableFormat::Markdown);
         assert!(
             latex.contains(r"\{x\}\%") && !latex.contains(r"\input{"),
             "{latex}"
@@ -360,6 +364,23 @@ fn labels_and_titles_are_escaped() {
 
 const SETTINGS: [&str; 3] = ["replicas", "clients", "system"];
 
+/// Returns the digit of a generated throughput that encodes a setting.
+fn digit(throughput: u64, setting: &str) -> char {
+    let position = SETTINGS.iter().position(|name| *name == setting).unwrap();
+    throughput.to_string().remove(position)
+}
+
+/// Reads the number of configurations from a plot's warning `Left out: …`; 0 without one.
+fn left_out_count(messages: &[String]) -> usize {
+    match messages
+        .iter()
+        .find_map(|text| text.strip_prefix("Left out: "))
+    {
+        Some(rest) => rest.split(' ').next().unwrap().parse().unwrap(),
+        None => 0,
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig {
         cases: 60,
@@ -381,7 +402,6 @@ proptest! {
         fs::write(&path, format!("replicas,clients,system,throughput\n{}", lines.concat())).unwrap();
         let expected: Vec<u64> = grid.iter().map(|(r, c, s)| r * 100 + c * 10 + s).collect();
         let mut query = query(&path);
-        let digit = |value: u64, setting| value.to_string().remove(SETTINGS.iter().position(|own| *own == setting).unwrap());
 
         let mut cells = Vec::new();
         for row in table(&query, order[0], order[1], "") {
@@ -400,7 +420,7 @@ proptest! {
         query.relative_to = format!("replicas={least}").parse().ok();
         for row in table(&query, "", "", "") {
             let value = row["ops_per_s"].as_u64().unwrap();
-            let baseline = Some(least * 100 + value % 100).filter(|own| expected.contains(own));
+            let baseline = Some(least * 100 + value % 100).filter(|throughput| expected.contains(throughput));
             let divisor = row["ops_per_s_ratio"].as_f64().map(|ratio| (value as f64 / ratio).round() as u64);
             prop_assert_eq!(divisor, baseline);
         }
@@ -412,9 +432,9 @@ proptest! {
             query.filters = options.split(' ').flat_map(str::parse).collect();
         }
         let plot = query.plot(&layout).unwrap();
-        let (svg, rows) = (String::from_utf8(plot.bytes).unwrap(), table(&query, "", "", ""));
+        let svg = String::from_utf8(plot.bytes).unwrap();
+        let rows = table(&query, "", "", "");
         let drawn = rows.iter().filter(|row| svg.matches(&format!(": {}</title>", row["ops_per_s"])).count() == 1);
-        let left_out = plot.messages.iter().find_map(|text| text.strip_prefix("Left out: ")?.split(' ').next()?.parse().ok());
-        prop_assert_eq!(drawn.count() + left_out.unwrap_or(0), rows.len());
+        prop_assert_eq!(drawn.count() + left_out_count(&plot.messages), rows.len());
     }
 }

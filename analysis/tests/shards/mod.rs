@@ -37,12 +37,12 @@ struct Reported {
     report: Report,
 }
 
-fn report_on(shares: &[ShardFixture]) -> Reported {
+fn report_on(shards: &[ShardFixture]) -> Reported {
     let dir = tempfile::tempdir().unwrap();
-    let paths: Vec<PathBuf> = (1..=shares.len())
+    let paths: Vec<PathBuf> = (1..=shards.len())
         .map(|n| dir.path().join(format!("generator-{n}")))
         .collect();
-    for (path, fixture) in paths.iter().zip(shares) {
+    for (path, fixture) in paths.iter().zip(shards) {
         write_shard(path, *fixture);
     }
     let report = report::write_all(&paths, &paths[0]).unwrap();
@@ -71,10 +71,10 @@ fn table(dir: &Path, name: &str) -> String {
 #[test]
 fn four_shards_have_the_same_report_as_one_generator() {
     let whole = report_on(&[WHOLE]);
-    let shared = report_on(&four_shards());
-    assert_eq!(rows(&shared.report), rows(&whole.report));
+    let sharded = report_on(&four_shards());
+    assert_eq!(rows(&sharded.report), rows(&whole.report));
 
-    let text = &shared.report.markdown;
+    let text = &sharded.report.markdown;
     let from = "1: generator-1, 2: generator-2, 3: generator-3, 4: generator-4";
     let line = format!("| {RUN} | 4 of 4 | {from} | – |");
     assert!(text.contains(&line), "{text}");
@@ -82,8 +82,8 @@ fn four_shards_have_the_same_report_as_one_generator() {
 
     // The order of the directories does not matter.
     let [one, two, three, four] = four_shards();
-    let turned = report_on(&[three, one, four, two]);
-    assert_eq!(rows(&turned.report), rows(&whole.report));
+    let reordered = report_on(&[three, one, four, two]);
+    assert_eq!(rows(&reordered.report), rows(&whole.report));
 }
 
 #[test]
@@ -94,28 +94,28 @@ fn failures_of_all_shards_count_in_percentiles() {
         failed: 12,
         ..WHOLE
     }]);
-    let shared = report_on(&four_shards().map(|fixture| ShardFixture {
+    let sharded = report_on(&four_shards().map(|fixture| ShardFixture {
         failed: 3,
         ..fixture
     }));
-    assert_eq!(rows(&shared.report), rows(&whole.report));
-    let [whole, shared] = [whole, shared].map(|it| table(it.dir.path(), "latency"));
+    assert_eq!(rows(&sharded.report), rows(&whole.report));
+    let [whole, sharded] = [whole, sharded].map(|reported| table(reported.dir.path(), "latency"));
     let timeouts = |text: &str| -> Vec<String> {
         let rows = text.lines().filter(|row| row.contains("| >timeout"));
         rows.map(str::to_owned).collect()
     };
-    assert_eq!(timeouts(&shared), timeouts(&whole));
+    assert_eq!(timeouts(&sharded), timeouts(&whole));
     assert_eq!(timeouts(&whole).len(), 3, "{whole}");
 }
 
 /// Compares the percentiles with the sorted latencies, without any histogram.
 #[test]
 fn percentiles_of_shards_match_the_latencies() {
-    let shared = report_on(&four_shards());
+    let sharded = report_on(&four_shards());
     let mut send: Vec<u64> = times_us("send").into_iter().map(|(us, _)| us).collect();
     send.sort_unstable();
     let row = "| write-heavy | send | telegraft ×3 |";
-    let latency = table(shared.dir.path(), "latency");
+    let latency = table(sharded.dir.path(), "latency");
     let cells = latency.lines().find(|line| line.starts_with(row)).unwrap();
     let cells: Vec<&str> = cells.split('|').map(str::trim).collect();
     for (cell, per_mille) in cells[4..=8].iter().zip([500, 900, 990, 999, 1000]) {
@@ -140,8 +140,8 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
         shard: "2/3",
         ..two
     };
-    let odd = ShardFixture { shard: "x", ..two };
-    for (shares, count, expected) in [
+    let malformed = ShardFixture { shard: "x", ..two };
+    for (shards, count, expected) in [
         (vec![one, two, four], "3 of 4", "shard 3 of 4 is missing"),
         (vec![two], "1 of 4", "shards 1, 3, 4 of 4 are missing"),
         (
@@ -154,9 +154,13 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
             "3 of 4",
             "shard 2/3 has a different shard count; shard 2 of 4 is missing",
         ),
-        (vec![odd], "1 of ?", "shard \"x\" is not of the form 2/4"),
+        (
+            vec![malformed],
+            "1 of ?",
+            "shard \"x\" is not of the form 2/4",
+        ),
     ] {
-        let Reported { report, .. } = report_on(&shares);
+        let Reported { report, .. } = report_on(&shards);
         let text = &report.markdown;
         assert!(text.contains(&format!("| {count} |")), "{text}");
         assert!(
@@ -166,10 +170,11 @@ fn missing_duplicate_and_mismatched_shards_are_reported() {
         assert!(text.contains("| ⚠ 0/1 | ok |"), "{text}");
         let line = format!("- ⚠ {RUN}: incomplete: {expected}\n");
         assert!(report.terminal.contains(&line), "{}", report.terminal);
-        let extra = shares.len() - 1 > usize::from(count.as_bytes()[0] - b'1');
+        let merged: usize = count[..1].parse().unwrap();
+        let has_unused_shard = shards.len() > merged;
         assert_eq!(
             text.contains(": skipped"),
-            extra || expected.contains("not of the form")
+            has_unused_shard || expected.contains("not of the form")
         );
     }
 }
@@ -248,7 +253,7 @@ fn shards_with_different_clocks_are_reported_with_the_rate_of_their_common_time(
     assert!(text.contains(row), "{text}");
 }
 
-fn nonce(path: &Path, nonce: &str) {
+fn set_nonce(path: &Path, nonce: &str) {
     let suite = path.join("suite.toml");
     let text = fs::read_to_string(&suite).unwrap();
     fs::write(&suite, text.replace("5f3a", nonce)).unwrap();
@@ -262,7 +267,7 @@ fn separate_directories_share_one_report() {
     let [a, b] = ["a", "b"].map(|name| dir.path().join(name));
     fixtures::trials(&a, &[1_000, 2_000], 0);
     fixtures::trials(&b, &[3_000], 0);
-    nonce(&b, "0001");
+    set_nonce(&b, "0001");
     let both = [a.clone(), b.clone()];
     let out = dir.path().join("both");
     let report = report::write_all(&both, &out).unwrap();
