@@ -49,7 +49,8 @@ pub struct Comparison {
     pub(super) sides: [String; 2],
     /// The names of both sides in sentences, as short as they can be.
     pub(super) short: [String; 2],
-    /// The name of the first side in sentences, or the values of the setting that it has.
+    /// How sentences refer to the first side: by its name, or by its values of the compared
+    /// setting.
     pub(super) baseline: String,
     /// The letters of both sides in tables and notes.
     pub(super) letters: [&'static str; 2],
@@ -70,7 +71,7 @@ pub struct Comparison {
     pub(super) invalid: Vec<Invalid>,
     /// Facts that may invalidate the comparison.
     pub(super) warnings: Vec<String>,
-    /// Messages about missing figures or runs, which make a check for regressions incomplete.
+    /// Messages about missing metrics or runs, which make a check for regressions incomplete.
     pub(super) gaps: Vec<String>,
     /// Other differences between the sides.
     pub(super) differs: Vec<String>,
@@ -85,7 +86,8 @@ pub struct Comparison {
 /// A configuration without a counterpart.
 #[derive(Debug, Serialize)]
 pub(super) struct Unpaired {
-    /// The letter of the configuration's side. A comparison within one directory always uses the first letter.
+    /// The letter of the configuration's side. A comparison within one directory always uses the
+    /// first letter.
     pub(super) side: &'static str,
     pub(super) configuration: String,
 }
@@ -93,7 +95,8 @@ pub(super) struct Unpaired {
 /// An invalid run, which the comparison leaves out.
 #[derive(Debug, Serialize)]
 pub(super) struct Invalid {
-    /// The letter of the run's side. A comparison within one directory always uses the first letter.
+    /// The letter of the run's side. A comparison within one directory always uses the first
+    /// letter.
     pub(super) side: &'static str,
     pub(super) run: String,
     pub(super) why: String,
@@ -140,22 +143,27 @@ impl Comparison {
         let is_empty = |side: &usize| {
             self.pairs
                 .iter()
-                .all(|it| it.sides[*side].iter().all(|trial| trial.is_invalid))
+                .all(|pair| pair.sides[*side].iter().all(|trial| trial.is_invalid))
         };
         let empty: Vec<usize> = (0..2).filter(is_empty).collect();
-        let is_theirs = |one: &&Invalid| {
-            self.what.has_one_source() || empty.iter().any(|at| self.letters[*at] == one.side)
+        let is_on_empty_side = |run: &&Invalid| {
+            self.what.has_one_source() || empty.iter().any(|side| self.letters[*side] == run.side)
         };
-        let theirs = self.invalid.iter().filter(is_theirs);
-        let reasons = distinct(theirs.map(|one| one.why.as_str()));
-        let whose = match (empty.as_slice(), self.what) {
+        let invalid_runs = self.invalid.iter().filter(is_on_empty_side);
+        let reasons = distinct(invalid_runs.map(|run| run.why.as_str()));
+        let side_name = match (empty.as_slice(), self.what) {
             ([], _) | (_, Compared::Halves) => return None,
             ([side], Compared::Setting(_)) => self.letters[*side].to_owned(),
             ([side], _) => self.short[*side].clone(),
             _ => "either side".to_owned(),
         };
-        (!self.pairs.is_empty() && !reasons.is_empty())
-            .then(|| format!("no run of {whose} is valid ({})", reasons.join(", ")))
+        if self.pairs.is_empty() || reasons.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "no run of {side_name} is valid ({})",
+            reasons.join(", ")
+        ))
     }
 
     /// Sets the names of both sides in sentences.
@@ -167,12 +175,14 @@ impl Comparison {
     /// Compares the valid trials of each pair of configurations.
     pub(super) fn take_pairs(&mut self, pairs: Vec<Pair>) {
         self.pairs = pairs;
-        // Intervals between the values of a setting are not widened for multiple tests, so that they match the report's.
+        // Intervals between the values of a setting are not widened for multiple tests, so that
+        // they match the report's.
         let is_corrected = !matches!(self.what, Compared::Setting(_));
         (self.rows, self.stalls) = self.compare(Selection::Counted, is_corrected);
     }
 
-    /// Returns the rows and the stalls of the selected trials. `is_corrected` widens the intervals for multiple tests.
+    /// Returns the rows and the stalls of the selected trials. `is_corrected` widens the intervals
+    /// for multiple tests.
     pub(super) fn compare(
         &self,
         selection: Selection,
@@ -187,16 +197,17 @@ impl Comparison {
     }
 
     pub(super) fn take_unpaired(&mut self, side: &'static str, names: Vec<String>) {
-        let of = |configuration| Unpaired {
-            side,
-            configuration,
-        };
-        self.unpaired.extend(names.into_iter().map(of));
+        for configuration in names {
+            self.unpaired.push(Unpaired {
+                side,
+                configuration,
+            });
+        }
     }
 
     /// Notes what is wrong with the runs and files of all sides. Each side comes with its letter.
     pub(super) fn take_notes(&mut self, sides: impl IntoIterator<Item = (&'static str, Side)>) {
-        let sides = Vec::from_iter(sides);
+        let sides: Vec<_> = sides.into_iter().collect();
         let runs = sides.iter().flat_map(|(_, side)| match side {
             Side::Results(data) => &data.runs[..],
             Side::Foreign(_) => &[],
@@ -205,19 +216,18 @@ impl Comparison {
         for (letter, side) in sides {
             match side {
                 Side::Results(data) => {
-                    let side = text_if(!self.what.has_one_source(), format!(" of {letter}"));
-                    for it in summarise(data.runs.iter()) {
-                        let (runs, advice) = (
-                            counted(it.runs, "run"),
-                            it.worst.advice(it.arrival).trim_end_matches('.'),
-                        );
+                    let of_side = text_if(!self.what.has_one_source(), format!(" of {letter}"));
+                    for cause in summarise(data.runs.iter()) {
+                        let runs = counted(cause.runs, "run");
+                        let advice = cause.worst.advice(cause.arrival).trim_end_matches('.');
                         self.warnings
-                            .push(format!("in {runs}{side}, {:#}. {advice}", it.worst));
+                            .push(format!("in {runs}{of_side}, {:#}. {advice}", cause.worst));
                     }
                     self.gaps.extend(data.unfinished());
                     for shortfall in shortfalls(&data) {
-                        self.gaps
-                            .extend(shortfall.is_unfinished.then(|| shortfall.text.clone()));
+                        if shortfall.is_unfinished {
+                            self.gaps.push(shortfall.text.clone());
+                        }
                         self.warnings.push(shortfall.text);
                     }
                     self.take_problems(letter, *data);
@@ -236,7 +246,7 @@ impl Comparison {
             let violated = data
                 .situations
                 .iter()
-                .filter(|it| it.standing == Standing::Violated);
+                .filter(|situation| situation.standing == Standing::Violated);
             self.warnings.push(format!(
                 "not compared (no metrics): {all} of {side} ({} violated); see `telegraft report`",
                 violated.count()

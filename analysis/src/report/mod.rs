@@ -111,7 +111,8 @@ pub fn draft(paths: &[PathBuf]) -> Result<Draft, AnalysisError> {
     draft_with(paths, &[])
 }
 
-/// Like [`draft`], with these percentiles in the summary and the tables of latency. Without any, the suite's or the usual ones apply.
+/// Like [`draft`], with these percentiles in the summary and the latency tables. If the list is
+/// empty, the suite's percentiles or the defaults apply.
 #[doc(hidden)]
 pub fn draft_with(paths: &[PathBuf], percentiles: &[Percentile]) -> Result<Draft, AnalysisError> {
     let data = Data::read(paths)?.with_percentiles(percentiles);
@@ -153,13 +154,13 @@ impl Draft {
         &self.report
     }
 
-    /// Returns the answer in short.
+    /// Returns the summary of the results.
     pub fn summary(&self) -> &Summary {
         &self.summary
     }
 
-    /// Returns the summary as the commands print it: with a second table, and with ANSI escape sequences for bold and
-    /// colour. `end` has the last lines.
+    /// Returns the summary as the commands print it: with a second table, and with ANSI escape
+    /// sequences for bold and colour. `end` has the last lines.
     pub fn styled_summary(&self, end: &str) -> String {
         self.summary.styled(&self.layout, end)
     }

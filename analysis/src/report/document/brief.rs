@@ -1,11 +1,11 @@
-//! The part of a table that a report shows. The files in `tables/`, JSON and write-ups have all of it.
+//! Shortens a table for the report. `tables/`, JSON and write-ups keep the full table.
 
 use super::table::{Cell, ColumnKind, Table, are_unknown};
 use crate::input::op::ALL;
 
 impl Table {
-    /// Returns the table without the rows of single kinds of operations, without intervals on rates that were set, and
-    /// without the columns that only its files have.
+    /// Returns the table without per-operation rows, intervals on fixed rates, and file-only
+    /// columns.
     pub(crate) fn brief(&self) -> Table {
         let mut table = self.clone();
         table.usual_rows.clear();
@@ -17,7 +17,7 @@ impl Table {
                 }
             }
         }
-        table.keep_all_operations();
+        table.keep_total_rows();
         table.for_readers().without_columns(|column, cells| {
             column.file_only
                 || column.kind == ColumnKind::Interval && are_unknown(cells)
@@ -25,20 +25,22 @@ impl Table {
         })
     }
 
-    /// Removes the rows of single kinds of operations from each configuration that has a row for all of them.
-    fn keep_all_operations(&mut self) {
-        let Some(op) = self.position("op") else {
+    /// Removes the per-operation rows of each configuration that has a total row.
+    fn keep_total_rows(&mut self) {
+        let Some(op_column) = self.position("op") else {
             return;
         };
-        let is_name = |at: &usize| self.columns[*at].kind == ColumnKind::Text;
-        let names: Vec<usize> = (0..self.columns.len()).take_while(is_name).collect();
-        let is_same = |one: &Vec<Cell>, other: &Vec<Cell>| {
-            names.iter().all(|at| *at == op || one[*at] == other[*at])
+        let is_text = |at: &usize| self.columns[*at].kind == ColumnKind::Text;
+        let id_columns: Vec<usize> = (0..self.columns.len()).take_while(is_text).collect();
+        let same_configuration = |one: &Vec<Cell>, other: &Vec<Cell>| {
+            id_columns
+                .iter()
+                .all(|at| *at == op_column || one[*at] == other[*at])
         };
-        let is_all = |row: &&Vec<Cell>| row[op] == Cell::text(ALL);
-        let kept = self.rows.chunk_by(is_same).flat_map(|rows| {
-            let has_all = rows.iter().any(|row| is_all(&row));
-            rows.iter().filter(move |row| !has_all || is_all(row))
+        let is_total = |row: &&Vec<Cell>| row[op_column] == Cell::text(ALL);
+        let kept = self.rows.chunk_by(same_configuration).flat_map(|rows| {
+            let has_total = rows.iter().any(|row| is_total(&row));
+            rows.iter().filter(move |row| !has_total || is_total(row))
         });
         self.rows = kept.cloned().collect();
     }

@@ -1,24 +1,30 @@
-//! The order in which `report.html` and `report.md` show a document: first the answer, then the plots, and the rest in folds.
+//! The order in which `report.html` and `report.md` show a document: first the answer, then the
+//! plots, and the rest in folds.
 //!
-//! Sections add their blocks in any order, and JSON, write-ups and the paper read them as they were added.
+//! Sections add their blocks in any order, and JSON, write-ups and the paper read them as they were
+//! added.
 
 use std::mem::take;
 
 use super::{Block, Cell, Document, MARK, Section, Table, TableId, Text};
 use crate::lists::{distinct, grouped_by, text_if};
 
-/// The most rows of a table that stands open in a section. Those of questions are always folded.
+/// Tables with more rows are folded. Under a question, all tables are folded.
 pub(super) const LONGEST_TABLE: usize = 15;
 
-/// The number of plots that stand open, side by side, at the top of a page and under a question.
+/// The number of unfolded plots, side by side, at the top of a page and under a question.
 pub(crate) const OPEN_PLOTS: usize = 2;
 
 impl Document {
     /// Returns the document as its pages show it.
     pub(crate) fn arranged(&self) -> Document {
         let mut page = self.clone();
-        // The main table's caption repeats the facts, for the files in which the table stands alone.
-        let has_facts = page.lead.iter().any(|it| matches!(it, Block::Facts(_)));
+        // The main table's caption repeats the facts, for the files in which the table stands
+        // alone.
+        let has_facts = page
+            .lead
+            .iter()
+            .any(|block| matches!(block, Block::Facts(_)));
         for block in &mut page.lead {
             if let Block::Table(table) = block
                 && table.id() == Some(TableId::Summary)
@@ -49,9 +55,12 @@ fn arrange(section: &mut Section) {
 
 /// Arranges the blocks of a question. No sentence with a warning mark is folded.
 fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
-    let (mut answers, mut warnings) = (Vec::new(), Vec::new());
-    let (mut plots, mut shown) = (Vec::new(), Vec::new());
-    let (mut folds, mut notes) = (Vec::new(), Vec::new());
+    let mut answers = Vec::new();
+    let mut warnings = Vec::new();
+    let mut plots = Vec::new();
+    let mut shown = Vec::new();
+    let mut folds = Vec::new();
+    let mut notes = Vec::new();
     for block in blocks {
         match block {
             Block::Answer(text) => answers.push(text),
@@ -63,7 +72,9 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
                 }
                 let (marked, others): (Vec<_>, _) = texts.into_iter().partition(Text::is_marked);
                 warnings.extend(marked);
-                notes.extend((!others.is_empty()).then_some(Block::List(others)));
+                if !others.is_empty() {
+                    notes.push(Block::List(others));
+                }
             }
             Block::Warnings(texts) => warnings.extend(texts),
             Block::Figure(_) => plots.push(block),
@@ -73,28 +84,29 @@ fn answer_first(blocks: Vec<Block>) -> Vec<Block> {
             _ => shown.push(block),
         }
     }
-    let more = plots.split_off(plots.len().min(OPEN_PLOTS));
+    let more_plots = plots.split_off(plots.len().min(OPEN_PLOTS));
     folds.extend(folded(
-        &format!("More plots ({})", more.len()),
-        with_notes(more),
+        &format!("More plots ({})", more_plots.len()),
+        with_notes(more_plots),
     ));
     notes.extend(take_notes(&mut plots));
     let mut answers = answers.into_iter();
-    let mut all = Section::new("", "");
-    all.blocks.extend(answers.next().map(Block::Answer));
-    all.list(answers.collect());
-    all.warnings(warnings);
-    all.blocks
+    let mut arranged = Section::new("", "");
+    arranged.blocks.extend(answers.next().map(Block::Answer));
+    arranged.list(answers.collect());
+    arranged.warnings(warnings);
+    arranged
+        .blocks
         .extend(plots.into_iter().chain(shown).chain(folds));
-    all.folded("Notes", notes);
-    all.blocks
+    arranged.folded("Notes", notes);
+    arranged.blocks
 }
 
-/// Leaves a block where it is. The definitions of a table follow it in a fold.
+/// Leaves a block where it is, but folds a long table, a table's caption and a plot's notes.
 fn in_place(block: Block) -> Vec<Block> {
     match block {
         Block::Table(table) if table.brief().rows.len() > LONGEST_TABLE => {
-            Vec::from_iter(folded_table(table))
+            folded_table(table).into_iter().collect()
         }
         block => {
             let mut blocks = vec![block];
@@ -112,7 +124,8 @@ fn folded_table(table: Table) -> Option<Block> {
         rows.iter().flatten().any(Cell::is_marked) || table.notes.iter().any(Text::is_marked);
     let mark = if is_marked { &format!(" {MARK}") } else { "" };
     let plural = text_if(rows.len() != 1, "s");
-    let (name, count) = (table.title(), rows.len());
+    let name = table.title();
+    let count = rows.len();
     let title = format!("Table: {name} ({count} row{plural}){mark}");
     folded(&title, with_notes(vec![Block::Table(table)]))
 }
@@ -129,25 +142,45 @@ fn with_notes(mut blocks: Vec<Block>) -> Vec<Block> {
     blocks
 }
 
-/// Removes the notes of plots and the definitions of tables, and returns them as paragraphs. A paragraph names what it explains,
-/// unless it explains all of the blocks.
-fn take_notes(blocks: &mut [Block]) -> Vec<Block> {
-    let count = blocks.len();
-    let notes = blocks.iter_mut().filter_map(|block| match block {
-        Block::Figure(figure) => Some((figure.title.clone(), take(&mut figure.notes))),
-        Block::Table(table) => Some((table.title().to_owned(), take(&mut table.caption))),
+/// The notes of a plot or the caption of a table.
+struct Note {
+    /// The title of the plot or table.
+    title: String,
+    text: Text,
+}
+
+fn take_note(block: &mut Block) -> Option<Note> {
+    match block {
+        Block::Figure(figure) => Some(Note {
+            title: figure.title.clone(),
+            text: take(&mut figure.notes),
+        }),
+        Block::Table(table) => Some(Note {
+            title: table.title().to_owned(),
+            text: take(&mut table.caption),
+        }),
         _ => None,
-    });
-    let notes = notes.filter(|(_, text)| !text.terminal().is_empty());
-    let paragraph = |same: Vec<(String, Text)>| {
-        let titles = distinct(same.iter().map(|it| it.0.as_str())).join("; ");
-        let name = if same.len() == count {
+    }
+}
+
+/// Removes the notes of plots and the captions of tables, and returns them as paragraphs. A
+/// paragraph begins with the titles of the blocks that it explains, unless it explains all blocks.
+fn take_notes(blocks: &mut [Block]) -> Vec<Block> {
+    let block_count = blocks.len();
+    let notes = blocks
+        .iter_mut()
+        .filter_map(take_note)
+        .filter(|note| !note.text.terminal().is_empty());
+    let mut paragraphs = Vec::new();
+    for equal_notes in grouped_by(notes, |note| note.text.terminal()) {
+        let titles = distinct(equal_notes.iter().map(|note| note.title.as_str())).join("; ");
+        let prefix = if equal_notes.len() == block_count {
             Text::default()
         } else {
             Text::emphasis(format!("{titles}.")).then(Text::plain(" "))
         };
-        Block::Paragraph(name.then(same[0].1.clone().trim_start()))
-    };
-    let alike = grouped_by(notes, |(_, text)| text.terminal());
-    alike.into_iter().map(paragraph).collect()
+        let text = equal_notes[0].text.clone().trim_start();
+        paragraphs.push(Block::Paragraph(prefix.then(text)));
+    }
+    paragraphs
 }

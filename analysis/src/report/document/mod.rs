@@ -47,14 +47,14 @@ pub(crate) enum Block {
     Answer(Text),
     Paragraph(Text),
     List(Vec<Text>),
-    /// Answers that lead to their sections.
+    /// Answers that link to their sections.
     Links(Vec<Link>),
     /// Short facts, each with its label, for example `Trials`.
     Facts(Vec<(String, Text)>),
     /// Findings that readers must not overlook.
     Warnings(Vec<Text>),
     Table(Table),
-    /// A table that only its files and JSON have. The report names the file.
+    /// A table that appears only in `tables/` and JSON. The report names the file.
     Filed(Table),
     Figure(Figure),
     Picture(Picture),
@@ -111,7 +111,8 @@ pub(crate) struct Picture {
 }
 
 impl Figure {
-    /// Creates the figure of a plot. The caption says `what` the plot shows, and the notes how it is drawn.
+    /// Creates the figure of a plot. The caption says `what` the plot shows, and the notes how it
+    /// is drawn.
     pub(crate) fn from_plot(plot: Plot, what: &str) -> Figure {
         Figure {
             caption: Text::parse(what),
@@ -300,7 +301,7 @@ impl Document {
                 block => vec![block],
             }
         }
-        let of_sections = self.all_sections().flat_map(|section| &section.blocks);
-        self.lead.iter().chain(of_sections).flat_map(unfolded)
+        let section_blocks = self.all_sections().flat_map(|section| &section.blocks);
+        self.lead.iter().chain(section_blocks).flat_map(unfolded)
     }
 }

@@ -24,11 +24,14 @@ pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<Cell>>,
     /// Explanations of marks in the table.
     pub(crate) notes: Vec<Text>,
-    /// What limits the worth of its figures. A report has this in its findings and warnings, and a paper beside its answers.
+    /// Limitations of the measurements. A report lists them in its findings and warnings, and a
+    /// paper beside its answers.
     pub(crate) caveats: Vec<String>,
-    /// The indexes of the rows that a write-up means if its key fits several. Otherwise it means the first.
+    /// The indexes of the preferred rows when a write-up's key matches several. If none of them
+    /// matches, the first match is used.
     pub(crate) usual_rows: Vec<usize>,
-    /// The indexes of the rows whose rate was set, so that its interval says nothing about the system.
+    /// The indexes of the rows with a fixed offered rate, whose interval says nothing about the
+    /// system.
     pub(crate) set_rates: Vec<usize>,
     /// The commands that show the same values, one on each line. Only pages print them.
     pub(crate) command: String,
@@ -51,8 +54,8 @@ pub(crate) struct Column {
     pub(crate) data_only: bool,
     /// A second key, under which programs and write-ups find the same values.
     pub(crate) alias: Option<&'static str>,
-    /// What readers see in place of some ids. ⚠ The text cells that begin a row are its id in CSV, JSON and write-ups, so a row is
-    /// reworded here.
+    /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
+    /// a row in CSV, JSON and write-ups, so reword a row here and not in its cells.
     pub(crate) labels: &'static [(&'static str, &'static str)],
 }
 
@@ -75,7 +78,7 @@ pub(crate) enum Cell {
     Sparse(Number),
     /// The lower and the upper bound.
     Interval(Number, Number),
-    /// A percentile that is unknown because too many operations have no answer.
+    /// A percentile that is unknown because too many operations got no response.
     BeyondTimeout,
     /// An unknown value.
     Unknown,
@@ -91,7 +94,7 @@ pub(crate) enum Cell {
 /// The text for unknown values.
 pub(crate) const UNKNOWN: &str = "–";
 
-/// The text for percentiles that are unknown because too many operations have no answer.
+/// The text for [`Cell::BeyondTimeout`].
 pub(crate) const BEYOND_TIMEOUT: &str = ">timeout";
 
 /// The mark before warnings and before values that need an explanation.
@@ -101,7 +104,7 @@ pub(crate) const MARK: &str = "⚠";
 pub(crate) const FEW_SAMPLES: &str =
     "⚠ Too few samples: such a percentile is just the maximum (a p99 needs 100).";
 
-/// Makes a text that is known only at run time fit for the key or head of a column. Each text is stored once, and is never freed.
+/// Interns a string for use as a column's key or heading. Each distinct string is leaked once.
 pub(crate) fn interned(text: String) -> &'static str {
     static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
@@ -147,10 +150,15 @@ impl Column {
         Column::new(key, head, unit, ColumnKind::Interval)
     }
 
-    /// Returns the column of a percentile in milliseconds. `of` is empty, or a word with a space that begins the key and the head.
-    pub(crate) fn percentile(of: &str, at: Percentile) -> Self {
-        let key = format!("{}{}_ms", of.replace(' ', "_"), at.key());
-        Column::number(interned(key), interned(of.to_owned() + &at.name()), "ms")
+    /// Returns the column of a percentile in milliseconds. `prefix` begins the key and the heading;
+    /// it is empty or ends with a space.
+    pub(crate) fn percentile(prefix: &str, percentile: Percentile) -> Self {
+        let key = format!("{}{}_ms", prefix.replace(' ', "_"), percentile.key());
+        Column::number(
+            interned(key),
+            interned(prefix.to_owned() + &percentile.name()),
+            "ms",
+        )
     }
 
     /// Omits the column in terminals.
@@ -177,6 +185,7 @@ impl Column {
         }
     }
 
+    /// Adds `key` as an alias.
     pub(crate) const fn also(self, key: &'static str) -> Self {
         Column {
             alias: Some(key),
@@ -217,7 +226,8 @@ impl Cell {
         Cell::Marked(Box::new(self))
     }
 
-    /// Returns the cell if `is_wanted`, and else an unknown one. Most tables drop a column of such cells.
+    /// Returns the cell if `is_wanted`, and else an unknown one. Most tables drop a column of such
+    /// cells.
     pub(crate) fn only_if(self, is_wanted: bool) -> Self {
         if is_wanted { self } else { Cell::Unknown }
     }
@@ -316,9 +326,10 @@ impl Table {
         self
     }
 
-    /// Returns the table without the columns that only programs read, and with labels in place of ids.
+    /// Returns the table without the columns that only programs read, and with labels in place of
+    /// ids.
     pub(crate) fn for_readers(&self) -> Self {
-        let mut table = self.clone().without_columns(|it, _| it.data_only);
+        let mut table = self.clone().without_columns(|column, _| column.data_only);
         let note = Text::plain(FEW_SAMPLES);
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {

@@ -15,29 +15,29 @@ pub(crate) enum Span {
 }
 
 impl Text {
-    /// Parses text from this program: backticks enclose code, asterisks enclose emphasis. A sign
-    /// without a partner is plain text.
+    /// Parses text from this program: backticks enclose code, asterisks enclose emphasis. An
+    /// unmatched delimiter is plain text.
     pub(crate) fn parse(source: &str) -> Self {
         let mut spans = Vec::new();
         let mut rest = source;
         let mut plain = String::new();
         while let Some(at) = rest.find(['`', '*']) {
-            let (before, from) = rest.split_at(at);
+            let (before, marked_up) = rest.split_at(at);
             plain.push_str(before);
-            let (sign, inside) = from.split_at(1);
-            match inside.split_once(sign) {
+            let (delimiter, inside) = marked_up.split_at(1);
+            match inside.split_once(delimiter) {
                 Some((inside, after)) if !inside.is_empty() => {
                     if !plain.is_empty() {
                         spans.push(Span::Plain(std::mem::take(&mut plain)));
                     }
-                    spans.push(match sign {
+                    spans.push(match delimiter {
                         "`" => Span::Code(inside.to_owned()),
                         _ => Span::Emphasis(inside.to_owned()),
                     });
                     rest = after;
                 }
                 _ => {
-                    plain.push_str(sign);
+                    plain.push_str(delimiter);
                     rest = inside;
                 }
             }
@@ -49,7 +49,7 @@ impl Text {
         Text(spans)
     }
 
-    /// Creates plain text, such as the content of a file. Signs have no meaning in it.
+    /// Creates plain text, such as the content of a file. Markup in it is not parsed.
     pub(crate) fn plain(text: impl Into<String>) -> Self {
         Text(vec![Span::Plain(text.into())])
     }
@@ -71,17 +71,21 @@ impl Text {
         self
     }
 
-    /// Returns the text as a paper sets it. Messages from the result files put names between backticks, which become code.
+    /// Prepares the text for a paper. Messages from the result files put names between backticks,
+    /// which become code.
     pub(crate) fn typeset(&self) -> Self {
         let mut spans = Vec::new();
         for span in &self.0 {
             match span {
                 Span::Plain(text) if text.matches('`').count().is_multiple_of(2) => {
-                    let plain = |text: String| Span::Plain(with_curly_quotes(&text));
-                    let kinds: [fn(String) -> Span; 2] = [plain, Span::Code];
-                    let kinds = kinds.into_iter().cycle();
-                    let parts = text.split('`').zip(kinds);
-                    spans.extend(parts.map(|(part, kind)| kind(part.to_owned())));
+                    for (index, part) in text.split('`').enumerate() {
+                        let is_code = index % 2 == 1;
+                        spans.push(if is_code {
+                            Span::Code(part.to_owned())
+                        } else {
+                            Span::Plain(with_curly_quotes(part))
+                        });
+                    }
                 }
                 span => spans.push(span.clone()),
             }
@@ -175,13 +179,13 @@ pub(crate) fn one_line(text: &str) -> String {
         .collect()
 }
 
-/// Returns a name in one line, and cuts it if it has more than `most` characters.
-pub(crate) fn shortened(text: &str, most: usize) -> String {
+/// Returns the text on one line, truncated to `max_chars` characters.
+pub(crate) fn shortened(text: &str, max_chars: usize) -> String {
     let text = one_line(text);
-    if text.chars().count() <= most {
+    if text.chars().count() <= max_chars {
         return text;
     }
-    text.chars().take(most - 1).chain(['…']).collect()
+    text.chars().take(max_chars - 1).chain(['…']).collect()
 }
 
 /// Breaks a text into lines for a terminal. All but the first start with `indent`.

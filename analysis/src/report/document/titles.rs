@@ -4,8 +4,8 @@ use super::table::Table;
 
 macro_rules! tables {
     ($($id:ident: $title:literal,)*) => {
-        /// A table that a report can have. ⚠ The variant's name gives the file name, the JSON key, the LaTeX label and the key in
-        /// write-ups, so it never changes. The title may.
+        /// A table that a report can have. ⚠ The variant's name gives the file name, the JSON key,
+        /// the LaTeX label and the key in write-ups, so it never changes. The title may.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
         #[strum(serialize_all = "kebab-case")]
         pub(crate) enum TableId { $($id),* }
@@ -70,7 +70,7 @@ tables! {
     Versions: "Before and after",
 }
 
-/// Begins the name of the table of a group of criterion's benchmarks.
+/// The prefix of the table name for a criterion benchmark group.
 pub(crate) const PART_PREFIX: &str = "part-";
 
 impl Table {

@@ -23,8 +23,8 @@ const MAX_NAMED: usize = 5;
 /// lost.
 pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> {
     data.readable()?;
-    let of_runs = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
-    let Some(problem) = data.problems.iter().find(of_runs) else {
+    let is_in_runs_csv = |problem: &&Problem| problem.file.ends_with(RunRow::FILE);
+    let Some(problem) = data.problems.iter().find(is_in_runs_csv) else {
         return Ok(());
     };
     let whole = data.runs.iter().filter(|run| run.whole());
@@ -52,14 +52,18 @@ fn reported(out: &Path) -> Vec<String> {
     if !own_files::is_table(&path) {
         return Vec::new();
     }
-    let Ok(mut audience) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {
+    let Ok(mut reader) = csv::ReaderBuilder::new().flexible(true).from_path(path) else {
         return Vec::new();
     };
     // The first two columns are the run and its verdict.
-    let of_row = |row: csv::StringRecord| {
+    let complete_run = |row: csv::StringRecord| {
         let (run, verdict) = (row.get(0)?, row.get(1)?);
         let run = run.trim_start_matches(MARK).trim_start();
         (!verdict.contains(INCOMPLETE)).then(|| run.to_owned())
     };
-    audience.records().flatten().filter_map(of_row).collect()
+    reader
+        .records()
+        .flatten()
+        .filter_map(complete_run)
+        .collect()
 }

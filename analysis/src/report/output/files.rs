@@ -71,15 +71,17 @@ pub(crate) fn write(
         }
     }
     fs::create_dir_all(out).map_err(io_failure("make", out))?;
-    let new = tempfile::Builder::new().prefix(".report-").tempdir_in(out);
-    let new = new.map_err(io_failure("write into", out))?;
+    let staging = tempfile::Builder::new()
+        .prefix(".report-")
+        .tempdir_in(out)
+        .map_err(io_failure("write into", out))?;
     for directory in [TABLES, PLOTS] {
-        let path = new.path().join(directory);
+        let path = staging.path().join(directory);
         fs::create_dir(&path).map_err(io_failure("make", &path))?;
     }
     for (name, content) in &files {
         let write = || {
-            let mut file = File::create(new.path().join(name))?;
+            let mut file = File::create(staging.path().join(name))?;
             file.write_all(content)?;
             file.sync_all()
         };
@@ -89,7 +91,7 @@ pub(crate) fn write(
         let path = out.join(name);
         let directory = path.parent().unwrap_or(out);
         fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
-        fs::rename(new.path().join(name), &path).map_err(io_failure("write", &path))?;
+        fs::rename(staging.path().join(name), &path).map_err(io_failure("write", &path))?;
     }
     let written: BTreeSet<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
     let is_table = |path: &Path| has_table_name(path) && own_files::is_table(path);
@@ -133,9 +135,9 @@ fn remove_others(
         return Ok(());
     };
     let old = entries.flatten().filter(|entry| {
-        let file = entry.file_type().is_ok_and(|kind| kind.is_file());
+        let is_file = entry.file_type().is_ok_and(|kind| kind.is_file());
         let name = format!("{directory}/{}", entry.file_name().to_string_lossy());
-        file && !written.contains(name.as_str()) && is_ours(&entry.path())
+        is_file && !written.contains(name.as_str()) && is_ours(&entry.path())
     });
     // Find all files before removing one: a table's LaTeX file identifies its other files, too.
     for path in old.map(|entry| entry.path()).collect::<Vec<_>>() {
@@ -146,7 +148,7 @@ fn remove_others(
 
 /// Whether a report can have a table with this name.
 fn has_table_name(path: &Path) -> bool {
-    let has_ending = |it: &&str| path.extension() == Some(it.as_ref());
+    let has_ending = |extension: &&str| path.extension() == Some(extension.as_ref());
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     // Only a report on criterion's groups has such tables, and it has an overview too.
     let is_part = stem.starts_with(PART_PREFIX) && path.with_file_name("parts.tex").exists();
@@ -167,11 +169,11 @@ mod tests {
     use crate::report::document::{Figure, Section};
     use crate::report::output::markdown::markdown;
 
-    fn document(table: &'static str, name: &str) -> Document {
+    fn document(table_name: &'static str, name: &str) -> Document {
         let mut section = Section::new("results", "Results");
-        let mut of = Table::new(table, Text::default(), &[Column::text("a", "a")]);
-        of.row(vec![Cell::text("b")]);
-        section.table(of);
+        let mut table = Table::new(table_name, Text::default(), &[Column::text("a", "a")]);
+        table.row(vec![Cell::text("b")]);
+        section.table(table);
         let plot = sweep::draw(&sweep::Sweep {
             heading: Heading {
                 name: name.to_owned(),
@@ -246,13 +248,14 @@ mod tests {
             ["mine.pdf", "mine.svg", "new.pdf", "new.svg", "old.png"]
         );
     }
+
     /// Returns each file below `directory` with its content.
-    fn all(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
+    fn read_tree(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
         let mut found = Vec::new();
         for entry in fs::read_dir(directory).expect("it is there") {
             let path = entry.expect("it can be read").path();
             if path.is_dir() {
-                found.append(&mut all(&path));
+                found.append(&mut read_tree(&path));
             } else {
                 let content = fs::read(&path).expect("it can be read");
                 found.push((path, content));
@@ -282,12 +285,12 @@ mod tests {
                 let path = out.path().join(name);
                 fs::create_dir_all(path.parent().expect("it has one")).expect("it can be made");
                 fs::write(&path, content).expect("it can be written");
-                let before = all(out.path());
+                let before = read_tree(out.path());
                 let error = report("slos", "new", out.path()).expect_err("it is not ours");
                 assert!(
                     matches!(&error, AnalysisError::Foreign { path: foreign } if *foreign == path)
                 );
-                assert_eq!(all(out.path()), before, "{name}");
+                assert_eq!(read_tree(out.path()), before, "{name}");
             }
         }
     }
@@ -296,9 +299,9 @@ mod tests {
     fn an_incomplete_report_changes_nothing() {
         let out = tempfile::tempdir().expect("there is a directory");
         report("slos", "old", out.path()).expect("it can be written");
-        let before = all(out.path());
+        let before = read_tree(out.path());
         // No file system allows names of this length.
         report("latency", &"n".repeat(300), out.path()).expect_err("the name is too long");
-        assert_eq!(all(out.path()), before);
+        assert_eq!(read_tree(out.path()), before);
     }
 }

@@ -29,8 +29,8 @@ struct ReportJson<'a> {
     summary: &'a Summary,
     peaks: Vec<Value>,
     effects: Vec<Value>,
-    findings: Named<Vec<String>>,
-    tables: Named<TableJson<'a>>,
+    findings: OrderedMap<Vec<String>>,
+    tables: OrderedMap<TableJson<'a>>,
     figures: Vec<FigureJson<'a>>,
     problems: Vec<String>,
 }
@@ -58,7 +58,7 @@ struct ConfigurationJson<'a> {
     system: String,
     replicas: usize,
     config_hash: &'a str,
-    settings: Named<String>,
+    settings: OrderedMap<String>,
     runs: Vec<&'a str>,
     valid_runs: usize,
     operations: Vec<OperationJson<'a>>,
@@ -69,8 +69,8 @@ struct OperationJson<'a> {
     op: &'a str,
     /// The number of latencies in the valid runs that have histograms.
     latencies: Option<u64>,
-    response_ms: Option<Named<Milliseconds>>,
-    service_ms: Option<Named<Milliseconds>>,
+    response_ms: Option<OrderedMap<Milliseconds>>,
+    service_ms: Option<OrderedMap<Milliseconds>>,
 }
 
 #[derive(Debug, Serialize)]
@@ -83,9 +83,9 @@ struct FigureJson<'a> {
 
 /// A JSON object that keeps its order.
 #[derive(Debug)]
-struct Named<T>(Vec<(String, T)>);
+struct OrderedMap<T>(Vec<(String, T)>);
 
-impl<T: Serialize> Serialize for Named<T> {
+impl<T: Serialize> Serialize for OrderedMap<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_map(self.0.iter().map(|(name, value)| (name, value)))
     }
@@ -104,7 +104,6 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         runs: source.runs,
         environment: source.environment.as_ref().map(row_json),
     });
-    let table = |table: &'_ Table| table.name.to_owned();
     let tables = document.tables().into_iter();
     let tables: Vec<Table> = tables.map(Table::with_aliases).collect();
     let figures = document.figures();
@@ -120,11 +119,11 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
         (!sentences.is_empty()).then(|| (section.anchor.to_owned(), sentences))
     });
-    let all = ReportJson {
+    let report = ReportJson {
         schema_version: SCHEMA_VERSION,
         title: &document.title,
         directories: sources.collect(),
-        runs: data.runs.iter().map(|run| of_run(data, run)).collect(),
+        runs: data.runs.iter().map(|run| run_json(data, run)).collect(),
         configurations: groups.iter().map(configuration).collect(),
         summary,
         peaks: peaks(groups)
@@ -132,12 +131,17 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
             .map(|found| peak(found, groups))
             .collect(),
         effects: effects.map(|found| effect(&found, groups)).collect(),
-        findings: Named(findings.collect()),
-        tables: Named(tables.iter().map(|t| (table(t), t.json())).collect()),
+        findings: OrderedMap(findings.collect()),
+        tables: OrderedMap(
+            tables
+                .iter()
+                .map(|table| (table.name.to_owned(), table.json()))
+                .collect(),
+        ),
         figures: figures.collect(),
         problems: data.problems.iter().map(ToString::to_string).collect(),
     };
-    let text = serde_json::to_string_pretty(&all);
+    let text = serde_json::to_string_pretty(&report);
     text.expect("its keys are strings, and nothing in it fails") + "\n"
 }
 
@@ -166,7 +170,7 @@ fn effect(effect: &Effect<'_>, groups: &[Group<'_>]) -> Value {
     })
 }
 
-fn of_run<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
+fn run_json<'a>(data: &'a Data, run: &'a Run) -> RunJson<'a> {
     RunJson {
         name: &run.name,
         directory: data.source_of(run),
@@ -205,13 +209,18 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
     let row = group.config();
     let operation = |op: &'a Op| OperationJson {
         op: op.as_str(),
-        latencies: group.latencies(op, "").map(|found| found.operations()),
+        latencies: group
+            .latencies(op, "")
+            .map(|latencies| latencies.operations()),
         response_ms: percentiles(group, op, ""),
         service_ms: percentiles(group, op, SERVICE_SUFFIX),
     };
     // An added setting is listed only if it does not have its default.
     let is_left_out = |setting: Setting| setting.is_added() && !setting.is_unusual(row);
-    let settings = group.settings.iter().filter(|(it, _)| !it.is(is_left_out));
+    let settings = group
+        .settings
+        .iter()
+        .filter(|(aspect, _)| !aspect.is(is_left_out));
     let settings = settings.map(|(name, value)| match name {
         // Programs read these as numbers, also where a table has a dash.
         Aspect::Connections => (name.to_string(), row.connections.to_string()),
@@ -223,7 +232,7 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
         system: group.system(),
         replicas: row.replicas,
         config_hash: &row.config_hash,
-        settings: Named(settings.collect()),
+        settings: OrderedMap(settings.collect()),
         runs: group.runs.iter().map(|run| run.name.as_str()).collect(),
         valid_runs: group.runs.iter().filter(|run| run.valid()).count(),
         operations: group.operations().into_iter().map(operation).collect(),
@@ -231,13 +240,13 @@ fn configuration<'a>(group: &Group<'a>) -> ConfigurationJson<'a> {
 }
 
 /// Returns the percentiles as `p50`, `p99_9`, …, `max`.
-fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<Named<Milliseconds>> {
-    let found = group.latencies(op, suffix)?;
-    let of = |per_mille: u64| {
+fn percentiles(group: &Group<'_>, op: &Op, suffix: &str) -> Option<OrderedMap<Milliseconds>> {
+    let latencies = group.latencies(op, suffix)?;
+    let entry = |per_mille: u64| {
         let name = Percentile::per_mille(per_mille).name().replace('.', "_");
-        (name, Milliseconds(found.at(per_mille)))
+        (name, Milliseconds(latencies.at(per_mille)))
     };
-    Some(Named(PER_MILLE.map(of).into()))
+    Some(OrderedMap(PER_MILLE.map(entry).into()))
 }
 
 #[cfg(test)]
@@ -277,10 +286,10 @@ mod tests {
         assert_eq!(runs[0]["operations"][0]["target_rate_per_s"], Value::Null);
         assert!(runs.iter().any(|run| run["valid"] == false));
         let configurations = json["configurations"].as_array().expect("there are some");
-        let of_workload = configurations
+        let write_heavy = configurations
             .iter()
-            .find(|c| c["workload"] == "write-heavy");
-        let p50 = &of_workload.expect("it is there")["operations"][0]["response_ms"]["p50"];
+            .find(|configuration| configuration["workload"] == "write-heavy");
+        let p50 = &write_heavy.expect("it is there")["operations"][0]["response_ms"]["p50"];
         assert!(
             p50.as_f64().is_some_and(|ms| ms > 0.0 && ms < 100.0),
             "{p50}"

@@ -58,8 +58,10 @@ fn write_block(block: &Block, plots: &str) -> String {
         Block::Folded { title, blocks } => {
             let write = |(at, block): (usize, &Block)| match (blocks[..at].last(), block) {
                 // Figures in a row share their caption.
-                (Some(Block::Figure(last)), Block::Figure(it)) if last.caption == it.caption => {
-                    write_figure(it, &Text::plain("As above."), plots)
+                (Some(Block::Figure(last)), Block::Figure(figure))
+                    if last.caption == figure.caption =>
+                {
+                    write_figure(figure, &Text::plain("As above."), plots)
                 }
                 _ => write_block(block, plots),
             };
@@ -110,7 +112,7 @@ fn fact((label, text): &(String, Text)) -> String {
 }
 
 fn write_figure(figure: &Figure, caption: &Text, plots: &str) -> String {
-    // A bracket would end the text.
+    // A bracket would end the alt text.
     let alt = first_sentence(&figure.alt)
         .replace('[', "(")
         .replace(']', ")");

@@ -22,10 +22,14 @@ const HEAD_BYTES: u64 = 16 << 10;
 /// Sections that each `report.md` had before the mark was introduced.
 const OLDER_SECTIONS: [&str; 2] = ["\n## In short\n", "\n## Findings\n"];
 
+/// Returns the first [`HEAD_BYTES`] of a regular file.
 pub(crate) fn head(path: &Path) -> Option<String> {
     let mut head = Vec::new();
     // Reading a pipe could block forever.
-    let file = path.is_file().then(|| File::open(path).ok())??;
+    if !path.is_file() {
+        return None;
+    }
+    let file = File::open(path).ok()?;
     file.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
     Some(String::from_utf8_lossy(&head).into_owned())
 }
@@ -38,7 +42,7 @@ pub(super) fn is_markdown(path: &Path) -> bool {
         let title = head
             .lines()
             .next()
-            .and_then(|it| it.strip_prefix("# Telegraft"));
+            .and_then(|line| line.strip_prefix("# Telegraft"));
         let has_title = title.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', ',']));
         head.contains(MARKDOWN_MARK)
             || has_title && OLDER_SECTIONS.iter().any(|section| head.contains(section))

@@ -15,13 +15,13 @@ use crate::report::wording::audit::Audit;
 use crate::report::wording::cells::{estimate, latency, percent_of_ceiling};
 
 /// The maximum width of a name from the user.
-const NAME: usize = 16;
+const MAX_NAME_WIDTH: usize = 16;
 
-/// The most columns that name a row. With more, the settings share one.
-const MOST_NAMES: usize = 4;
+/// The maximum number of columns that identify a row. Beyond it, the settings share one column.
+const MAX_NAME_COLUMNS: usize = 4;
 
-/// The least width of a column of labels.
-const LABEL_WIDTH: usize = 11;
+/// The minimum width of a column of labels.
+const MIN_LABEL_WIDTH: usize = 11;
 
 const HEAD: Style = Style::new().bold();
 const GOOD: Style = AnsiColor::Green.on_default().bold();
@@ -32,16 +32,21 @@ const NOTE: Style = Style::new().dimmed();
 
 impl Summary {
     /// Returns the summary as text with 80 columns, without colours.
-    /// [`Draft::styled_summary`](crate::report::Draft::styled_summary) also has the costs of replicas, or another second table.
+    /// [`Draft::styled_summary`](crate::report::Draft::styled_summary) also has the costs of
+    /// replicas, or another second table.
     ///
     /// `end` has the last lines, for example the path of the report's page.
     pub fn terminal(&self, end: &str) -> String {
-        let answers = Vec::from_iter(self.answers.iter().map(|it| (it.label(), &*it.text)));
+        let answers: Vec<_> = self
+            .answers
+            .iter()
+            .map(|answer| (answer.label(), &*answer.text))
+            .collect();
         let text = paragraphs(&[
             self.styled_verdict() + &warnings(&self.warnings),
-            with_heads(&table(&self.rows)) + &self.sample_note(),
+            styled_table(&table(&self.rows)) + &self.sample_note(),
             labelled(&answers, LABEL),
-            String::from_iter(self.notes.iter().map(|it| note(it))),
+            self.notes.iter().map(|text| note(text)).collect(),
             end.to_owned(),
         ]);
         anstream::adapter::strip_str(&text).to_string()
@@ -55,24 +60,29 @@ impl Summary {
         let main = table(&self.rows);
         let results = match &layout.results {
             Some(results) => with_notes(results),
-            None => with_heads(&main) + &self.sample_note(),
+            None => styled_table(&main) + &self.sample_note(),
         };
         let further: Vec<String> = layout.further_tables.iter().map(titled).collect();
-        let answers = layout.headlines.iter().map(Headline::labelled);
+        let marked_notes: String = layout
+            .marked_notes
+            .iter()
+            .map(|text| note(&text.terminal()))
+            .collect();
+        let answers: Vec<_> = layout.headlines.iter().map(Headline::labelled).collect();
         let has_ceiling = main.position("ceiling").is_some();
-        let facts = layout
+        let facts: Vec<_> = layout
             .facts
             .iter()
-            .filter(|it| it.label != Label::Ceiling || has_ceiling);
-        let facts = facts.map(|it| (it.label.to_string(), &*it.text));
+            .filter(|fact| fact.label != Label::Ceiling || has_ceiling)
+            .map(|fact| (fact.label.to_string(), &*fact.text))
+            .collect();
         paragraphs(&[
             self.styled_verdict() + &warnings(above),
             results,
             warnings(below),
-            further.join("\n")
-                + &String::from_iter(layout.marked_notes.iter().map(|it| note(&it.terminal()))),
-            labelled(&Vec::from_iter(answers), LABEL),
-            labelled(&Vec::from_iter(facts), NOTE),
+            further.join("\n") + &marked_notes,
+            labelled(&answers, LABEL),
+            labelled(&facts, NOTE),
             end.to_owned(),
         ])
     }
@@ -95,53 +105,73 @@ impl Summary {
 
 /// Puts an empty line between the parts that have a text.
 fn paragraphs(parts: &[String]) -> String {
-    let parts = parts.iter().map(|part| part.trim_end());
-    Vec::from_iter(parts.filter(|part| !part.is_empty())).join("\n\n") + "\n"
+    let parts: Vec<&str> = parts
+        .iter()
+        .map(|part| part.trim_end())
+        .filter(|part| !part.is_empty())
+        .collect();
+    parts.join("\n\n") + "\n"
 }
 
 fn warnings(texts: &[String]) -> String {
-    String::from_iter(texts.iter().map(|text| painted(WARNING, &wrap(text, "  "))))
+    texts
+        .iter()
+        .map(|text| painted(WARNING, &wrap(text, "  ")))
+        .collect()
 }
 
-/// Returns a list with the labels in a column of their own. A label that repeats the one above is left out.
+/// Returns a list with the labels in a column of their own. A label that repeats the one above is
+/// left out.
 fn labelled(items: &[(String, &str)], style: Style) -> String {
     let widths = items.iter().map(|(label, _)| label.len() + 1);
-    let indent = " ".repeat(widths.fold(LABEL_WIDTH, usize::max));
+    let indent = " ".repeat(widths.fold(MIN_LABEL_WIDTH, usize::max));
     let mut list = String::new();
-    for same in items.chunk_by(|one, next| one.0 == next.0) {
-        let label = &same[0].0;
-        let lines = same
+    for same_label in items.chunk_by(|(label, _), (next_label, _)| label == next_label) {
+        let (label, _) = &same_label[0];
+        let lines: Vec<String> = same_label
             .iter()
-            .flat_map(|(_, text)| wrap(&format!("{indent}{text}"), &indent));
-        let text = Vec::from_iter(lines).join("\n");
+            .flat_map(|(_, text)| wrap(&format!("{indent}{text}"), &indent))
+            .collect();
+        let text = lines.join("\n");
+        // The label overwrites the start of the first line's indent.
         list += &format!("{style}{label}{style:#}{}\n", &text[label.len()..]);
     }
     list
 }
 
-/// Returns the texts and tables among `blocks` in the styles of a summary, each followed by an empty line.
+/// Returns the texts and tables among `blocks` in the styles of a summary, each followed by an
+/// empty line.
 pub(in crate::report) fn styled_blocks(blocks: &[Block]) -> String {
-    // An option stays on one line, so that readers can copy it.
-    let unbroken = |span: &Span| match span {
-        Span::Code(code) => code.replace(' ', "\u{a0}"),
-        Span::Plain(text) | Span::Emphasis(text) => text.clone(),
-    };
-    let lines = |text: &Text| wrap(&String::from_iter(text.spans().iter().map(unbroken)), "  ");
-    let wrapped = |texts: &[Text]| Vec::from_iter(texts.iter().flat_map(lines));
     let parts = blocks.iter().filter_map(|block| match block {
         Block::Answer(text) => Some(painted(HEAD, &wrap(&text.terminal(), ""))),
         Block::Warnings(texts) => Some(painted(WARNING, &wrapped(texts))),
         Block::List(texts) => Some(painted(Style::new(), &wrapped(texts))),
-        Block::Table(table) => Some(with_heads(table) + &note(&table.caption.terminal())),
+        Block::Table(table) => Some(styled_table(table) + &note(&table.caption.terminal())),
         _ => None,
     });
     parts.map(|part| part + "\n").collect()
 }
 
+/// Wraps each text. Code spans stay on one line, so that readers can copy an option.
+fn wrapped(texts: &[Text]) -> Vec<String> {
+    let unbroken = |span: &Span| match span {
+        Span::Code(code) => code.replace(' ', "\u{a0}"),
+        Span::Plain(text) | Span::Emphasis(text) => text.clone(),
+    };
+    let mut lines = Vec::new();
+    for text in texts {
+        let line: String = text.spans().iter().map(unbroken).collect();
+        lines.extend(wrap(&line, "  "));
+    }
+    lines
+}
+
 /// Gives each line its own escape sequences, because pagers reset the style at the end of a line.
 fn painted(style: Style, lines: &[String]) -> String {
     let lines = lines.iter().filter(|line| !line.is_empty());
-    String::from_iter(lines.map(|line| format!("{style}{line}{style:#}\n")))
+    lines
+        .map(|line| format!("{style}{line}{style:#}\n"))
+        .collect()
 }
 
 fn note(text: &str) -> String {
@@ -153,7 +183,7 @@ fn titled(table: &Table) -> String {
     format!(
         "{}:\n{}{}",
         table.title(),
-        with_heads(table),
+        styled_table(table),
         note(&notes.join(" "))
     )
 }
@@ -164,13 +194,13 @@ fn with_notes(table: &Table) -> String {
         .notes
         .iter()
         .map(|text| painted(NOTE, &wrap(&text.terminal(), "  ")));
-    with_heads(table) + &notes.collect::<String>()
+    styled_table(table) + &notes.collect::<String>()
 }
 
-fn with_heads(table: &Table) -> String {
+fn styled_table(table: &Table) -> String {
     let parts = table.narrow_parts().into_iter();
     let parts = parts.map(|[heads, rows]| painted(HEAD, &heads) + &painted(Style::new(), &rows));
-    Vec::from_iter(parts).join("\n")
+    parts.collect::<Vec<_>>().join("\n")
 }
 
 /// A column with a cell for each row.
@@ -181,11 +211,12 @@ struct TextColumn {
 
 impl TextColumn {
     fn names(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
-        let (column, cells) = (Column::text(head, head), rows.iter().map(cell).collect());
+        let column = Column::text(head, head);
+        let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
     }
 
-    fn figures(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+    fn numbers(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
         let column = Column::number(head, head, "");
         let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
@@ -194,25 +225,38 @@ impl TextColumn {
 
 /// Returns the main table, with shorter heads and fewer columns than on the page.
 fn table(rows: &[Row]) -> Table {
-    let rows = &Vec::from_iter(rows.iter().map(Row::shown));
-    let all = Vec::from_iter(names(rows).into_iter().chain(results(rows)));
-    let columns = Vec::from_iter(all.iter().map(|it| it.column));
+    let rows: Vec<Row> = rows.iter().map(Row::shown).collect();
+    let mut contents = name_columns(&rows);
+    contents.extend(result_columns(&rows));
+    let columns: Vec<Column> = contents.iter().map(|content| content.column).collect();
     let mut table = Table::new("summary", Text::default(), &columns);
-    for at in 0..rows.len() {
-        table.row(all.iter().map(|it| Cell::text(&it.cells[at])).collect());
+    for index in 0..rows.len() {
+        table.row(
+            contents
+                .iter()
+                .map(|content| Cell::text(&content.cells[index]))
+                .collect(),
+        );
     }
     let is_alarming = |row: &Row| matches!(row.audit, Audit::Failed | Audit::Partly { .. });
-    let audit = (!rows.iter().any(is_alarming)).then_some("audit");
-    // The verdict covers the audits that passed, and no answer quotes the ceiling.
-    for key in audit.into_iter().chain(["ceiling"]) {
-        let is_wide = table.unwrapped_width() > WIDTH;
-        table = table.without_columns(|column, _| is_wide && column.key == key);
+    // Two columns are dispensable: the verdict covers the audits that passed, and no answer quotes
+    // the ceiling.
+    if !rows.iter().any(is_alarming) {
+        table = drop_column_if_too_wide(table, "audit");
     }
-    table
+    drop_column_if_too_wide(table, "ceiling")
+}
+
+fn drop_column_if_too_wide(table: Table, key: &str) -> Table {
+    if table.unwrapped_width() > WIDTH {
+        table.without_columns(|column, _| column.key == key)
+    } else {
+        table
+    }
 }
 
 /// Returns the columns that say which configuration a row is.
-fn names(rows: &[Row]) -> Vec<TextColumn> {
+fn name_columns(rows: &[Row]) -> Vec<TextColumn> {
     let mut workloads = TextColumn::names("workload", rows, |row| cut_name(&row.workload));
     for (at, pair) in rows.windows(2).enumerate() {
         if pair[0].workload == pair[1].workload {
@@ -233,8 +277,8 @@ fn names(rows: &[Row]) -> Vec<TextColumn> {
     }));
     let settings = rows.iter().take(1).flat_map(|row| &row.settings);
     for (at, first) in settings.enumerate() {
-        let mut all = rows.iter().map(|row| &row.settings[at]);
-        if all.any(|it| it.is_named || it.value != first.value) {
+        let mut across_rows = rows.iter().map(|row| &row.settings[at]);
+        if across_rows.any(|setting| setting.is_named || setting.value != first.value) {
             let cell = |row: &Row| {
                 let value = row.settings[at].value.as_ref();
                 value.map_or(UNKNOWN.to_owned(), |value| cut_name(&value.to_string()))
@@ -242,11 +286,12 @@ fn names(rows: &[Row]) -> Vec<TextColumn> {
             columns.push(TextColumn::names(first.setting.names().short, rows, cell));
         }
     }
-    if columns.len() > MOST_NAMES {
+    if columns.len() > MAX_NAME_COLUMNS {
         columns.truncate(2);
         columns.push(TextColumn::names("settings", rows, |row| {
-            let named = row.settings.iter().filter(|it| it.is_named);
-            Vec::from_iter(named.map(|it| it.phrase.as_str())).join(", ")
+            let named = row.settings.iter().filter(|setting| setting.is_named);
+            let phrases: Vec<&str> = named.map(|setting| setting.phrase.as_str()).collect();
+            phrases.join(", ")
         }));
     }
     if rows.iter().any(|row| row.directory.is_some()) {
@@ -256,26 +301,29 @@ fn names(rows: &[Row]) -> Vec<TextColumn> {
     columns
 }
 
-/// Returns the columns with the results.
-fn results(rows: &[Row]) -> Vec<TextColumn> {
+fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     let mut columns = Vec::new();
     if rows.iter().any(|row| row.seen_p50 != LatencyUs::None) {
         let seen = |row: &Row| latency(row.seen_p50).shown();
-        columns.push(TextColumn::figures("delivery p50 ms", rows, seen));
+        columns.push(TextColumn::numbers("delivery p50 ms", rows, seen));
     }
-    columns.push(TextColumn::figures("ops/s", rows, rate));
+    columns.push(TextColumn::numbers("ops/s", rows, rate));
     if rows.iter().any(|row| row.of_ceiling.is_some()) {
-        columns.push(TextColumn::figures("ceiling", rows, |row| {
+        columns.push(TextColumn::numbers("ceiling", rows, |row| {
             let share = row.of_ceiling;
             share.map_or(UNKNOWN.to_owned(), |share| {
                 format!("{} %", percent_of_ceiling(share))
             })
         }));
     }
-    let percentiles = rows.iter().take(1).flat_map(|it| &it.percentiles);
-    for (nth, (at, _)) in percentiles.enumerate() {
-        let cell = |row: &Row| row.percentile(nth).shown();
-        columns.push(TextColumn::figures(interned(at.name() + " ms"), rows, cell));
+    let percentiles = rows.iter().take(1).flat_map(|row| &row.percentiles);
+    for (index, (percentile, _)) in percentiles.enumerate() {
+        let cell = |row: &Row| row.percentile(index).shown();
+        columns.push(TextColumn::numbers(
+            interned(percentile.name() + " ms"),
+            rows,
+            cell,
+        ));
     }
     columns.push(TextColumn::names("audit", rows, |row| {
         row.audit.cell().shown()
@@ -291,7 +339,7 @@ fn results(rows: &[Row]) -> Vec<TextColumn> {
     columns
 }
 
-/// For example `18,800 (16,700–21,000)`. A rate that was set gets no interval.
+/// Formats the throughput, for example `18,800 (16,700–21,000)`. An open loop gets no interval.
 fn rate(row: &Row) -> String {
     match estimate(row.ops_per_s) {
         [rate, Cell::Interval(low, high)] if !row.open_loop => {
@@ -303,5 +351,5 @@ fn rate(row: &Row) -> String {
 
 /// Returns a name that is cut if it is too long.
 fn cut_name(text: &str) -> String {
-    shortened(text, NAME)
+    shortened(text, MAX_NAME_WIDTH)
 }

@@ -45,32 +45,36 @@ const SHOWN: &[TableId] = &[
 /// Returns the text for a terminal with 110 columns, without colours.
 pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
     let mut text = format!("{}\n", one_line(&document.title));
-    let mut part = |content: String| {
+    let mut push_paragraph = |content: String| {
         if !content.trim().is_empty() {
             text += &format!("\n{}\n", content.trim_end());
         }
     };
-    let conditions = Conditions::of(context.data, &Vec::from_iter(&context.data.runs));
-    part(format!("{}\n{}", conditions.settings(), conditions.machine));
+    let runs: Vec<_> = context.data.runs.iter().collect();
+    let conditions = Conditions::of(context.data, &runs);
+    push_paragraph(format!("{}\n{}", conditions.settings(), conditions.machine));
     // The answer comes first.
-    part(bullets(
+    push_paragraph(bullets(
         stress::main_findings(context).iter().map(Text::terminal),
     ));
     for table in SHOWN.iter().filter_map(|id| document.table(*id)) {
-        part(format!("{}\n{}", table.title(), table.terminal()));
+        push_paragraph(format!("{}\n{}", table.title(), table.terminal()));
     }
     let mut findings = warnings::marked_sentences(context);
     findings.extend(disturbed::harmless(context).map(Text::plain));
     findings.extend(consistency::findings(context));
-    let sections = document.sections.iter().filter(|it| topics::is_topic(it));
-    findings.extend(sections.flat_map(|it| it.sentences().cloned()));
-    part(bullets(findings.iter().map(Text::terminal)));
+    let sections = document
+        .sections
+        .iter()
+        .filter(|section| topics::is_topic(section));
+    findings.extend(sections.flat_map(|section| section.sentences().cloned()));
+    push_paragraph(bullets(findings.iter().map(Text::terminal)));
     let invalid = context.data.runs.iter().filter(|run| !run.valid());
-    part(bullets(invalid.map(|run| {
-        one_line(&format!("{}: {}", marked(run), why_not(run)))
-    })));
+    push_paragraph(bullets(
+        invalid.map(|run| one_line(&format!("{}: {}", marked(run), why_not(run)))),
+    ));
     let problems = context.data.problems.iter();
-    part(bullets(
+    push_paragraph(bullets(
         problems.map(|problem| one_line(&format!("{MARK} {problem}"))),
     ));
     text

@@ -1,4 +1,5 @@
-//! Writes the main numbers of a report as LaTeX macros, so that papers need not repeat them by hand.
+//! Writes the main numbers of a report as LaTeX macros, so that papers need not repeat them by
+//! hand.
 //!
 //! The name of a macro says which number it is: `\ThreeReplicasWriteHeavyThroughput`. TeX allows
 //! only letters in names.
@@ -34,7 +35,7 @@ times in ms.
 
 /// Returns the content of `values.tex`; empty if there are no numbers.
 pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
-    let mut text = of_summary(summary);
+    let mut text = summary_macros(summary);
     let sizes = replicas::pairs(context).into_iter();
     let sizes = sizes.map(|(group, base)| (stem(group, ""), ratios(group, base)));
     define_rows(&mut text, TableId::Replicas, sizes);
@@ -42,7 +43,8 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     let changes = changes.map(|pair| (stem(pair.base, &pair.id), ratios(pair.group, pair.base)));
     define_rows(&mut text, TableId::Settings, changes);
     let floors = floor::measured(context).into_iter().map(|(group, ms)| {
-        let [floor, p50] = [Some(ms), floor::p50_ms(group)].map(Cell::number);
+        let floor = Cell::number(Some(ms));
+        let p50 = Cell::number(floor::p50_ms(group));
         (stem(group, ""), vec![("Floor", floor), ("SendPFifty", p50)])
     });
     define_rows(&mut text, TableId::Floor, floors);
@@ -59,7 +61,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         "All stress runs together; times in ms",
         stress.collect(),
     );
-    let versions = Versions::of(context).map(|it| it.values());
+    let versions = Versions::of(context).map(|versions| versions.values());
     define(&mut text, "Before and after", versions.unwrap_or_default());
     if text.is_empty() {
         text
@@ -68,7 +70,8 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
     }
 }
 
-/// Appends macros below a comment. LaTeX reports the use of an unknown number as an undefined macro.
+/// Appends macros below a comment. LaTeX reports the use of an unknown number as an undefined
+/// macro.
 fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
     if !macros.is_empty() {
         let _ = writeln!(text, "\n% {}", one_line(comment));
@@ -81,10 +84,11 @@ fn define(text: &mut String, comment: &str, macros: Vec<(String, Cell)>) {
     }
 }
 
-/// The values of a row, each with the end of its macro's name.
+/// The values of a row, each with the suffix of its macro's name.
 type Quantities = Vec<(&'static str, Cell)>;
 
-/// Appends the macros for the rows of a table. If two rows have the same stem, the last one gets it.
+/// Appends the macros for the rows of a table. If two rows have the same stem, the last one gets
+/// it.
 fn define_rows(
     text: &mut String,
     table: TableId,
@@ -92,21 +96,23 @@ fn define_rows(
 ) {
     let known = rows.filter(|(_, values)| values.iter().any(|(_, cell)| *cell != Cell::Unknown));
     let mut macros = Vec::new();
-    for mut same in grouped_by(known, |(stem, _)| stem.clone()) {
-        let (stem, values) = same.pop().expect("no group is empty");
+    for mut same_stem in grouped_by(known, |(stem, _)| stem.clone()) {
+        let (stem, values) = same_stem.pop().expect("no group is empty");
         macros.extend(
             values
                 .into_iter()
-                .map(|(end, cell)| (stem.clone() + end, cell)),
+                .map(|(suffix, cell)| (stem.clone() + suffix, cell)),
         );
     }
     define(text, table.title(), macros);
 }
 
-/// Returns the beginning of the names of a configuration's macros. `change` is the id of a change to it, or empty.
+/// Returns the beginning of the names of a configuration's macros. `change` is the id of a change
+/// to it, or empty.
 fn stem(group: &Group<'_>, change: &str) -> String {
-    // Macros have never had these two words of the id.
-    let (row, label) = (group.config(), group.label.replace(" as needed", ""));
+    // Macro names must stay stable, and they have never included "as needed".
+    let label = group.label.replace(" as needed", "");
+    let row = group.config();
     let words = format!("{} {label} {change}", row.workload).replace(',', "");
     cluster_name(row.system.as_str(), row.replicas) + &letters(&words)
 }
@@ -118,7 +124,8 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
             Number::sig3,
         )
     };
-    let [[throughput, interval], [p99, _]] = [Metric::OkPerS, Metric::P99].map(cells);
+    let [throughput, interval] = cells(Metric::OkPerS);
+    let [p99, _] = cells(Metric::P99);
     vec![
         ("ThroughputRatio", throughput),
         ("ThroughputRatioInterval", interval),
@@ -126,7 +133,7 @@ fn ratios(group: &Group<'_>, base: &Group<'_>) -> Quantities {
     ]
 }
 
-fn of_summary(summary: &Summary) -> String {
+fn summary_macros(summary: &Summary) -> String {
     let mut text = String::new();
     let rows = named_rows(&summary.rows);
     for (row, name) in rows.iter().zip(names(&rows)) {
@@ -141,19 +148,20 @@ fn of_summary(summary: &Summary) -> String {
             ("PNinetyNine", latency(row.p99)),
         ];
         let macros = macros.map(|(quantity, cell)| (format!("{name}{quantity}"), cell));
-        let shown = row.percentiles.iter().map(|(at, us)| {
-            let quantity = letters(&at.name().replace('.', " point "));
+        let percentiles = row.percentiles.iter().map(|(percentile, us)| {
+            let quantity = letters(&percentile.name().replace('.', " point "));
             (format!("{name}{quantity}"), latency(*us))
         });
-        let macros = macros.into_iter().chain(shown).collect();
+        let macros = macros.into_iter().chain(percentiles).collect();
         define(&mut text, &configuration(row), macros);
     }
     text
 }
 
-/// Returns the rows that get macros. The usual rows of a sweep are also there without their settings.
+/// Returns the rows that get macros. A sweep's `is_usual` rows appear twice: with their settings,
+/// and as an alias without them.
 fn named_rows(rows: &[Row]) -> Vec<Row> {
-    let is_alias = |row: &&Row| row.is_usual && row.settings.iter().any(|it| it.is_named);
+    let is_alias = |row: &&Row| row.is_usual && row.settings.iter().any(|setting| setting.is_named);
     let aliases = rows.iter().filter(is_alias).map(|row| Row {
         settings: Vec::new(),
         ..row.clone()
@@ -166,8 +174,10 @@ fn named_rows(rows: &[Row]) -> Vec<Row> {
 
 /// For example `write-heavy, 8 clients`.
 fn configuration(row: &Row) -> String {
-    let named = row.settings.iter().filter(|it| it.is_named);
-    named.fold(row.workload.clone(), |text, it| text + ", " + &it.phrase)
+    let named = row.settings.iter().filter(|setting| setting.is_named);
+    named.fold(row.workload.clone(), |text, setting| {
+        text + ", " + &setting.phrase
+    })
 }
 
 /// Returns a different name for each row, made of letters: `ThreeReplicasWriteHeavy`.
@@ -180,7 +190,7 @@ fn names(rows: &[Row]) -> Vec<String> {
         // Workloads such as `a-b` and `a_b` have the same letters.
         let mut nth = 2;
         while taken.contains(&unique) || unique != *name && plain.contains(&unique) {
-            unique = format!("{name}No{}", number(&nth.to_string()));
+            unique = format!("{name}No{}", number_in_words(&nth.to_string()));
             nth += 1;
         }
         taken.insert(unique.clone());
@@ -198,7 +208,7 @@ fn cluster_name(system: &str, replicas: usize) -> String {
     name + &match replicas {
         0 => String::new(),
         1 => "OneReplica".to_owned(),
-        n => number(&n.to_string()) + "Replicas",
+        n => number_in_words(&n.to_string()) + "Replicas",
     }
 }
 
@@ -210,7 +220,8 @@ fn name(row: &Row) -> String {
     name + &letters(&row.workload) + &letters(&settings.replace(',', ""))
 }
 
-/// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for `rate-2k`.
+/// Returns the words of a text as letters: `WriteHeavy` for `write-heavy`, `RateTwoK` for
+/// `rate-2k`.
 fn letters(text: &str) -> String {
     let mut letters = String::new();
     for word in text.split(|c: char| !c.is_ascii_alphanumeric()) {
@@ -220,7 +231,7 @@ fn letters(text: &str) -> String {
             let end = rest.find(|c: char| c.is_ascii_digit() != digits);
             let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
             if digits {
-                letters += &number(part);
+                letters += &number_in_words(part);
             } else {
                 letters.push(first.to_ascii_uppercase());
                 letters += &part[1..];
@@ -232,7 +243,7 @@ fn letters(text: &str) -> String {
 }
 
 /// Returns digits as words: numbers below 100 as usual, others digit by digit.
-fn number(digits: &str) -> String {
+fn number_in_words(digits: &str) -> String {
     const ONES: [&str; 20] = [
         "Zero",
         "One",
@@ -303,6 +314,7 @@ mod tests {
             directory: None,
             is_usual: true,
             interrupted: None,
+            remark: Cell::Unknown,
         }
     }
 
@@ -373,7 +385,7 @@ mod tests {
             answers: Vec::new(),
             notes: Vec::new(),
         };
-        let text = of_summary(&summary);
+        let text = summary_macros(&summary);
         assert_eq!(
             text,
             "\n% write-heavy \\end{document}\n\
