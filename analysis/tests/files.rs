@@ -140,7 +140,8 @@ fn report(dir: &Path) -> Report {
     draft.report().clone()
 }
 
-/// Returns the row that begins with `start` in a table that a report has written. The report itself shows only some rows.
+/// Returns the row that begins with `start` in a table that a report has written. The report itself
+/// shows only some rows.
 fn table_row(dir: &Path, table: &str, start: &str) -> String {
     let text = fs::read_to_string(dir.join(format!("tables/{table}.md"))).unwrap();
     let row = text.lines().find(|line| line.starts_with(start));
@@ -152,11 +153,11 @@ fn table_row(dir: &Path, table: &str, start: &str) -> String {
 fn missing(report: &Report) -> Vec<String> {
     let lines = report.terminal.lines();
     let marked = lines.filter_map(|line| line.strip_prefix("- ⚠ "));
-    let of_file = |line: &&str| {
+    let names_file = |line: &&str| {
         let file = line.split(':').next();
         line.contains(':') && file.is_some_and(|file| !file.contains(' '))
     };
-    marked.filter(of_file).map(str::to_owned).collect()
+    marked.filter(names_file).map(str::to_owned).collect()
 }
 
 fn edit(path: &Path, change: impl Fn(String) -> String) {

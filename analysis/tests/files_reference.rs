@@ -1,5 +1,5 @@
-//! Compares `docs/files.md` with the files that the program writes: every column and field is on the page,
-//! and the page has no others.
+//! Compares `docs/files.md` with the files that the program writes: every column and field is on
+//! the page, and the page has no others.
 
 #![allow(clippy::unwrap_used, reason = "tests may panic")]
 
@@ -57,7 +57,8 @@ fn documented_in(page: &str, heading: &str) -> Vec<Field> {
         .take_while(|line| line.starts_with('|'))
         .flat_map(|line| {
             let cells: Vec<&str> = line.split('|').map(str::trim).collect();
-            let (names, kind) = (cells[1], cells[2]);
+            let names = cells[1];
+            let kind = cells[2];
             // Fields of one type may share a row.
             names.split(", ").map(move |name| Field {
                 name: name.replace('`', ""),
@@ -71,8 +72,8 @@ fn names(fields: &[Field]) -> Vec<&str> {
     fields.iter().map(|field| field.name.as_str()).collect()
 }
 
-/// Checks the section of a CSV file: its columns are those of `T`, and the values in `samples` have their
-/// types.
+/// Checks the section of a CSV file: its columns are those of `T`, and the values in `samples` have
+/// their types.
 fn check_columns<T: Row>(samples: &[&str]) {
     let fields = documented_columns(T::FILE);
     assert_eq!(names(&fields), T::columns(), "{}", T::FILE);
@@ -89,7 +90,7 @@ fn check_columns<T: Row>(samples: &[&str]) {
             for (column, value) in head.iter().zip(&row.unwrap()) {
                 let kind = types[column];
                 assert!(
-                    is_of(kind, value),
+                    has_type(kind, value),
                     "{}: {column} is {value:?}, not {kind}",
                     T::FILE
                 );
@@ -101,7 +102,7 @@ fn check_columns<T: Row>(samples: &[&str]) {
 }
 
 /// Whether the text in a CSV file is a value of this type.
-fn is_of(kind: &str, value: &str) -> bool {
+fn has_type(kind: &str, value: &str) -> bool {
     value.is_empty()
         || match kind {
             "integer" => value.parse::<u64>().is_ok(),
@@ -140,8 +141,8 @@ fn the_page_has_the_columns_of_the_csv_files() {
     }
 }
 
-/// The fields of a JSON value with their types, as `check.operations[].kind`. In an object whose keys are
-/// no fields, `*` stands for each key.
+/// The fields of a JSON value with their types, as `check.operations[].kind`. In an object whose
+/// keys are no fields, `*` stands for each key.
 fn fields(value: &impl Serialize) -> BTreeMap<String, BTreeSet<&'static str>> {
     fn add(to: &mut BTreeMap<String, BTreeSet<&'static str>>, path: &str, value: &Value) {
         let kind = match value {

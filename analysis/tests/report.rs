@@ -1,7 +1,8 @@
 //! Compares whole reports of committed result directories with golden files.
 //!
-//! `UPDATE_GOLDENFILES=1 cargo test --test report` rewrites the reports in `tests/data/` and `results/`.
-//! Review the difference before committing it. To make a directory's results anew, delete it first.
+//! `UPDATE_GOLDENFILES=1 cargo test --test report` rewrites the reports in `tests/data/` and
+//! `results/`. Review the difference before committing it. To make a directory's results anew,
+//! delete it first.
 
 #![allow(
     clippy::unwrap_used,
@@ -145,7 +146,8 @@ fn the_committed_runs_have_current_reports() {
     });
 }
 
-/// Puts the runs of `runs.csv` into an order that follows from `seed`. The rows of a run stay together.
+/// Puts the runs of `runs.csv` into an order that follows from `seed`. The rows of a run stay
+/// together.
 fn shuffle_runs(directory: &Path, seed: u64) {
     let path = directory.join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
@@ -168,7 +170,8 @@ fn no_figure_depends_on_the_order_of_the_runs() {
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
         agreement::check(&draft);
         let expected = fs::read_to_string(committed(suite).join("report.md")).unwrap();
-        // The later sections list single runs, and the plots over time show the first run in the file.
+        // The later sections list single runs, and the plots over time show the first run in the
+        // file.
         let (results, _) = draft
             .report()
             .markdown
@@ -330,7 +333,7 @@ fn failures_are_pooled_too() {
     );
 }
 
-/// A run that lost messages does not count, whatever its verdict says.
+/// A run that lost messages is invalid, whatever its verdict says.
 #[test]
 fn runs_with_a_failed_audit_never_count() {
     let dir = tempfile::tempdir().unwrap();
@@ -507,7 +510,8 @@ fn a_change_of_leader_counts_also_if_only_the_events_have_it() {
         rows.filter_map(|row| row["leader_changes"].as_u64())
             .sum::<u64>()
     };
-    let (before, events) = (changes(), copy.path().join("events.csv"));
+    let before = changes();
+    let events = copy.path().join("events.csv");
     let text = fs::read_to_string(&events).unwrap();
     fs::write(
         &events,
@@ -556,7 +560,11 @@ fn the_answer_on_replicas_names_cpus_only_for_one_busy_machine() {
             set(copy.path(), &run, column, value);
         }
         let draft = report::draft(&[copy.path().to_owned()]).unwrap();
-        let mut answers = draft.summary().answers.iter().map(|it| it.text.clone());
+        let mut answers = draft
+            .summary()
+            .answers
+            .iter()
+            .map(|answer| answer.text.clone());
         answers.find(|text| text.contains("competed for CPU"))
     };
     let text = sharing("machine_stolen", "0").unwrap();

@@ -21,7 +21,8 @@ struct Overload {
     median_us: f64,
     heartbeat_us: u64,
     sends: u64,
-    /// The requests that the leader refuses in the first trial, by their reason. No reason stands for older results.
+    /// The number of requests that the leader rejects in the first trial, by reason. Older results
+    /// have no reason.
     refused: &'static [(Option<&'static str>, u32)],
     lag_entries: u64,
 }
@@ -63,7 +64,7 @@ fn results_of(overloads: &[Overload]) -> tempfile::TempDir {
             added.set(setting, text.to_owned());
         }
         let line = |row: &RunRow| RunLine::new(row.clone(), added.clone());
-        dir.append_lines(&Vec::from_iter(run.iter().map(line)))
+        dir.append_lines(&run.iter().map(line).collect::<Vec<_>>())
             .unwrap();
         write_scrapes(&dir, &run[0], overload);
     }
@@ -102,7 +103,7 @@ fn write_scrapes(dir: &ResultDir, run: &RunRow, overload: Overload) {
         fdatasyncs_per_s: Some(250.0),
         mailbox_depth_p99: Some(60),
         batch_mean: Some(20.0),
-        refusals_per_s: Some(refused.iter().map(|it| it.1).sum::<u32>().into()),
+        refusals_per_s: Some(refused.iter().map(|&(_, count)| count).sum::<u32>().into()),
         heartbeat_p99_us: Some(overload.heartbeat_us),
         ..follower.clone()
     };

@@ -9,17 +9,17 @@ use telegraft_analysis::report::Draft;
 
 /// Checks the ratios, sentences, plots and counts of a report against its tables.
 pub(crate) fn check(draft: &Draft) {
-    let report = Numbers(serde_json::from_str(&draft.json().unwrap()).unwrap());
+    let report = JsonReport(serde_json::from_str(&draft.json().unwrap()).unwrap());
     report.rates_are_all_operations_over_all_seconds();
     report.ratios_are_quotients();
-    report.own_figures_are_those_of_the_shared_trials();
+    report.ratios_use_only_the_shared_trials();
     report.the_answer_on_replicas_follows_from_the_summary();
     report.plots_show_the_summary();
     report.counts_add_up();
     sentences::check(&report.0, &draft.report().markdown);
 }
 
-struct Numbers(Value);
+struct JsonReport(Value);
 
 fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
@@ -45,7 +45,7 @@ fn assert_near(found: f64, expected: f64, what: &Value) {
     );
 }
 
-/// Allows for two numbers with three digits.
+/// Allows for the rounding of two numbers to three significant digits.
 #[track_caller]
 fn assert_rounded(found: f64, expected: f64, what: &Value) {
     assert!(
@@ -55,93 +55,100 @@ fn assert_rounded(found: f64, expected: f64, what: &Value) {
 }
 
 fn geometric_mean(trials: &[f64]) -> f64 {
-    (trials.iter().map(|it| it.ln()).sum::<f64>() / trials.len() as f64).exp()
+    (trials.iter().map(|value| value.ln()).sum::<f64>() / trials.len() as f64).exp()
 }
 
-/// Checks a ratio against its own two figures, and says whether it has any.
-fn has_own_figures(row: &Value, ratio: &str) -> bool {
-    let own = numbers(text(&row[format!("{ratio}_from")]));
-    if let [of, to, _trials] = own[..] {
-        assert_rounded(of / to, row[ratio].as_f64().unwrap(), row);
+/// Checks a ratio against the numerator and denominator that its row states. Returns whether the
+/// row states them.
+fn check_stated_operands(row: &Value, ratio: &str) -> bool {
+    let stated = numbers(text(&row[format!("{ratio}_from")]));
+    if let [numerator, denominator, _trials] = stated[..] {
+        assert_rounded(numerator / denominator, row[ratio].as_f64().unwrap(), row);
     }
-    own.len() == 3
+    stated.len() == 3
 }
 
-impl Numbers {
+impl JsonReport {
     fn rows(&self, table: &str) -> &[Value] {
         list(&self.0["tables"][table]["rows"])
     }
 
     /// Returns a number of `system`, for the workload and operation of `row`.
     fn cell(&self, table: &str, row: &Value, system: &Value, column: &str) -> Option<f64> {
-        let is_same = |it: &&Value| {
-            ["workload", "op"].iter().all(|key| it[key] == row[key])
-                && text(&it["system"]) == text(system)
+        let is_same = |other: &&Value| {
+            ["workload", "op"].iter().all(|key| other[key] == row[key])
+                && text(&other["system"]) == text(system)
         };
         self.rows(table).iter().find(is_same)?[column].as_f64()
     }
 
-    /// Returns the runs that count for a system. The table of throughputs has the configurations in their order.
+    /// Returns the valid runs of a system. The throughput table has the same order as
+    /// `configurations`.
     fn valid_runs(&self, workload: &Value, system: &Value) -> Vec<&Value> {
         let mut systems = self
             .rows("throughput")
             .chunk_by(|a, b| ["workload", "system"].iter().all(|key| a[key] == b[key]));
-        let at = systems.position(|it| {
-            it[0]["workload"] == *workload && text(&it[0]["system"]) == text(system)
+        let at = systems.position(|rows| {
+            rows[0]["workload"] == *workload && text(&rows[0]["system"]) == text(system)
         });
         let names = list(&self.0["configurations"][at.unwrap()]["runs"]);
         let is_own = |run: &&Value| names.contains(&run["name"]) && run["valid"] == true;
         list(&self.0["runs"]).iter().filter(is_own).collect()
     }
 
-    /// Computes the figures of each ratio of replicas from the single runs.
-    fn own_figures_are_those_of_the_shared_trials(&self) {
+    /// Returns the valid results of `system` by trial, for the workload and operation of `row`.
+    fn results_by_trial(&self, row: &Value, system: &Value) -> BTreeMap<u64, Value> {
+        let mut results = BTreeMap::new();
+        for run in self.valid_runs(&row["workload"], system) {
+            let operations = list(&run["operations"]);
+            if let Some(result) = operations.iter().find(|result| result["op"] == row["op"]) {
+                results.insert(result["trial"].as_u64().unwrap(), result.clone());
+            }
+        }
+        results
+    }
+
+    /// Recomputes each ratio between cluster sizes from the individual runs.
+    fn ratios_use_only_the_shared_trials(&self) {
         for row in self.rows("replicas") {
-            let [of, to] = ["system", "of"].map(|key| {
-                let runs = self.valid_runs(&row["workload"], &row[key]);
-                let of_run = |run: &Value| {
-                    let own = list(&run["operations"])
-                        .iter()
-                        .find(|it| it["op"] == row["op"])?;
-                    Some((own["trial"].as_u64().unwrap(), own.clone()))
-                };
-                runs.into_iter()
-                    .filter_map(of_run)
-                    .collect::<BTreeMap<_, _>>()
-            });
+            let compared = self.results_by_trial(row, &row["system"]);
+            let base = self.results_by_trial(row, &row["of"]);
             for (ratio, column) in [
                 ("ops_per_s_ratio", "ok_per_s"),
                 ("p50_ratio", "response_p50_us"),
                 ("p99_ratio", "response_p99_us"),
             ] {
                 let is_rate = column == "ok_per_s";
-                let has = |side: &BTreeMap<u64, Value>, trial| {
-                    side.get(trial).is_some_and(|it| it[column].is_number())
+                let has_value = |side: &BTreeMap<u64, Value>, trial| {
+                    side.get(trial)
+                        .is_some_and(|result| result[column].is_number())
                 };
-                let shared: Vec<&u64> = of
+                let shared: Vec<&u64> = compared
                     .keys()
-                    .filter(|it| has(&of, *it) && has(&to, *it))
+                    .filter(|trial| has_value(&compared, *trial) && has_value(&base, *trial))
                     .collect();
                 if shared.is_empty() || !row[ratio].is_number() {
                     continue;
                 }
-                let figures = [&of, &to].map(|side| {
-                    let all = |key: &str| -> Vec<f64> {
+                let operands = [&compared, &base].map(|side| {
+                    let values = |key: &str| -> Vec<f64> {
                         shared
                             .iter()
-                            .map(|it| side[it][key].as_f64().unwrap_or(f64::INFINITY))
+                            .map(|trial| side[trial][key].as_f64().unwrap_or(f64::INFINITY))
                             .collect()
                     };
                     if is_rate {
-                        pooled(&all("ok_per_s"), &all("duration_s"))
+                        pooled(&values("ok_per_s"), &values("duration_s"))
                     } else {
-                        geometric_mean(&all(column)) / 1e3
+                        geometric_mean(&values(column)) / 1e3
                     }
                 });
-                assert_near(row[ratio].as_f64().unwrap(), figures[0] / figures[1], row);
-                if let [of, to, trials] = numbers(text(&row[format!("{ratio}_from")]))[..] {
-                    assert_rounded(of, figures[0], row);
-                    assert_rounded(to, figures[1], row);
+                assert_near(row[ratio].as_f64().unwrap(), operands[0] / operands[1], row);
+                if let [numerator, denominator, trials] =
+                    numbers(text(&row[format!("{ratio}_from")]))[..]
+                {
+                    assert_rounded(numerator, operands[0], row);
+                    assert_rounded(denominator, operands[1], row);
                     assert_eq!(trials as usize, shared.len(), "{row}");
                 }
             }
@@ -151,14 +158,20 @@ impl Numbers {
     fn rates_are_all_operations_over_all_seconds(&self) {
         for row in self.rows("throughput") {
             let runs = self.valid_runs(&row["workload"], &row["system"]);
-            let all = |key: &str| -> Vec<f64> {
+            let values = |key: &str| -> Vec<f64> {
                 let rows = runs.iter().flat_map(|run| list(&run["operations"]));
-                let of_op = rows.filter(|it| it["op"] == row["op"]);
-                of_op.map(|it| it[key].as_f64().unwrap()).collect()
+                let results = rows.filter(|result| result["op"] == row["op"]);
+                results
+                    .map(|result| result[key].as_f64().unwrap())
+                    .collect()
             };
-            if all("duration_s").iter().sum::<f64>() > 0.0 {
+            if values("duration_s").iter().sum::<f64>() > 0.0 {
                 let rate = row["typical_per_s"].as_f64().unwrap();
-                assert_near(rate, pooled(&all("ok_per_s"), &all("duration_s")), row);
+                assert_near(
+                    rate,
+                    pooled(&values("ok_per_s"), &values("duration_s")),
+                    row,
+                );
                 assert_eq!(row["pooled_per_s"], row["typical_per_s"]);
             }
         }
@@ -171,9 +184,13 @@ impl Numbers {
                 ("p50_ratio", "latency", "p50_ms"),
                 ("p99_ratio", "latency", "p99_ms"),
             ] {
-                let [of, to] = ["system", "of"].map(|key| self.cell(table, row, &row[key], column));
-                if let Some((of, to)) = of.zip(to).filter(|_| !has_own_figures(row, ratio)) {
-                    assert_near(row[ratio].as_f64().unwrap_or(of / to), of / to, row);
+                let numerator = self.cell(table, row, &row["system"], column);
+                let denominator = self.cell(table, row, &row["of"], column);
+                if let (Some(numerator), Some(denominator)) = (numerator, denominator)
+                    && !check_stated_operands(row, ratio)
+                {
+                    let quotient = numerator / denominator;
+                    assert_near(row[ratio].as_f64().unwrap_or(quotient), quotient, row);
                 }
             }
         }
@@ -187,12 +204,12 @@ impl Numbers {
         let rates = self.rows("throughput");
         for row in rates
             .iter()
-            .filter(|row| row["of_null"].is_number() && !has_own_figures(row, "of_null"))
+            .filter(|row| row["of_null"].is_number() && !check_stated_operands(row, "of_null"))
         {
             let ceiling = row["typical_per_s"].as_f64().unwrap() / row["of_null"].as_f64().unwrap();
-            let is_ceiling = |it: &Value| {
-                let rate = it["typical_per_s"].as_f64().unwrap_or(0.0);
-                text(&it["system"]).starts_with("null") && (rate / ceiling - 1.0).abs() < 1e-6
+            let is_ceiling = |other: &Value| {
+                let rate = other["typical_per_s"].as_f64().unwrap_or(0.0);
+                text(&other["system"]).starts_with("null") && (rate / ceiling - 1.0).abs() < 1e-6
             };
             assert!(
                 rates.iter().any(is_ceiling),
@@ -204,36 +221,38 @@ impl Numbers {
     fn the_answer_on_replicas_follows_from_the_summary(&self) {
         let summary = &self.0["summary"];
         let mut answers = list(&summary["answers"]).iter();
-        let Some(answer) = answers.find(|it| it["question"] == "replicas") else {
+        let Some(answer) = answers.find(|answer| answer["question"] == "replicas") else {
             return;
         };
         let rate = |row: &Value| row["ops_per_s"]["value"].as_f64().unwrap_or(f64::NAN);
-        // The summary's table has the whole machine, so the rates with a share of a processor come from the report's.
-        let mut with_shares = self.rows("throughput").to_vec();
-        with_shares.retain(|row| row["op"] == "all" && text(&row["system"]).contains(", cpus "));
-        for row in &mut with_shares {
+        // The summary shows runs without a CPU limit, so rates under a limit come from the
+        // throughput table.
+        let mut limited_rows = self.rows("throughput").to_vec();
+        limited_rows.retain(|row| row["op"] == "all" && text(&row["system"]).contains(", cpus "));
+        for row in &mut limited_rows {
             row["ops_per_s"]["value"] = row["typical_per_s"].clone();
         }
         let claims = text(&answer["text"]).split(". ").flat_map(|sentence| {
-            let has_shares = sentence.contains("CPU per replica");
+            let has_cpu_limit = sentence.contains("CPU per replica");
             sentence
                 .split(", and ")
-                .map(move |claim| (claim, has_shares))
+                .map(move |claim| (claim, has_cpu_limit))
         });
-        for (claim, has_shares) in claims {
+        for (claim, has_cpu_limit) in claims {
             let Some((before, after)) = claim.split_once(" % lower with ") else {
                 continue;
             };
-            if let Some((_, own)) = after.split_once(", at ") {
-                let (loss, own) = (numbers(before).pop().unwrap(), numbers(own));
+            if let Some((_, stated)) = after.split_once(", at ") {
+                let loss = numbers(before).pop().unwrap();
+                let rates = numbers(stated);
                 assert!(
-                    (100.0 * (1.0 - own[0] / own[1]) - loss).abs() <= 1.0,
+                    (100.0 * (1.0 - rates[0] / rates[1]) - loss).abs() <= 1.0,
                     "{claim}"
                 );
                 continue;
             }
-            let rows = if has_shares {
-                &with_shares
+            let rows = if has_cpu_limit {
+                &limited_rows
             } else {
                 list(&summary["rows"])
             };
@@ -275,25 +294,26 @@ impl Numbers {
                 };
                 let is_in_table = cells
                     .iter()
-                    .any(|it| (it - value).abs() <= last_digit * 0.501);
+                    .any(|cell| (cell - value).abs() <= last_digit * 0.501);
                 assert!(is_in_table, "{point} is in no row of {table}: {figure}");
             }
         }
     }
 
     fn counts_add_up(&self) {
-        let (runs, summary) = (list(&self.0["runs"]), &self.0["summary"]);
+        let runs = list(&self.0["runs"]);
+        let summary = &self.0["summary"];
         let invalid = runs.iter().filter(|run| run["valid"] == false).count() as f64;
-        for said in list(&summary["warnings"])
+        for message in list(&summary["warnings"])
             .iter()
             .chain(list(&summary["notes"]))
         {
-            let found = numbers(text(said));
-            if text(said).contains(" invalid (see") {
-                assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
+            let found = numbers(text(message));
+            if text(message).contains(" invalid (see") {
+                assert_eq!(found[..2], [invalid, runs.len() as f64], "{message}");
             }
-            if text(said).contains(" runs (invalid)") {
-                assert_eq!(found[..2], [invalid, runs.len() as f64], "{said}");
+            if text(message).contains(" runs (invalid)") {
+                assert_eq!(found[..2], [invalid, runs.len() as f64], "{message}");
             }
         }
         let trials = self
@@ -306,7 +326,8 @@ impl Numbers {
     }
 }
 
-/// Returns all completed operations divided by all seconds. `ok` counts other operations at the edges of a trial.
+/// Returns all completed operations divided by all seconds. `ok` counts other operations at the
+/// edges of a trial.
 fn pooled(rates: &[f64], seconds: &[f64]) -> f64 {
     let completed = rates.iter().zip(seconds).map(|(rate, time)| rate * time);
     completed.sum::<f64>() / seconds.iter().sum::<f64>()

@@ -7,11 +7,12 @@ use telegraft_analysis::stats::{self, Estimate, NOISE};
 
 use super::{list, numbers, text};
 
-/// Precedes the CI of an inconclusive change in a paragraph that has already called the result inconclusive.
+/// Precedes the CI of an inconclusive change in a paragraph that has already called the result
+/// inconclusive.
 const SHORT_FORM: &str = " %, 95 % CI ";
 
-/// The words before the interval of a difference that the trials do not show, and whether they leave it open.
-const UNSEEN: [(&str, bool); 5] = [
+/// The phrases before a CI that shows no difference, each with whether the result is inconclusive.
+const NO_DIFFERENCE: [(&str, bool); 5] = [
     (SHORT_FORM, true),
     (" change of +", true),
     (" change of −", true),
@@ -19,7 +20,8 @@ const UNSEEN: [(&str, bool); 5] = [
     ("no significant difference (", false),
 ];
 
-/// The words after a number that name a difference, with the ratio that they mean, and whether they are about a rate.
+/// The words after a number that name a difference, with the ratio that they mean, and whether they
+/// are about a rate.
 type Claim = (&'static str, fn(f64) -> f64, bool);
 const CLAIMS: [Claim; 6] = [
     (" % fewer", |n| 1.0 - n / 100.0, true),
@@ -49,8 +51,8 @@ pub(super) fn check(report: &Value, markdown: &str) {
         .filter(|line| !line.starts_with(['|', '!']));
     let sentences = prose.flat_map(|line| line.split(". ").map(move |sentence| (line, sentence)));
     for (paragraph, sentence) in sentences {
-        check_unseen(paragraph, sentence);
-        let is_named = |it: &Ratio<'_>| sentence.contains(&format!("({}", it.workload));
+        check_no_difference(paragraph, sentence);
+        let is_named = |ratio: &Ratio<'_>| sentence.contains(&format!("({}", ratio.workload));
         let names_workload = ratios.iter().any(is_named);
         for (words, ratio_of, is_rate) in CLAIMS {
             for (at, _) in sentence.match_indices(words) {
@@ -59,22 +61,24 @@ pub(super) fn check(report: &Value, markdown: &str) {
                     continue;
                 };
                 // "Lower" and "higher" belong to the metric that was named last.
-                let named = |metric: &str| sentence[..at].to_lowercase().rfind(metric);
-                let is_rate = is_rate || named("throughput") > named("p99").max(named("latency"));
+                let last_mention = |metric: &str| sentence[..at].to_lowercase().rfind(metric);
+                let is_rate = is_rate
+                    || last_mention("throughput")
+                        > last_mention("p99").max(last_mention("latency"));
                 let rounding = if number < 10.0 || digits.contains('.') {
                     0.051
                 } else {
                     0.51
                 };
                 let [one, other] = [number - rounding, number + rounding].map(ratio_of);
-                let supports = |it: &Ratio<'_>| {
-                    let is_allowed = match it.estimate.interval {
+                let supports = |ratio: &Ratio<'_>| {
+                    let is_allowed = match ratio.estimate.interval {
                         Some(ends) => shows_difference(ends.low, ends.high),
                         None => sentence.contains("too few for a CI"),
                     };
-                    it.is_rate == is_rate
-                        && (is_named(it) || !names_workload)
-                        && (one.min(other)..=one.max(other)).contains(&it.estimate.value)
+                    ratio.is_rate == is_rate
+                        && (is_named(ratio) || !names_workload)
+                        && (one.min(other)..=one.max(other)).contains(&ratio.estimate.value)
                         && is_allowed
                 };
                 assert!(
@@ -86,19 +90,19 @@ pub(super) fn check(report: &Value, markdown: &str) {
     }
 }
 
-/// Checks that each denial of a difference gives an interval, that this shows none, and that it is narrow.
-fn check_unseen(paragraph: &str, sentence: &str) {
+/// Checks that each statement of no difference gives a CI that supports it. The CI must be narrow
+/// unless the result is called inconclusive.
+fn check_no_difference(paragraph: &str, sentence: &str) {
     assert!(!sentence.contains("no clear "), "{sentence}");
-    let found = UNSEEN
-        .iter()
-        .flat_map(|(words, is_open)| sentence.match_indices(words).map(|(at, _)| (at, *is_open)));
-    for (at, is_open) in found {
-        let range = sentence[at..]
-            .split_once(" %)")
-            .and_then(|it| it.0.rsplit_once("CI "));
-        let (low, high) = range
-            .and_then(|it| it.1.split_once(" to "))
-            .expect(sentence);
+    let found = NO_DIFFERENCE.iter().flat_map(|(words, is_inconclusive)| {
+        sentence
+            .match_indices(words)
+            .map(|(at, _)| (at, *is_inconclusive))
+    });
+    for (at, is_inconclusive) in found {
+        let (before_unit, _) = sentence[at..].split_once(" %)").expect(sentence);
+        let (_, range) = before_unit.rsplit_once("CI ").expect(sentence);
+        let (low, high) = range.split_once(" to ").expect(sentence);
         let [low, high] = [low, high].map(|end| {
             let percent: f64 = end
                 .replace('−', "-")
@@ -111,7 +115,7 @@ fn check_unseen(paragraph: &str, sentence: &str) {
         assert!(!shows_difference(low, high), "{sentence}");
         if sentence[at..].starts_with(SHORT_FORM) {
             assert!(paragraph.contains("is inconclusive"), "{paragraph}");
-        } else if is_open {
+        } else if is_inconclusive {
             assert!(sentence[..at].ends_with("inconclusive"), "{sentence}");
         } else {
             assert!(low > 0.899 && high < 1.101, "{sentence}");
@@ -119,7 +123,8 @@ fn check_unseen(paragraph: &str, sentence: &str) {
     }
 }
 
-/// Returns the ratios of rates, medians and 99th percentiles between any two configurations, in the trials that both have.
+/// Returns the ratios of rates, medians and 99th percentiles between any two configurations, in the
+/// trials that both have.
 fn ratios(report: &Value) -> Vec<Ratio<'_>> {
     let trials_of = |configuration: &Value| -> BTreeMap<u64, &Value> {
         let is_own = |run: &&Value| {
@@ -127,33 +132,43 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
         };
         let rows = list(&report["runs"]).iter().filter(is_own).map(|run| {
             let rows = list(&run["operations"]);
-            rows.iter().find(|it| it["op"] == "all").unwrap_or(&rows[0])
+            rows.iter()
+                .find(|row| row["op"] == "all")
+                .unwrap_or(&rows[0])
         });
         rows.map(|row| (row["trial"].as_u64().unwrap(), row))
             .collect()
     };
-    let all: Vec<_> = list(&report["configurations"])
+    let configurations: Vec<_> = list(&report["configurations"])
         .iter()
         .map(trials_of)
         .collect();
     let mut ratios = Vec::new();
-    for (of, to) in all.iter().flat_map(|of| all.iter().map(move |to| (of, to))) {
-        let shared: Vec<[&Value; 2]> = of
+    for (compared, base) in configurations
+        .iter()
+        .flat_map(|compared| configurations.iter().map(move |base| (compared, base)))
+    {
+        let shared: Vec<[&Value; 2]> = compared
             .iter()
-            .filter_map(|(trial, row)| Some([*row, *to.get(trial)?]))
+            .filter_map(|(trial, row)| Some([*row, *base.get(trial)?]))
             .collect();
         let rates = |side: usize| -> Vec<(f64, f64)> {
             let number = |row: &Value, key| row[key].as_f64().unwrap();
             shared
                 .iter()
-                .map(|it| (number(it[side], "ok_per_s"), number(it[side], "duration_s")))
+                .map(|pair| {
+                    (
+                        number(pair[side], "ok_per_s"),
+                        number(pair[side], "duration_s"),
+                    )
+                })
                 .map(|(rate, seconds)| (rate * seconds, seconds))
                 .collect()
         };
         let percentiles = |key: &str| {
             let pairs = shared
                 .iter()
-                .filter_map(|[of, to]| of[key].as_f64().zip(to[key].as_f64()));
+                .filter_map(|[compared, base]| compared[key].as_f64().zip(base[key].as_f64()));
             (false, stats::paired(&pairs.collect::<Vec<_>>()))
         };
         let rate = (true, stats::paired_rate_ratio(&rates(0), &rates(1)));
@@ -162,10 +177,10 @@ fn ratios(report: &Value) -> Vec<Ratio<'_>> {
             percentiles("response_p50_us"),
             percentiles("response_p99_us"),
         ] {
-            ratios.extend(found.map(|it| Ratio {
+            ratios.extend(found.map(|paired| Ratio {
                 workload: text(&shared[0][0]["workload"]),
                 is_rate,
-                estimate: it.ratio,
+                estimate: paired.ratio,
             }));
         }
     }

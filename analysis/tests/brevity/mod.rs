@@ -10,8 +10,8 @@ use telegraft_formats::systems::System;
 use crate::committed;
 use crate::fixtures::{Variant, sweep};
 
-/// Writes and reports the configurations of the default suite, each with so many trials.
-fn like_the_default(trials: u32, out: &Path) -> String {
+/// Writes `trials` trials of each configuration of the default suite, and returns their report.
+fn default_suite_report(trials: u32, out: &Path) -> String {
     let mut variants: Vec<Variant> = Vec::new();
     for workload in ["write-heavy", "read-heavy", "chat"] {
         variants.extend([0, 1, 3, 5].map(|replicas| -> Variant {
@@ -31,15 +31,16 @@ fn like_the_default(trials: u32, out: &Path) -> String {
 #[test]
 fn a_report_like_the_default_one_is_short_and_its_files_have_the_details() {
     let dir = tempfile::tempdir().unwrap();
-    let [few, many] = [3, 20].map(|it| like_the_default(it, &dir.path().join(it.to_string())));
+    let [few, many] =
+        [3, 20].map(|trials| default_suite_report(trials, &dir.path().join(trials.to_string())));
     let words = |text: &str| text.split_whitespace().count();
     assert!(words(&many) <= 8_000, "{} words", words(&many));
     assert!(words(&many) < words(&few) * 11 / 10, "trials add words");
     assert!(many.contains("All runs (240 rows): see `tables/every-run.md`."));
 
-    let of_sends = "| chat | send | telegraft ×3 |";
+    let send_row = "| chat | send | telegraft ×3 |";
     let file = fs::read_to_string(dir.path().join("20/tables/latency.md")).unwrap();
-    assert!(file.contains(of_sends) && !many.contains(of_sends));
+    assert!(file.contains(send_row) && !many.contains(send_row));
 
     let (results, threats) = many.split_once("## Threats to validity").unwrap();
     let delay = "Over a quarter of the p99 may be the load generator's own delay.";
@@ -61,12 +62,12 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
         if !title.starts_with("How long") && !title.starts_with("What do the workload") {
             continue;
         }
-        let lines = |start| section.lines().filter(move |it| it.starts_with(start));
+        let lines = |start| section.lines().filter(move |line| line.starts_with(start));
         let cells: String = lines("| ").collect();
-        let answers = lines("**").filter(|it| it.ends_with("**"));
+        let answers = lines("**").filter(|line| line.ends_with("**"));
         for sentence in answers.chain(lines("- With 1 client")) {
             let words: Vec<&str> = sentence.split(' ').collect();
-            for pair in words.windows(2).filter(|it| it[1].starts_with("ms")) {
+            for pair in words.windows(2).filter(|pair| pair[1].starts_with("ms")) {
                 // Whole numbers with one digit are settings.
                 if pair[0].len() > 1 {
                     let has = |before| cells.contains(&format!("{before}{} ", pair[0]));
@@ -77,7 +78,7 @@ fn the_times_of_the_exam_s_answers_are_in_the_tables_of_their_sections() {
         }
     }
     assert!(checked >= 6, "{checked}");
-    for picture in markdown.lines().filter(|it| it.starts_with("![")) {
+    for picture in markdown.lines().filter(|line| line.starts_with("![")) {
         assert!(!picture.contains(". "), "several sentences: {picture}");
     }
 }
@@ -118,10 +119,11 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
 #[ignore = "slow: the gate runs it"]
 fn the_first_directory_decides_the_headlines() {
     let summary = |suites: &[&str]| {
-        let paths: Vec<PathBuf> = suites.iter().map(|it| committed(it)).collect();
+        let paths: Vec<PathBuf> = suites.iter().map(|suite| committed(suite)).collect();
         report::draft(&paths).unwrap().summary().clone()
     };
-    let (alone, both) = (summary(&["exam"]), summary(&["exam", "peers"]));
+    let alone = summary(&["exam"]);
+    let both = summary(&["exam", "peers"]);
     assert_eq!(both.answers[0].question, alone.answers[0].question);
     for question in [
         Question::Speed,
@@ -130,11 +132,15 @@ fn the_first_directory_decides_the_headlines() {
         Question::Conditions,
     ] {
         let [alone, both] = [&alone, &both].map(|summary| {
-            let answer = summary.answers.iter().find(|it| it.question == question);
+            let answer = summary
+                .answers
+                .iter()
+                .find(|answer| answer.question == question);
             // With several systems, a sentence also names the system.
             answer.unwrap().text.replace(" of telegraft", "")
         });
-        // Both suites have a workload `failover`, at different rates. So the sentence names the rate of the first.
+        // Both suites have a workload `failover`, at different rates. So the sentence names the
+        // rate of the first.
         let expected = match question {
             Question::Failover => alone.replace(").", ") with 2,000 ops/s."),
             _ => alone,
@@ -154,7 +160,10 @@ fn a_comparison_names_the_size_of_messages_if_that_varies() {
     let text = report::write(dir.path()).unwrap().markdown;
     let compares = |line: &&str| line.contains("| replicas | 1 → 3 |");
     let lines: Vec<&str> = text.lines().filter(compares).collect();
-    assert!(lines.iter().any(|it| it.contains("16,000-byte")), "{text}");
+    assert!(
+        lines.iter().any(|line| line.contains("16,000-byte")),
+        "{text}"
+    );
 }
 
 #[test]
@@ -163,7 +172,7 @@ fn a_summary_has_one_answer_on_latency() {
     let answers = draft.summary().answers.iter();
     assert_eq!(
         answers
-            .filter(|it| it.question == Question::Latency)
+            .filter(|answer| answer.question == Question::Latency)
             .count(),
         1
     );

@@ -16,7 +16,8 @@ use crate::set;
 
 const FIRST_RUN: &str = "variant-0-t1";
 
-/// Writes one trial of each configuration: its replicas, its round trip in ms, and its longest gap after the fault.
+/// Writes one trial of each configuration: its replicas, its round trip in ms, and its longest gap
+/// after the fault.
 fn with_fault(fault: &str, target: &str, configurations: &[(usize, u64, u32)]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let variant = |&(replicas, rtt_ms, gap_ms): &(usize, u64, u32)| -> Variant {
@@ -259,7 +260,8 @@ fn the_report_and_the_paper_name_failed_and_repeated_runs() {
     assert!(paper(dir.path())("latency-answer").contains("bench exam"));
     record("absent-t1", FailureKind::Error);
     record("absent-t1", FailureKind::Error);
-    let (summary, generated) = (&json(dir.path())["summary"], paper(dir.path()));
+    let summary = &json(dir.path())["summary"];
+    let generated = paper(dir.path());
     for text in [summary["warnings"].to_string(), generated("threats")] {
         let counts = [FIRST_RUN, "absent-t1", "planted"].map(|word| text.matches(word).count());
         assert_eq!(counts, [1, 1, 2], "{text}");

@@ -77,8 +77,8 @@ pub(crate) fn write(
 
     let rows: Vec<RunRow> = (0..runs)
         .flat_map(|run| {
-            let of_op = histograms.iter().step_by(2);
-            of_op.map(move |(op, histogram)| row(run, seconds, op, histogram))
+            let per_operation = histograms.iter().step_by(2);
+            per_operation.map(move |(op, histogram)| row(run, seconds, op, histogram))
         })
         .collect();
     dir.append_run(&rows)?;
@@ -162,7 +162,7 @@ fn row(run: usize, seconds: u32, op: &str, histogram: &Histogram<u64>) -> RunRow
 }
 
 fn intervals(seconds: u32) -> Vec<IntervalRow> {
-    let of_second = |second: u32| {
+    let rows_at = |second: u32| {
         OPERATIONS.map(|op| IntervalRow {
             schema_version: SCHEMA_VERSION,
             run_id: COPIED.to_owned(),
@@ -186,11 +186,11 @@ fn intervals(seconds: u32) -> Vec<IntervalRow> {
             ok_per_100ms: Some(Tenths([50 + second % 7; 10])),
         })
     };
-    (0..seconds).flat_map(of_second).collect()
+    (0..seconds).flat_map(rows_at).collect()
 }
 
 fn cluster(seconds: u32) -> Vec<ClusterRow> {
-    let of = |second: u32, replica: u64| {
+    let sample = |second: u32, replica: u64| {
         let leader = replica == 1 + u64::from(second / 200) % REPLICAS;
         let index = u64::from(second) * 2_000 + 1_500;
         let timed = |us: u64| leader.then_some(us + u64::from(second % 13));
@@ -220,6 +220,6 @@ fn cluster(seconds: u32) -> Vec<ClusterRow> {
             ..ClusterRow::default()
         }
     };
-    let of_second = |second| (1..=REPLICAS).map(move |replica| of(second, replica));
-    (0..seconds).flat_map(of_second).collect()
+    let rows_at = |second| (1..=REPLICAS).map(move |replica| sample(second, replica));
+    (0..seconds).flat_map(rows_at).collect()
 }

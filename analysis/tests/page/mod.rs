@@ -22,7 +22,10 @@ fn pages(name: &str) -> (tempfile::TempDir, String, String) {
 /// Returns what readers see before they open a fold.
 fn open_part(page: &str) -> String {
     let parts = page.split("<details>");
-    let open = parts.map(|it| it.split_once("</details>").map_or(it, |it| it.1));
+    let open = parts.map(|part| match part.split_once("</details>") {
+        Some((_, after_fold)) => after_fold,
+        None => part,
+    });
     open.collect()
 }
 
@@ -30,11 +33,13 @@ fn open_part(page: &str) -> String {
 fn first_plots(markdown: &str) -> Vec<&str> {
     let (lead, _) = markdown.split_once("\n## ").unwrap();
     let links = lead.split("](plots/").skip(1);
-    links.map(|it| it.split_once(".svg").unwrap().0).collect()
+    links
+        .map(|link| link.split_once(".svg").unwrap().0)
+        .collect()
 }
 
 fn assert_order(text: &str, parts: &[&str]) {
-    let places = Vec::from_iter(parts.iter().map(|it| text.find(it)));
+    let places: Vec<_> = parts.iter().map(|part| text.find(part)).collect();
     assert!(
         places[0].is_some() && places.is_sorted(),
         "{parts:?} at {places:?} in {text}"
@@ -95,7 +100,7 @@ fn a_question_shows_its_answer_and_plots_and_folds_its_tables() {
         "How long does an operation take?",
     ] {
         let mut sections = markdown.split("\n## ");
-        let section = sections.find(|it| it.starts_with(title)).unwrap();
+        let section = sections.find(|section| section.starts_with(title)).unwrap();
         assert_order(
             section,
             &["\n**", "![", "<summary>Table: ", "\n| ", "<summary>Notes"],
@@ -118,8 +123,8 @@ fn no_warning_and_no_file_is_lost() {
         );
 
         let links = html.split("href=\"").skip(1);
-        let links = links.map(|it| it.split_once('"').unwrap().0);
-        let mut linked = Vec::from_iter(links.filter(|it| !it.starts_with('#')));
+        let links = links.map(|link| link.split_once('"').unwrap().0);
+        let mut linked: Vec<_> = links.filter(|link| !link.starts_with('#')).collect();
         linked.sort_unstable();
         let mut written = Vec::new();
         for directory in ["plots", "tables"] {
@@ -130,7 +135,7 @@ fn no_warning_and_no_file_is_lost() {
                 ));
             }
         }
-        written.retain(|it| !it.contains(".md") && it != "tables/values.tex");
+        written.retain(|file| !file.contains(".md") && file != "tables/values.tex");
         written.sort_unstable();
         assert_eq!(linked, written, "{name}");
     }

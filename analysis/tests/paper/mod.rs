@@ -217,7 +217,9 @@ fn the_paper_of_the_exam_names_its_run_and_machine_and_has_five_threats_and_six_
     }
     let words = plain("abstract");
     let words = words.split([' ', '~']);
-    let numbers = Vec::from_iter(words.filter(|it| it.contains(char::is_numeric)));
+    let numbers: Vec<_> = words
+        .filter(|word| word.contains(char::is_numeric))
+        .collect();
     assert!(numbers.len() <= 12, "{numbers:?}");
     let threats = plain("threats");
     let titles: Vec<&str> = threats.split("\\item \\emph{").skip(1).collect();

@@ -28,7 +28,8 @@ pub(super) fn own(name: &'static str, replicas: usize, sends: u64, median_ms: f6
     })
 }
 
-/// Writes results of a user's program into `root/directory`. Each cluster has its replicas and its sends.
+/// Writes results of a user's program into `root/directory`. Each cluster has its replicas and its
+/// sends.
 pub(super) fn program(
     root: &Path,
     directory: &str,
@@ -37,7 +38,8 @@ pub(super) fn program(
 ) -> PathBuf {
     let variant = |&(replicas, sends): &(usize, u64)| own(name, replicas, sends, 5.0);
     let path = root.join(directory);
-    sweep(&path, 3, &Vec::from_iter(clusters.iter().map(variant)));
+    let variants: Vec<_> = clusters.iter().map(variant).collect();
+    sweep(&path, 3, &variants);
     path
 }
 
@@ -68,7 +70,8 @@ pub(super) fn summary(paths: &[PathBuf]) -> Summary {
 fn assert_same_paper(alone: &[PathBuf], together: &[PathBuf]) {
     // With several directories, the name of a file or a run begins with its directory.
     let prefix = format!("{}/", alone[0].file_name().unwrap().display());
-    let (alone, together) = (paper(alone), paper(together));
+    let alone = paper(alone);
+    let together = paper(together);
     assert!(alone.keys().eq(together.keys()));
     for (name, text) in &alone {
         match name.as_str() {
@@ -88,11 +91,14 @@ fn results_of_other_systems_change_no_figure_and_no_verdict_of_the_subject() {
     let yours = program(dir.path(), "other", "yours", &[(3, 93), (5, 93)]);
     add_situation(&yours, "yours", "passed");
     // Only Telegraft has a stress run, a fail-over, reads and a ceiling.
-    let (ours, stressed) = (data("well"), data("stress/five"));
+    let ours = data("well");
+    let stressed = data("stress/five");
     let answers = |paths: &[PathBuf]| {
-        let mut it = summary(paths);
-        it.answers.retain(|it| it.question != Question::Systems);
-        (it.consistent, it.verdict, it.answers)
+        let mut summary = summary(paths);
+        summary
+            .answers
+            .retain(|answer| answer.question != Question::Systems);
+        (summary.consistent, summary.verdict, summary.answers)
     };
     let alone = [mine.clone()];
     for paths in [
@@ -127,7 +133,8 @@ fn the_violation_of_another_system_is_named_in_the_report_and_not_in_the_paper()
         data("stress/violated"),
     ];
     assert_same_paper(&paths[..1], &paths);
-    let (alone, together) = (summary(&paths[..1]), summary(&paths));
+    let alone = summary(&paths[..1]);
+    let together = summary(&paths);
     let added = together.verdict.strip_prefix(&alone.verdict).unwrap();
     assert!(added.contains("telegraft, failed"), "{added}");
     assert_eq!(together.consistent, Some(false));
@@ -176,7 +183,11 @@ fn an_edited_system_file_is_compared_and_quoted() {
         [path]
     };
     let found = compare::sides(&side("slow", 930), &side("fast", 1_860), NOISE).unwrap();
-    let text = Vec::from_iter(found.terminal().split_whitespace()).join(" ");
+    let text = found
+        .terminal()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     for expected in [
         "5,500",
         "“command = ['slow']” (A), “command = ['fast']” (B)",
@@ -242,17 +253,20 @@ fn the_paper_explains_a_delayed_ack_once() {
     let runs = results.join("runs.csv");
     let text = fs::read_to_string(&runs).unwrap();
     let (head, rows) = text.split_once('\n').unwrap();
-    let at = head.split(',').position(|it| it == "delayed_ack").unwrap();
+    let at = head
+        .split(',')
+        .position(|column| column == "delayed_ack")
+        .unwrap();
     let waiting = rows.lines().map(|row| {
-        let mut cells = Vec::from_iter(row.split(','));
+        let mut cells: Vec<_> = row.split(',').collect();
         cells[at] = "1";
         cells.join(",") + "\n"
     });
-    fs::write(&runs, format!("{head}\n{}", String::from_iter(waiting))).unwrap();
+    fs::write(&runs, format!("{head}\n{}", waiting.collect::<String>())).unwrap();
     let paper = paper(&[results]);
     let files_with = |words: &str| {
         let found = paper.iter().filter(|(_, text)| text.contains(words));
-        Vec::from_iter(found.map(|(name, _)| name.as_str()))
+        found.map(|(name, _)| name.as_str()).collect::<Vec<_>>()
     };
     assert_eq!(files_with("delayed ACK"), ["latency-answer.tex"]);
     assert_eq!(

@@ -29,7 +29,7 @@ fn an_unsettled_cost_has_its_estimate_its_interval_and_the_evidence_of_other_loa
     let draft = report::draft(&[dir.path().to_owned()]).unwrap();
     let mut answers = draft.summary().answers.iter();
     let answer = &answers
-        .find(|it| it.question == Question::Replicas)
+        .find(|answer| answer.question == Question::Replicas)
         .unwrap()
         .text;
     assert!(answer.contains("an inconclusive change"), "{answer}");

@@ -8,7 +8,8 @@ use telegraft_analysis::report::{Question, write_paper};
 use super::subject::{own, paper, program, summary};
 use crate::fixtures::{Variant, sweep};
 
-/// Writes a suite in which `old` and `new` took turns. The last trial of `new` does not count, and was a fast one of `old`.
+/// Writes a suite with interleaved trials of `old` and `new`. The last trial is invalid for `new`,
+/// and fast for `old`.
 fn versions(root: &Path) -> PathBuf {
     let old: Variant = Box::new(|row| {
         own("old", 3, if row.trial == 4 { 9_300 } else { 465 }, 8.0)(row);
@@ -56,7 +57,9 @@ fn versions_are_compared_by_the_trials_in_which_they_took_turns() {
         "{text}"
     );
     let answers = summary(&paths).answers;
-    let answer = answers.iter().find(|it| it.question == Question::Systems);
+    let answer = answers
+        .iter()
+        .find(|answer| answer.question == Question::Systems);
     let answer = &answer.unwrap().text;
     assert!(
         answer.contains("new reaches 5,500 ops/s and old 1,370, in 3 trials"),
@@ -128,7 +131,8 @@ fn programs_that_did_not_take_turns_are_no_versions() {
 #[test]
 fn an_author_whose_file_lacks_the_section_is_told() {
     let dir = tempfile::tempdir().unwrap();
-    let (paths, out) = ([versions(dir.path())], dir.path().join("paper"));
+    let paths = [versions(dir.path())];
+    let out = dir.path().join("paper");
     let is_told = || {
         let notes = write_paper(&paths, &out).unwrap().left_out;
         notes.concat().contains("main.tex lacks")
@@ -149,7 +153,8 @@ fn round_trips_get_a_plot_and_no_table_only_repeats_the_next() {
     });
     sweep(dir.path(), 3, &variants);
     let files = paper(&[dir.path().to_owned()]);
-    let (figures, tables) = (&files["latency-figure.tex"], &files["speed-table.tex"]);
+    let figures = &files["latency-figure.tex"];
+    let tables = &files["speed-table.tex"];
     assert!(figures.contains("Response time by added RTT"), "{figures}");
     assert!(!tables.contains("tab:throughput"), "{tables}");
 }

@@ -8,7 +8,7 @@ use telegraft_analysis::report;
 use crate::fixtures::probes;
 
 /// The first search is lucky, and the other two find 700 and 600.
-const THREE: [(u64, bool); 8] = [
+const THREE_SEARCHES: [(u64, bool); 8] = [
     (800, true),
     (1_600, false),
     (1_400, true),
@@ -31,14 +31,14 @@ slo = { send = { response_p95 = "7ms" }, all = { response_p99 = "1s" } }
 "#;
 
 fn markdown(directories: &[&Path]) -> String {
-    let paths = Vec::from_iter(directories.iter().map(|it| it.to_path_buf()));
+    let paths: Vec<_> = directories.iter().map(|path| path.to_path_buf()).collect();
     report::draft(&paths).unwrap().report().markdown.clone()
 }
 
 #[test]
 fn the_answer_is_the_median_of_the_searches_and_the_plot_marks_it() {
     let dir = tempfile::tempdir().unwrap();
-    probes(dir.path(), &THREE);
+    probes(dir.path(), &THREE_SEARCHES);
     fs::write(dir.path().join("suite.toml"), SUITE).unwrap();
     let text = report::write(dir.path()).unwrap().markdown;
     let answer = "Up to 700 ops/s meet the SLO. This is the median of 3 searches, which found 600, 700 and 1,400, so \
@@ -64,10 +64,10 @@ fn a_probe_that_met_the_goal_counts_although_the_generator_was_late() {
 #[test]
 fn each_directory_has_its_own_answer() {
     let dir = tempfile::tempdir().unwrap();
-    let [capped, slow, stopped] = ["capped", "slow", "stopped"].map(|it| dir.path().join(it));
+    let [capped, slow, stopped] = ["capped", "slow", "stopped"].map(|name| dir.path().join(name));
     probes(&capped, &[(400, true), (500, true)]);
     probes(&slow, &[(2, false), (1, false)]);
-    probes(&stopped, &THREE);
+    probes(&stopped, &THREE_SEARCHES);
     fs::write(stopped.join("find-max.unfinished"), "").unwrap();
     let text = markdown(&[&capped, &slow, &stopped]);
     for answer in [
@@ -82,10 +82,11 @@ fn each_directory_has_its_own_answer() {
 #[test]
 fn a_run_without_a_probe_shows_that_an_earlier_version_was_interrupted() {
     let dir = tempfile::tempdir().unwrap();
-    probes(dir.path(), &THREE);
+    probes(dir.path(), &THREE_SEARCHES);
     let path = dir.path().join("find-max.csv");
     let rows = fs::read_to_string(&path).unwrap();
-    fs::write(&path, String::from_iter(rows.split_inclusive('\n').take(4))).unwrap();
+    let first_lines: String = rows.split_inclusive('\n').take(4).collect();
+    fs::write(&path, first_lines).unwrap();
     assert!(markdown(&[dir.path()]).contains("The search stopped before it found a rate."));
 }
 
@@ -94,7 +95,7 @@ fn searches_are_named_by_what_differs_and_keep_their_finished_repeats() {
     let dir = tempfile::tempdir().unwrap();
     let [monday, tuesday] = ["monday", "tuesday"].map(|name| dir.path().join(name));
     for path in [&monday, &tuesday] {
-        probes(path, &THREE);
+        probes(path, &THREE_SEARCHES);
         fs::write(path.join("suite.toml"), SUITE).unwrap();
     }
     let runs = fs::read_to_string(tuesday.join("runs.csv")).unwrap();

@@ -164,7 +164,8 @@ fn cuts_in_namespaces_are_counted_in_packets() {
         .markdown
     };
     let packets = "in network namespaces 1,234 packets dropped, 1 packet rejected with a reset";
-    let (counted, uncounted) = (report(true), report(false));
+    let counted = report(true);
+    let uncounted = report(false);
     assert!(counted.contains(packets), "{counted}");
     assert!(!counted.contains("could not count"), "{counted}");
     assert!(!uncounted.contains(packets), "{uncounted}");

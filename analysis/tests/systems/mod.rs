@@ -46,7 +46,10 @@ fn table(paths: &[PathBuf], name: &str, columns: &[&str]) -> Vec<String> {
 
 fn answer(draft: &Draft, question: Question) -> &str {
     let mut answers = draft.summary().answers.iter();
-    &answers.find(|it| it.question == question).unwrap().text
+    &answers
+        .find(|answer| answer.question == question)
+        .unwrap()
+        .text
 }
 
 #[track_caller]
@@ -93,7 +96,8 @@ fn local_reads_are_not_fresh_on_any_system() {
 fn the_report_compares_throughput_and_fail_over_of_all_systems() {
     let (_dir, paths) = measured(&SYSTEMS);
     let draft = reported(&paths);
-    let (summary, markdown) = (draft.summary(), &draft.report().markdown);
+    let summary = draft.summary();
+    let markdown = &draft.report().markdown;
     assert_eq!(summary.rows.len(), 18);
     assert_has(&summary.verdict, "each audited replica (1 of 3 for nats)");
     assert_has(
