@@ -1,7 +1,8 @@
-//! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and `compare` all take their words
-//! from here.
+//! What limited or disturbed a run, and what to change. The terminal, the reports, `find-max` and
+//! `compare` all take their words from here.
 //!
-//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. It invalidates no run.
+//! A cause is derived from the run's line in `runs.csv` alone, so older results have causes too. It
+//! invalidates no run.
 
 use std::fmt;
 use std::mem::discriminant;
@@ -9,25 +10,27 @@ use std::mem::discriminant;
 use super::{ArrivalModel, LatencyUs, Measurement, RunLine, RunRow, RunVerdict};
 use crate::workload::{AS_NEEDED, with_commas};
 
-/// A generator thread that has a processor for a larger share of the time is the bottleneck.
+/// A generator thread with a higher CPU utilisation is the bottleneck.
 pub const MAX_BUSY: f64 = 0.95;
-/// The processors count as scarce once this share of their time is in use.
+/// The machine's CPUs count as contended from this utilisation on.
 pub const SCARCE: f64 = 0.7;
-/// The host of a virtual machine disturbs a run if it takes a larger share of the processors' time.
+/// CPU steal above this fraction of the CPU time disturbs a run.
 const MUCH_STOLEN: f64 = 0.1;
-/// Other programs disturb a run if they take this share of scarce processors' time. Kernel threads alone take up to a tenth.
+/// Background load disturbs a run if it takes this fraction of the time of contended CPUs. Kernel
+/// threads alone take up to a tenth.
 const MUCH_OF_OTHERS: f64 = 0.2;
-/// The fraction by which a replica may exceed its `--cpus` share unreported. Short trials can end while the limiter has it stopped.
+/// The fraction by which a replica may exceed its CPU limit without a warning. A short trial can
+/// end while the limiter has the replica paused.
 const MUCH_EXCESS: f64 = 0.2;
 /// TCP retries a connection after this time if the server's listen queue was full.
 const RECONNECT_US: u64 = 1_000_000;
 /// A wait for a connection matters from this time on, if it is also a tenth of the response time.
 const LONG_WAIT_US: u64 = 5_000;
 
-/// What a server with Nagle's algorithm does. It follows the name of a user's program.
+/// Describes the delay from Nagle's algorithm. Messages put the name of the user's program first.
 #[doc(hidden)]
 pub const DELAYED_ACK: &str = "delays back-to-back responses by about 40 ms, because Nagle's algorithm waits for the client's delayed ACK";
-/// How to end that wait in the usual servers.
+/// How to disable Nagle's algorithm in common servers.
 #[doc(hidden)]
 pub const DELAYED_ACK_ADVICE: &str = "Set TCP_NODELAY: in Java with -Dsun.net.httpserver.nodelay=true, and in Python with \
     disable_nagle_algorithm = True in the handler's class. Or send the headers and the body in one write.";
@@ -39,30 +42,33 @@ pub enum Cause {
     Overload(Overload),
     /// The generator's process was suspended for this many seconds.
     Pause(f64),
-    /// Operations waited for a connection. The fields are the p99 of that wait in microseconds, and the most connections that
-    /// the generator could have.
+    /// Operations waited for a connection. The fields are the p99 of that wait in microseconds, and
+    /// the most connections that the generator could have.
     Connections(u64, usize),
-    /// Operations waited this many microseconds (p99), because the generator had not opened all allowed connections yet.
+    /// Operations waited this many microseconds (p99), because the generator had not opened all
+    /// allowed connections yet.
     Opening(u64),
     /// This many connections met a full listen queue.
     ListenQueue(f64),
     /// A thread of the generator was busy for this share of the time.
     Generator(f64),
-    /// Other programs took this share of the processors' time.
+    /// Other programs took this share of the CPU time.
     OtherPrograms(f64),
-    /// A replica used this fraction more than its share of a processor.
+    /// A replica exceeded its CPU limit by this fraction.
     OverShare(f64),
-    /// The virtual machine's host took this share of the processors' time (steal time).
+    /// The virtual machine's host took this share of the CPU time (steal time).
     Host(f64),
-    /// Operations waited as for `Connections`, but the generator had enough connections for a cluster that keeps up.
+    /// Operations waited as for `Connections`, but the generator had enough connections for a
+    /// cluster that keeps up.
     Backlog(u64, usize),
-    /// The generator was late, and this share of the processors was in use.
+    /// The generator was late, and the CPUs were busy for this share of the time.
     FullMachine(f64),
-    /// The generator was late, although this share of the processors was idle.
+    /// The generator was late, although the CPUs were idle for this share of the time.
     Stall(f64),
 }
 
-/// How far a run fell short of its offered rate, and why. For the same bottleneck, the larger shortfall compares greater.
+/// How far a run fell short of its offered rate, and why. For the same bottleneck, the larger
+/// shortfall compares greater.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd, serde::Serialize, serde::Deserialize)]
 pub struct Overload {
     bottleneck: Bottleneck,
@@ -75,21 +81,21 @@ pub struct Overload {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, serde::Serialize, serde::Deserialize)]
 enum Bottleneck {
     Cluster,
-    /// All allowed connections were busy, so either the cluster or the number of connections was the limit.
+    /// All allowed connections were busy, so either the cluster or the number of connections was
+    /// the limit.
     ClusterOrConnections,
     Generator,
 }
 
-/// Returns the overload of a run, if it had one. `line` must be the run's line for all operations together.
+/// Returns the overload of a run, if it had one. `line` must be the run's line for all operations
+/// together.
 pub fn overload(line: &RunLine) -> Option<Cause> {
-    line.measures
-        .value(Measurement::Overloaded)
-        .filter(|it| *it > 0.0 && line.due() > 0.0)?;
-    let [used, allowed] = [
-        Measurement::ConnectionsUsed,
-        Measurement::ConnectionsAllowed,
-    ]
-    .map(|it| line.measures.value(it));
+    let is_overloaded = line.measures.value(Measurement::Overloaded)? > 0.0 && line.due() > 0.0;
+    if !is_overloaded {
+        return None;
+    }
+    let used = line.measures.value(Measurement::ConnectionsUsed);
+    let allowed = line.measures.value(Measurement::ConnectionsAllowed);
     Some(Cause::Overload(Overload {
         bottleneck: if line.generator_busy > Some(MAX_BUSY) {
             Bottleneck::Generator
@@ -103,19 +109,23 @@ pub fn overload(line: &RunLine) -> Option<Cause> {
     }))
 }
 
-/// Returns what limited or disturbed a run, most important first. `line` must be its line for all operations together.
+/// Returns what limited or disturbed a run, most important first. `line` must be its line for all
+/// operations together.
 pub fn causes(line: &RunLine) -> Vec<Cause> {
     let measured = |measure| line.measures.value(measure).filter(|value| *value > 0.0);
     let has_reconnected =
         !matches!(line.response_max_us, LatencyUs::Known(us) if us < RECONNECT_US);
     let is_scarce = processors_used(line).is_some_and(|share| share >= SCARCE);
+    let listen_queue = if has_reconnected {
+        measured(Measurement::ListenOverflows).map(Cause::ListenQueue)
+    } else {
+        None
+    };
     let found = [
         overload(line),
         measured(Measurement::PausedMs).map(|ms| Cause::Pause(ms / 1e3)),
         waits_for_connections(line),
-        measured(Measurement::ListenOverflows)
-            .filter(|_| has_reconnected)
-            .map(Cause::ListenQueue),
+        listen_queue,
         line.generator_busy
             .filter(|share| *share > MAX_BUSY)
             .map(Cause::Generator),
@@ -131,8 +141,10 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     ];
     let mut found: Vec<Cause> = found.into_iter().flatten().collect();
     found.sort_by(|a, b| a.partial_cmp(b).expect("they are of different kinds"));
-    // A pause of the generator also makes operations wait. Blame the cluster's backlog only if there is no other cause.
-    let (is_alone, has_paused) = (found.len() == 1, measured(Measurement::PausedMs).is_some());
+    // A pause of the generator also makes operations wait. Blame the cluster's backlog only if
+    // there is no other cause.
+    let is_alone = found.len() == 1;
+    let has_paused = measured(Measurement::PausedMs).is_some();
     found.retain(|cause| match cause {
         Cause::Connections(..) | Cause::Opening(_) => !has_paused,
         Cause::Backlog(..) => is_alone,
@@ -141,7 +153,7 @@ pub fn causes(line: &RunLine) -> Vec<Cause> {
     found
 }
 
-/// Returns the share of the processors' time that the machine used or its host took.
+/// Returns the machine's CPU utilisation, including steal time.
 pub fn processors_used(row: &RunRow) -> Option<f64> {
     Some(row.machine_busy? + row.machine_stolen.unwrap_or(0.0))
 }
@@ -160,7 +172,8 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
         LatencyUs::Known(us) => line.ok_per_s * us as f64 / 1e6 >= used / 2.0,
         _ => !has_fault && line.ok > 0 && line.failed + line.unknown == 0,
     };
-    // If connections were not always busy, report only a burst: a wait that no fault, slow answer or late generator explains.
+    // If connections were not always busy, report only a burst: a wait that no fault, slow answer
+    // or late generator explains.
     let late_us = line.generator_delay_p99_us.unwrap_or(0).saturating_mul(2);
     let is_burst = matches!(line.service_p999_us, LatencyUs::Known(us) if wait_us > us.saturating_add(late_us));
     if !were_always_busy && (has_fault || !is_burst) {
@@ -171,12 +184,10 @@ fn waits_for_connections(line: &RunLine) -> Option<Cause> {
     } else {
         line.connections
     };
-    let [lacking, allowed] = [
-        Measurement::ConnectionsLacking,
-        Measurement::ConnectionsAllowed,
-    ]
-    .map(|it| line.measures.value(it));
-    // `lacking` assumes four times the idle response time. If half of that need was allowed, the queue was in the cluster.
+    let lacking = line.measures.value(Measurement::ConnectionsLacking);
+    let allowed = line.measures.value(Measurement::ConnectionsAllowed);
+    // `lacking` is the shortfall of connections at four times the idle response time. If at least
+    // half of the connections needed then were allowed, the queue was in the cluster.
     let had_enough = lacking.is_some_and(|lacking| lacking <= allowed.unwrap_or(0.0));
     match overload(line) {
         // The overload explains the wait.
@@ -253,7 +264,8 @@ pub fn verdict_advice(verdict: RunVerdict, arrival: ArrivalModel) -> &'static st
 }
 
 impl Cause {
-    /// Returns advice on what to change for the next run, with the options that suit this arrival model.
+    /// Returns advice on what to change for the next run, with the options that suit this arrival
+    /// model.
     pub fn advice(self, arrival: ArrivalModel) -> &'static str {
         let is_trace = arrival == ArrivalModel::Trace;
         match self {
@@ -298,7 +310,7 @@ impl Cause {
 
 impl fmt::Display for Overload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let who = match self.bottleneck {
+        let diagnosis = match self.bottleneck {
             Bottleneck::Cluster => "the cluster was overloaded",
             Bottleneck::ClusterOrConnections => {
                 "the cluster was overloaded or had too few connections, which were all busy"
@@ -309,31 +321,35 @@ impl fmt::Display for Overload {
             let percent = self.shortfall * 100.0;
             return write!(
                 f,
-                "{who}: throughput was up to {percent:.0} % below the offered rate"
+                "{diagnosis}: throughput was up to {percent:.0} % below the offered rate"
             );
         }
-        let rate = |per_s: f64| with_commas(&format!("{per_s:.*}", usize::from(per_s < 99.95)));
-        let [completed, offered] =
-            [1.0 - self.shortfall, 1.0].map(|share| rate(share * self.offered_per_s));
+        let rate = |per_s: f64| {
+            let decimals = usize::from(per_s < 99.95);
+            with_commas(&format!("{per_s:.decimals$}"))
+        };
+        let completed = rate((1.0 - self.shortfall) * self.offered_per_s);
+        let offered = rate(self.offered_per_s);
         write!(
             f,
-            "{who}: throughput was only {completed} of the offered {offered} ops/s"
+            "{diagnosis}: throughput was only {completed} of the offered {offered} ops/s"
         )
     }
 }
 
-/// Formats a clause that can follow "because". The alternate form (`{:#}`) says "up to", for the worst of several runs.
+/// Formats a clause that can follow "because". The alternate form (`{:#}`) says "up to", for the
+/// worst of several runs.
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let most = if f.alternate() { "up to " } else { "" };
-        let percent = |share: f64| format!("{most}{:.0} %", share * 100.0);
-        let wait = |us: u64| format!("operations waited {most}{:.0} ms (p99)", us as f64 / 1e3);
+        let up_to = if f.alternate() { "up to " } else { "" };
+        let percent = |share: f64| format!("{up_to}{:.0} %", share * 100.0);
+        let wait = |us: u64| format!("operations waited {up_to}{:.0} ms (p99)", us as f64 / 1e3);
         f.write_str(&match *self {
             Cause::Overload(overload) => return overload.fmt(f),
-            Cause::Pause(seconds) => format!("this command was suspended for {most}{seconds:.1} s, which the measured times may include"),
+            Cause::Pause(seconds) => format!("this command was suspended for {up_to}{seconds:.1} s, which the measured times may include"),
             Cause::Connections(us, count) => format!("{} for the load generator's connections ({count}), which counts as latency", wait(us)),
             Cause::Opening(us) => format!("{} for a free connection, because the cluster was slow for a while or new connections opened slowly", wait(us)),
-            Cause::ListenQueue(count) => format!("a listen queue overflow delayed {most}{count} connections by 1 s or more"),
+            Cause::ListenQueue(count) => format!("a listen queue overflow delayed {up_to}{count} connections by 1 s or more"),
             Cause::Generator(share) => format!("a load generator thread was {} busy", percent(share)),
             Cause::OtherPrograms(share) => format!("background load took {} of the CPU time", percent(share)),
             Cause::OverShare(excess) => format!("a replica exceeded its CPU limit by {}", percent(excess)),
@@ -404,10 +420,11 @@ mod tests {
 
     #[test]
     fn an_overload_gives_both_rates_and_names_its_bottleneck_beside_other_causes() {
-        let with = |busy, allowed, lacking| {
+        let causes_with = |busy, allowed, lacking| {
             let change = |row: &mut RunRow| {
                 waits(row);
-                (row.duration_s, row.generator_busy) = (2.0, Some(busy));
+                row.duration_s = 2.0;
+                row.generator_busy = Some(busy);
                 row.machine_stolen = Some(0.5);
             };
             let measures = [
@@ -418,41 +435,45 @@ mod tests {
             ];
             causes(&line(change, &measures))
         };
-        let cluster = with(0.1, 4_096.0, 0.0);
+        let cluster = causes_with(0.1, 4_096.0, 0.0);
         assert_eq!(
             cluster[0].to_string(),
             "the cluster was overloaded: throughput was only 400 of the offered 1,200 ops/s"
         );
         assert_eq!(cluster[1..], [Cause::Host(0.5)]);
-        let both = with(0.1, 100.0, 860.0);
+        let both = causes_with(0.1, 100.0, 860.0);
         assert!(both[0].to_string().contains("or had too few connections"));
         assert_eq!(both[1], Cause::Connections(2_000_000, 100));
-        let generator = with(0.99, 100.0, 0.0)[0];
+        let generator = causes_with(0.99, 100.0, 0.0)[0];
         assert!(generator.to_string().starts_with("the load generator"));
         assert!(!generator.is_like(both[0]));
     }
 
     #[test]
     fn a_burst_waits_for_connections_and_a_stall_or_a_fail_over_for_the_cluster() {
-        let with = |slowest_us, failover_ms| {
+        let causes_with = |slowest_us, failover_ms| {
             let change = |row: &mut RunRow| {
                 waits(row);
-                (row.connections, row.failover_ms) = (64, failover_ms);
+                row.connections = 64;
+                row.failover_ms = failover_ms;
                 row.service_p50_us = LatencyUs::Known(2_000);
                 row.service_p999_us = LatencyUs::Known(slowest_us);
             };
             causes(&line(change, &[]))
         };
-        assert_eq!(with(9_000, None), [Cause::Connections(2_000_000, 64)]);
-        assert_eq!(with(2_100_000, None), []);
-        assert_eq!(with(9_000, Some(2_100.0)), []);
+        assert_eq!(
+            causes_with(9_000, None),
+            [Cause::Connections(2_000_000, 64)]
+        );
+        assert_eq!(causes_with(2_100_000, None), []);
+        assert_eq!(causes_with(9_000, Some(2_100.0)), []);
     }
 
     #[test]
-    fn a_replica_far_above_its_share_of_a_processor_is_a_cause() {
-        let with = |excess| causes(&line(|_| {}, &[(Measurement::CpusExceeded, excess)]));
-        assert_eq!(with(0.01), []);
-        assert_eq!(with(0.96), [Cause::OverShare(0.96)]);
+    fn a_replica_far_above_its_cpu_limit_is_a_cause() {
+        let causes_with = |excess| causes(&line(|_| {}, &[(Measurement::CpusExceeded, excess)]));
+        assert_eq!(causes_with(0.01), []);
+        assert_eq!(causes_with(0.96), [Cause::OverShare(0.96)]);
     }
 
     #[test]
@@ -472,7 +493,7 @@ mod tests {
     }
 
     #[test]
-    fn what_delayed_nothing_is_no_cause() {
+    fn a_disturbance_without_a_delay_is_not_a_cause() {
         let harmless = [
             (Measurement::MachineOthers, 0.3),
             (Measurement::ListenOverflows, 9.0),

@@ -1,8 +1,8 @@
-//! A client of a stress run. It has one operation open at a time, and records each in the history: its
-//! invocation before the request is sent, and its completion after the answer.
+//! A client of a stress run. It has one operation open at a time, and records each in the history:
+//! its invocation before the request is sent, and its completion after the response.
 //!
-//! A process in the history ends with an operation whose outcome is unknown. The client then goes on as
-//! a new process.
+//! A process in the history ends with an operation whose outcome is unknown. The client then goes
+//! on as a new process.
 
 mod again;
 mod probe;
@@ -37,48 +37,49 @@ use crate::hosts::lock;
 
 /// The random stream of the clients' choices.
 const STREAM: u64 = 0xc11e;
-/// The longest pause between two operations of a client; the mean is half of it. With 30 clients, about
-/// 500 operations begin in a second. That is enough for every kind of race, and the history of a long run
-/// is still small enough to be checked.
+/// The longest pause between two operations of a client; the mean is half of it. With 30 clients,
+/// about 500 operations begin in a second. That is enough for every kind of race, and the history
+/// of a long run is still small enough to be checked.
 const MAX_THINK: Duration = Duration::from_millis(100);
-/// The percentage of writes that repeat an old write. That write is seconds old, so another replica may
-/// lead by now.
+/// The percentage of writes that repeat an old write. That write is seconds old, so another replica
+/// may lead by now.
 const REPEATED_PERCENT: u64 = 5;
-/// The longest window of a session that a client skips. Its sequence numbers stay small enough for any language.
+/// The largest deduplication window that a client skips past. The bound keeps sequence numbers
+/// small enough for a server in any programming language.
 const MAX_SKIPPED: u64 = 1 << 16;
-/// The highest limit of a room's page; an inbox's may be twice as high.
+/// The largest page size in a read of a room. An inbox's page may be twice as large.
 const PAGE: u64 = 40;
-/// The longest body of a usual message in addition to [`MIN_BODY_BYTES`], in bytes. Short bodies keep the
-/// replicas' logs small.
+/// The longest body of a usual message in addition to [`MIN_BODY_BYTES`], in bytes. Short bodies
+/// keep the replicas' logs small.
 const FILLING: usize = 200;
 /// The size of a typical body, in bytes.
 pub(super) const TYPICAL_BYTES: usize = MIN_BODY_BYTES + FILLING / 2;
 /// The size of a body that fills disks, in bytes.
 pub(super) const BALLAST_BYTES: usize = 32 << 10;
 
-/// The limits of a usual write. It may have to wait for an election and a server's own deadline.
+/// The timeouts of a normal write. It may have to wait for an election and a server's own deadline.
 const WRITE: Limits = Limits {
     operation: Duration::from_secs(8),
     attempt: Duration::from_millis(2_500),
 };
-/// The limits of a write that is retried while earlier tries are still on their way.
+/// The timeouts of a write that is retried while earlier attempts are still in flight.
 const STORM: Limits = Limits {
     operation: Duration::from_secs(4),
     attempt: Duration::from_millis(25),
 };
-/// The limits of a write that the client gives up before an election could end.
+/// The timeouts of a write that the client gives up before an election could end.
 const IMPATIENT: Limits = whole_limit(Duration::from_millis(250));
-/// The limits of a read.
+/// The timeouts of a read.
 const READ: Limits = whole_limit(Duration::from_secs(3));
-/// The limits of a write that is sent once. They are longer than a server's own deadline, because a
-/// server's answer says more than a time-out.
+/// The timeouts of a write that is sent once. They are longer than a server's own deadline, because
+/// a server's response says more than a timeout.
 const ONCE: Limits = whole_limit(Duration::from_secs(6));
 
 /// How a write is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SendMode {
-    /// With an idempotency key and retries. Without a session it has no key, and only a refusal is followed by
-    /// another try, with a new message.
+    /// With an idempotency key and retries. Without a session it has no key, and only a refusal is
+    /// followed by another try, with a new message.
     Retried,
     /// With a key and a retry every few milliseconds.
     Storm,
@@ -88,8 +89,8 @@ enum SendMode {
     Unkeyed,
     /// Without a key, once, and given up soon.
     Probe,
-    /// With an unused key of this sequence number, which is below the session's window. The cluster must
-    /// refuse it.
+    /// With an unused key of this sequence number, which is below the session's window. The cluster
+    /// must refuse it.
     Below(u64),
 }
 
@@ -203,7 +204,7 @@ impl StressClient {
         (user.rooms[self.draws.place(user.rooms.len())], user.id)
     }
 
-    /// Sends a large message to the room for such messages.
+    /// Sends a large message to the ballast room, to fill the disks.
     async fn fill(&mut self) {
         let world = Arc::clone(&self.world);
         let (room, author) = &world.ballast;
@@ -219,10 +220,10 @@ impl StressClient {
             return self.repeat(&first).await;
         }
         let world = Arc::clone(&self.world);
-        let (nth, author) = self.room_and_author();
+        let (room_index, author) = self.room_and_author();
         let bytes = MIN_BODY_BYTES + self.draws.place(FILLING);
         let window = self.session.and_then(|session| session.window);
-        let how = match (self.skipped.take(), self.draws.below(100), window) {
+        let mode = match (self.skipped.take(), self.draws.below(100), window) {
             (Some(sequence), ..) => SendMode::Below(sequence),
             (None, 0..20, _) => SendMode::Unkeyed,
             (None, 20..32, _) if self.session.is_some() => SendMode::Storm,
@@ -236,7 +237,13 @@ impl StressClient {
             _ => SendMode::Retried,
         };
         let sent = self
-            .write(Some(nth), &world.rooms[nth], author, bytes, how)
+            .write(
+                Some(room_index),
+                &world.rooms[room_index],
+                author,
+                bytes,
+                mode,
+            )
             .await;
         if !sent {
             // The window may not have moved.
@@ -247,15 +254,15 @@ impl StressClient {
     /// Sends a message. Returns whether it was acknowledged.
     async fn write(
         &mut self,
-        nth: Option<usize>,
+        room_index: Option<usize>,
         room: &Room,
         author: u64,
         bytes: usize,
-        how: SendMode,
+        mode: SendMode,
     ) -> bool {
         let world = Arc::clone(&self.world);
         let journal = &world.journal;
-        let sequence = match how {
+        let sequence = match mode {
             _ if self.session.is_none() => None,
             SendMode::Unkeyed | SendMode::Probe => None,
             SendMode::Below(sequence) => Some(sequence),
@@ -265,15 +272,16 @@ impl StressClient {
             }
         };
         let session_key = sequence.map(|sequence| key(self.session_id(), sequence));
-        let mut retry = Retry::new(how.limits().extended(self.caller.routes.margin));
-        let (mut tries, began) = (Tries::default(), Instant::now());
-        let mut place = self.next_place();
+        let mut retry = Retry::new(mode.limits().extended(self.caller.routes.margin));
+        let mut tries = Tries::default();
+        let began = Instant::now();
+        let mut replica_index = self.next_place();
         let mut send = self.open_send(room, author, bytes);
         let answer = loop {
             let request = Request::send(room.id, send.body.clone(), session_key);
             let refusal = tokio::select! {
                 biased;
-                answer = self.caller.attempt(&request, place, &retry, &mut tries) => match answer {
+                answer = self.caller.attempt(&request, replica_index, &retry, &mut tries) => match answer {
                     Ok(answer) => break Some(Ok(answer)),
                     Err(refusal) => refusal,
                 },
@@ -281,37 +289,45 @@ impl StressClient {
             };
             // This also keeps the next operation away from a leader that has failed.
             let routes = &self.caller.routes;
-            let next = routes.after_failure(place, refusal.names_leader);
-            let (trouble, maybe) = (refusal.failed.trouble, refusal.failed.maybe);
-            if matches!(how, SendMode::Unkeyed | SendMode::Probe) || (maybe && sequence.is_none()) {
+            let next = routes.after_failure(replica_index, refusal.names_leader);
+            let trouble = refusal.failed.trouble;
+            let retry_may_duplicate = refusal.failed.maybe && sequence.is_none();
+            if matches!(mode, SendMode::Unkeyed | SendMode::Probe) || retry_may_duplicate {
                 break Some(Err(refusal.failed));
             }
             if let Err(failed) = retry.pause(refusal.failed).await {
                 break Some(Err(failed));
             }
             if sequence.is_none() {
-                // The next try has a new message. If the refused one appears, the history then shows the refusal as the
-                // cause, and no duplicate.
-                let (fail, replica) = (Completion::Fail, place as u64 + 1);
-                journal.complete_send(self.process, &send.op, &fail, replica, Some(trouble));
+                // The next try has a new message. If the refused one appears, the history then
+                // shows the refusal as the cause, and no duplicate.
+                let replica = replica_index as u64 + 1;
+                journal.complete_send(
+                    self.process,
+                    &send.op,
+                    &Completion::Fail,
+                    replica,
+                    Some(trouble),
+                );
                 send = self.open_send(room, author, bytes);
             }
-            place = next;
+            replica_index = next;
         };
         // There is no answer if the run was stopped.
         let sent = answer
             .as_ref()
-            .map(|it| pages::sent(it, room.id, &world.live));
+            .map(|result| pages::sent(result, room.id, &world.live));
         let completion = sent.unwrap_or(Completion::Unknown);
-        let failed = answer.as_ref().and_then(|it| it.as_ref().err());
+        let failed = answer.as_ref().and_then(|result| result.as_ref().err());
         if let Some(failed) = failed {
-            self.judge_refusal(&send.op, failed, how);
+            self.judge_refusal(&send.op, failed, mode);
         }
-        let (replica, trouble) = (place as u64 + 1, failed.map(|it| it.trouble));
+        let replica = replica_index as u64 + 1;
+        let trouble = failed.map(|failed| failed.trouble);
         journal.complete_send(self.process, &send.op, &completion, replica, trouble);
         // The cluster must reject this write, so the rejection is no failed operation.
         let is_rightly_rejected = matches!(
-            (how, trouble),
+            (mode, trouble),
             (SendMode::Below(_), Some(Trouble::Status(409)))
         );
         if !(is_rightly_rejected && matches!(completion, Completion::Fail)) {
@@ -321,7 +337,7 @@ impl StressClient {
         else {
             return false;
         };
-        if let SendMode::Below(sequence) = how {
+        if let SendMode::Below(sequence) = mode {
             let session = self.session_id();
             world.live.add_wrong(|| {
                 format!(
@@ -330,17 +346,19 @@ impl StressClient {
             });
         }
         room.learn(seq);
-        self.written = nth.map(|nth| (nth, log_index)).or(self.written);
+        if let Some(room_index) = room_index {
+            self.written = Some((room_index, log_index));
+        }
         let acknowledgement = Acknowledgement {
             began: send.began,
             room: room.id,
             seq,
         };
         world.live.successes().note_send(replica, acknowledgement);
-        // The check of the history finds two acknowledgements with one seq.
+        // If two acknowledgements share a seq, the history checker reports it.
         room.note(seq, id);
-        if let (Some(sequence), Some(Ok(answer)), Some(_)) = (sequence, answer, nth) {
-            // Keep the first one until it is repeated, so that it is old by then.
+        if let (Some(sequence), Some(Ok(answer)), Some(_)) = (sequence, answer, room_index) {
+            // Keep the first acknowledged write until it is repeated, so that it is old by then.
             self.acknowledged.get_or_insert(Acknowledged {
                 sequence,
                 room_id: room.id,
@@ -369,12 +387,12 @@ impl StressClient {
     }
 
     /// Notes a refusal that no replica may give: the room, the user and the session exist.
-    fn judge_refusal(&self, op: &Op, failed: &Failed, how: SendMode) {
+    fn judge_refusal(&self, op: &Op, failed: &Failed, mode: SendMode) {
         let Trouble::Status(status) = failed.trouble else {
             return;
         };
         let live = &self.world.live;
-        match (status, how) {
+        match (status, mode) {
             (409, SendMode::Below(_)) => {
                 live.below_window.fetch_add(1, Ordering::Relaxed);
             }
@@ -383,11 +401,12 @@ impl StressClient {
         }
     }
 
-    /// Records the outcome of an operation in the measurements. After an unknown one, the client is a new process.
+    /// Records the outcome of an operation in the measurements. After an unknown one, the client is
+    /// a new process.
     fn count(&mut self, kind: Kind, completion: &Completion, began: Instant, tries: &Tries) {
         let world = &self.world;
         let done = Instant::now();
-        let (outcome, count) = match completion {
+        let (outcome, counter) = match completion {
             Completion::Fail => (Ending::Failed, None),
             Completion::Unknown => (Ending::Unknown, Some(&world.live.unknown)),
             _ => (Ending::Ok, Some(&world.live.ok)),
@@ -401,8 +420,8 @@ impl StressClient {
         if self.is_probe {
             return;
         }
-        if let Some(count) = count {
-            count.fetch_add(1, Ordering::Relaxed);
+        if let Some(counter) = counter {
+            counter.fetch_add(1, Ordering::Relaxed);
         }
         let retries = tries.attempts.saturating_sub(1);
         world.live.retries.fetch_add(retries, Ordering::Relaxed);
@@ -421,8 +440,8 @@ impl StressClient {
     /// Returns the replica for the next operation.
     fn next_place(&mut self) -> ReplicaIndex {
         let caller = &mut self.caller;
-        let place = caller.routes.first(caller.client, caller.operations);
+        let replica_index = caller.routes.first(caller.client, caller.operations);
         caller.operations += 1;
-        place
+        replica_index
     }
 }
