@@ -39,25 +39,20 @@ pub(super) struct Searched<'a> {
 impl<'a> Searched<'a> {
     pub(super) fn new(context: &Context<'a>) -> Self {
         let mut all = capacities(context.data);
-        let group = |capacity: &Capacity<'a>| Some(Group::of(vec![*capacity.runs.first()?]));
-        let groups: Vec<Group<'_>> = all.iter().filter_map(group).collect();
+        let groups: Vec<Group<'_>> = all.iter().filter_map(first_probe).collect();
         let mut keys = Key::varying(&groups.iter().collect::<Vec<_>>());
         keys.retain(|key| *key != Key::Of(Setting::Rate));
-        let number = |capacity: &Capacity<'a>| match keys.first()?.value(&group(capacity)?)? {
-            SettingValue::Number(number) => Some(number),
-            SettingValue::Word(_) => None,
-        };
-        all.sort_by(|one, other| {
-            number(one)
-                .unwrap_or(0.0)
-                .total_cmp(&number(other).unwrap_or(0.0))
-        });
+        if let Some(&key) = keys.first() {
+            all.sort_by(|one, other| numeric_value(key, one).total_cmp(&numeric_value(key, other)));
+        }
         let slos = distinct(all.iter().map(Capacity::slo));
         let name = |capacity: &Capacity<'a>| {
             let settings = keys.iter().filter_map(|key| match key {
                 // The name is the id of a row.
-                Key::Of(Setting::Cpus) => Some(in_macro(Setting::Cpus, group(capacity)?.config())),
-                _ => Some(key.phrase(&group(capacity)?)),
+                Key::Of(Setting::Cpus) => {
+                    Some(in_macro(Setting::Cpus, first_probe(capacity)?.config()))
+                }
+                _ => Some(key.phrase(&first_probe(capacity)?)),
             });
             join_filled(
                 settings.chain([text_if(slos.len() > 1, capacity.slo())]),
@@ -66,11 +61,13 @@ impl<'a> Searched<'a> {
         };
         let mut names: Vec<String> = all.iter().map(name).collect();
         let are_unique = distinct(&names).len() == names.len();
-        for (name, capacity) in names.iter_mut().zip(&all).filter(|_| !are_unique) {
-            *name = join_filled(
-                [name.clone(), format!("directory {}", capacity.source.name)],
-                ", ",
-            );
+        if !are_unique {
+            for (name, capacity) in names.iter_mut().zip(&all) {
+                *name = join_filled(
+                    [name.clone(), format!("directory {}", capacity.source.name)],
+                    ", ",
+                );
+            }
         }
         Searched {
             axis: match keys.first() {
@@ -84,6 +81,19 @@ impl<'a> Searched<'a> {
             },
             named: names.into_iter().zip(all).collect(),
         }
+    }
+}
+
+/// Returns the first run of a search as a group, from which its settings can be read.
+fn first_probe<'a>(capacity: &Capacity<'a>) -> Option<Group<'a>> {
+    Some(Group::of(vec![*capacity.runs.first()?]))
+}
+
+/// Returns 0 if the key's value is not a number.
+fn numeric_value(key: Key, capacity: &Capacity<'_>) -> f64 {
+    match first_probe(capacity).and_then(|group| key.value(&group)) {
+        Some(SettingValue::Number(number)) => number,
+        Some(SettingValue::Word(_)) | None => 0.0,
     }
 }
 
@@ -128,18 +138,23 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| context.source(group).is_search());
     let mut table = context.table(TableId::Capacity, "", &groups, &COLUMNS);
     // The probes above the highest rate are meant to be overloaded.
-    (table.notes, table.caveats) = Default::default();
+    table.notes.clear();
+    table.caveats.clear();
     table.caption = Text::plain(format!("{CAPTION}{slo}"));
+    if named.len() < 2 {
+        return table.without_empty_columns();
+    }
     let mut inconclusive_reasons = Vec::new();
-    for (name, capacity) in named.iter().filter(|_| named.len() > 1) {
-        let (rate, rates) = (capacity.rate_per_s(), capacity.rates_per_s());
-        let own = present([
+    for (name, capacity) in &named {
+        let rate = capacity.rate_per_s();
+        let rates = capacity.rates_per_s();
+        let doubts = present([
             rate.is_none().then(|| "no rate was found".to_owned()),
             capacity.cap().map(|cap| format!("lower bound; {cap}")),
             capacity.is_unstable().then(|| "unstable".to_owned()),
         ]);
-        let is_marked = !own.is_empty();
-        inconclusive_reasons.extend(own.into_iter().map(|doubt| (name, doubt)));
+        let is_marked = !doubts.is_empty();
+        inconclusive_reasons.extend(doubts.into_iter().map(|doubt| (name, doubt)));
         let rate = rate
             .map(Number::setting)
             .map_or(Cell::Unknown, Cell::Number);

@@ -43,9 +43,9 @@ pub(crate) fn passed_checks(context: &Context<'_>) -> Option<String> {
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     // Stress runs are judged by their histories instead.
     let runs = || context.data.runs.iter().filter(|run| !run.is_stress());
-    let wrong: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
+    let failed: Vec<_> = runs().filter(|run| !run.audit_fine()).collect();
     let mut found: Vec<Text> = Vec::new();
-    for run in &wrong {
+    for run in &failed {
         let verb = if run.audit_impossible() {
             "was"
         } else {
@@ -60,7 +60,7 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
         let mut all = runs().filter(|run| run.audited() && run.audited_in_part().is_none());
         let is_single = all.all(|run| run.config().replicas == 1);
         let place = if is_single { "the only" } else { "every" };
-        found.push(Text::plain(match wrong.len() {
+        found.push(Text::plain(match failed.len() {
             0 => format!(
                 "The audit of {} found every acknowledged message on {place} replica.",
                 pluralize(whole, "run")
@@ -70,13 +70,13 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     }
     if !in_part.is_empty() {
         let shares = in_part.iter().map(|(read, all)| format!("{read} of {all}"));
-        let of =
+        let systems =
             systems_audited_in_part(runs()).map_or(String::new(), |names| format!(" of {names}"));
         let mut rows = runs().filter(|run| run.audited_in_part().is_some());
         let why = " Without local reads, the audit can read only the leader.";
         let why = text_if(rows.any(|run| has_system_file(run.config())), why);
         found.push(Text::plain(format!(
-            "{MARK} In {}{of}, the audit read only {} replicas, and these have every acknowledged message.{why}",
+            "{MARK} In {}{systems}, the audit read only {} replicas, and these have every acknowledged message.{why}",
             pluralize(in_part.len(), "run"),
 listed(distinct(shares), "or")
         )));
@@ -115,7 +115,10 @@ const COLUMNS: [Column; 9] = [
 
 fn clusters<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let has_lag = |run: &&Run| {
-        let mut replicas = run.cluster.iter().flat_map(|it| it.replicas.values());
+        let mut replicas = run
+            .cluster
+            .iter()
+            .flat_map(|cluster| cluster.replicas.values());
         replicas.any(|replica| replica.lag_entries.is_some())
     };
     // A run of less than a second may have no sample.
@@ -133,16 +136,21 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .iter()
             .flat_map(|run| &run.cluster)
             .collect();
-        let replicas = || clusters.iter().flat_map(|it| it.replicas.values());
-        let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
-        let worst = |of: fn(&ReplicaTotals) -> Option<OverSeconds>, at: fn(OverSeconds) -> u64| {
-            followers().filter_map(of).map(at).max()
+        let replicas = || {
+            clusters
+                .iter()
+                .flat_map(|cluster| cluster.replicas.values())
         };
-        let lag = |at| worst(|replica| replica.lag_entries, at);
-        let stale = |at| worst(|replica| replica.stale_entries, at);
+        let followers = || replicas().filter(|replica| replica.leader_seconds == 0);
+        let worst = |samples: fn(&ReplicaTotals) -> Option<OverSeconds>,
+                     statistic: fn(OverSeconds) -> u64| {
+            followers().filter_map(samples).map(statistic).max()
+        };
+        let lag = |statistic| worst(|replica| replica.lag_entries, statistic);
+        let stale = |statistic| worst(|replica| replica.stale_entries, statistic);
         let cell = |entries: Option<u64>| entries.map_or(Cell::Unknown, Cell::count);
         let sends_per_s = group.ok_per_s(SEND).filter(|rate| *rate > 0.0);
-        let stalest = stale(|over| over.max).zip(sends_per_s);
+        let stalest = stale(|samples| samples.max).zip(sends_per_s);
         let stale_ms = stalest.map(|(entries, rate)| entries as f64 / rate * 1000.0);
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let changes = group.valid_runs.iter().map(|run| run.leader_changes());
@@ -154,10 +162,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 _ => Cell::Of(audited as u64, group.runs.len() as u64),
             },
             Cell::count(changes.fold(0, u64::saturating_add)).only_if(!clusters.is_empty()),
-            cell(lag(|over| over.median)),
-            cell(lag(|over| over.max)),
-            cell(stale(|over| over.median)),
-            cell(stale(|over| over.max)),
+            cell(lag(|samples| samples.median)),
+            cell(lag(|samples| samples.max)),
+            cell(stale(|samples| samples.median)),
+            cell(stale(|samples| samples.max)),
             Cell::number(stale_ms),
         ]);
     }

@@ -31,36 +31,38 @@ const COLUMNS: [Column; 7] = [
 /// The most configurations in the answer.
 const MAX_NAMED: usize = 6;
 
-fn has_seen(group: &Group<'_>) -> bool {
+fn has_deliveries(group: &Group<'_>) -> bool {
     group.runs.iter().any(|run| run.row(&seen()).is_some())
 }
 
 /// Whether deliveries were measured in every workload.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     let mut usual = context.usual_groups().into_iter().peekable();
-    usual.peek().is_some() && usual.all(|group| has_seen(group))
+    usual.peek().is_some() && usual.all(|group| has_deliveries(group))
 }
 
 /// Names the median of each configuration of a directory.
 pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> {
-    let groups = context.select(|group| has_seen(group) && group.directory() == directory);
+    let groups = context.select(|group| has_deliveries(group) && group.directory() == directory);
     let median = |group: &&Group<'_>| {
         let workload = &group.config().workload;
-        let alike = groups.iter().filter(|it| it.config().workload == *workload);
+        let alike = groups
+            .iter()
+            .filter(|other| other.config().workload == *workload);
         let name = if alike.count() == 1 {
             workload.clone()
         } else {
             format!("{workload}, {}", group.system())
         };
         let times = group.latencies(&seen(), "")?;
-        let at = |per_mille| match times.at(per_mille) {
+        let percentile = |per_mille| match times.at(per_mille) {
             LatencyUs::Known(us) => Some(format!("{} ms", sig3(ms(us)))),
             LatencyUs::BeyondTimeout => Some("longer than the run".to_owned()),
             LatencyUs::None => None,
         };
         Some(match groups.len() {
-            1 => format!("{}, and p99 is {}", at(P50)?, at(P99)?),
-            _ => format!("{} ({name})", at(P50)?),
+            1 => format!("{}, and p99 is {}", percentile(P50)?, percentile(P99)?),
+            _ => format!("{} ({name})", percentile(P50)?),
         })
     };
     let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
@@ -75,30 +77,31 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
 pub(crate) fn missed(context: &Context<'_>) -> Option<String> {
     let op = seen();
     let rows = || context.data.runs.iter().filter_map(|run| run.row(&op));
-    let never = sum(rows().map(|row| row.unfinished));
-    (never > 0).then(|| {
+    let undelivered = sum(rows().map(|row| row.unfinished));
+    (undelivered > 0).then(|| {
         format!(
             "{} of {} deliveries did not arrive before their run ended. Polling clients that fall behind need catch_up = true.",
-            count(never),
-            count(sum([never, sum(rows().map(|row| row.ok))].into_iter()))
+            count(undelivered),
+            count(sum([undelivered, sum(rows().map(|row| row.ok))].into_iter()))
         )
     })
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
-    let groups = context.select(has_seen);
+    let groups = context.select(has_deliveries);
     // The answer quotes the usual percentiles, so they stay beside the chosen ones.
     let shown = &context.data.percentiles | &BTreeSet::from([P50, P99, 1000].map(Into::into));
-    let times = shown.iter().map(|at| Column {
-        head: Column::percentile("", *at).head,
-        ..Column::percentile("seen ", *at)
+    let times = shown.iter().map(|percentile| Column {
+        head: Column::percentile("", *percentile).head,
+        ..Column::percentile("seen ", *percentile)
     });
     let mut columns = COLUMNS.to_vec();
     columns.splice(2..2, times);
     let mut table = context.table(TableId::Delivery, CAPTION, &groups, &columns);
     let op = seen();
     for group in groups {
-        let (times, sends) = (group.latencies(&op, ""), group.latencies(SEND, ""));
+        let times = group.latencies(&op, "");
+        let sends = group.latencies(SEND, "");
         let rows = || {
             group
                 .valid_runs
@@ -107,7 +110,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 .filter_map(|run| run.row(&op))
         };
         let mut row = vec![Cell::text(&group.config().workload), cells::system(group)];
-        row.extend(shown.iter().map(|at| cells::pooled(times.as_deref(), *at)));
+        row.extend(
+            shown
+                .iter()
+                .map(|percentile| cells::pooled(times.as_deref(), *percentile)),
+        );
         let cores = group.per_trial(|run| Some(run.config().cluster_cpu_cores));
         row.extend([
             cells::pooled(sends.as_deref(), P50),

@@ -34,7 +34,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::Efficiency, CAPTION, &context.all(), &COLUMNS);
     for group in &context.groups {
         let trials = group.per_trial(|run| {
-            let (cores, seconds) = (run.config().cluster_cpu_cores, run.config().duration_s);
+            let cores = run.config().cluster_cpu_cores;
+            let seconds = run.config().duration_s;
             (cores > 0.0).then(|| (run.ok_per_s() * seconds, cores * seconds))
         });
         let [per_cpu_s, interval] = estimate(stats::rate(&trials));
@@ -59,9 +60,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// Returns the mean of `done` per second over the replicas, divided by the messages sent per
+/// Returns the mean of `counter` per second over the replicas, divided by the messages sent per
 /// second. Returns `None` if the rate of a replica is unknown or nothing was sent.
-fn per_message(run: &Run, done: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
+fn per_message(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
     let sends_per_s = run.row(SEND)?.ok_per_s;
-    Some(replica_rate(run, done)? / sends_per_s).filter(|_| sends_per_s > 0.0)
+    let per_s = replica_rate(run, counter)?;
+    (sends_per_s > 0.0).then_some(per_s / sends_per_s)
 }

@@ -41,7 +41,7 @@ const COLUMNS: [Column; 13] = [
     Column::text("trials", "trials"),
 ];
 
-/// The difference in the mean number of terms from which on split votes are named as a cause.
+/// Split votes are named as a cause if the mean number of terms is higher by at least this much.
 const CLEARLY_MORE_TERMS: f64 = 0.5;
 
 /// The most configurations in the answer.
@@ -68,7 +68,7 @@ impl Elections<'_, '_> {
         self.times(|row| row.elected_ms)
     }
 
-    /// Returns the mean election of each trial, unless one is unended.
+    /// Returns the mean election time of each trial, if every election had a winner.
     fn means_of_trials(&self) -> Option<Vec<f64>> {
         let of_trial = |run: &Run| {
             let times: Option<Vec<f64>> = run.elections.iter().map(|row| row.elected_ms).collect();
@@ -87,8 +87,11 @@ impl Elections<'_, '_> {
 
     /// Returns the mean number of terms that an election began, if all had a winner.
     fn mean_terms(&self) -> Option<f64> {
-        let terms = Vec::from_iter(self.rows.iter().map(|row| row.terms as f64));
-        mean(&terms).filter(|_| self.unended() == 0)
+        if self.unended() > 0 {
+            return None;
+        }
+        let terms: Vec<f64> = self.rows.iter().map(|row| row.terms as f64).collect();
+        mean(&terms)
     }
 
     fn limit_ms(&self) -> f64 {
@@ -101,7 +104,8 @@ fn percentile(ascending: &[f64], percent: usize) -> f64 {
     ascending[(ascending.len() * percent).div_ceil(100) - 1]
 }
 
-/// Returns the runs whose audit has not failed. Their elections are valid even if the load before them was not.
+/// Returns the runs whose audit has not failed. Their elections are valid even if the load before
+/// them was not.
 fn audited<'a>(group: &Group<'a>) -> impl Iterator<Item = &'a Run> {
     group.runs.iter().copied().filter(|run| run.audit_fine())
 }
@@ -126,25 +130,26 @@ fn range(group: &Group<'_>) -> String {
     }
 }
 
-/// Names the settings that distinguish a group from others with the same timeout, and the `wanted` settings of its cluster.
+/// Names the settings that distinguish a group from others with the same timeout, and the `wanted`
+/// settings of its cluster.
 fn differences<'c, 'a: 'c>(
     group: &Group<'_>,
     all: impl Iterator<Item = &'c Group<'a>> + Clone,
     wanted: impl Fn(Setting) -> bool,
     name: fn(Setting, &RunLine) -> String,
 ) -> Vec<String> {
-    let alike = all.filter(|it| timeout(it) == timeout(group));
-    let alike = alike.map(|it| it.config());
+    let alike = all.filter(|other| timeout(other) == timeout(group));
+    let alike = alike.map(|other| other.config());
     let mut parts = Vec::new();
     if alike
         .clone()
-        .any(|it| it.workload != group.config().workload)
+        .any(|other| other.workload != group.config().workload)
     {
         parts.push(group.config().workload.clone());
     }
-    let varied = Setting::ALL
-        .into_iter()
-        .filter(|it| it.varies(alike.clone()) || is_of_cluster(*it) && wanted(*it));
+    let varied = Setting::ALL.into_iter().filter(|setting| {
+        setting.varies(alike.clone()) || is_of_cluster(*setting) && wanted(*setting)
+    });
     parts.extend(varied.map(|setting| name(setting, group.config())));
     parts
 }
@@ -162,11 +167,14 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Elections<'c, 'a>> {
         _ => setting.phrase(row),
     };
     let label = |group: &Group<'_>| {
-        // Labels name the settings in which a group differs from the last one, which serves as the reference.
+        // Labels name the settings in which a group differs from the last one, which serves as the
+        // reference.
         let with_last = [group.config(), groups[groups.len() - 1].config()];
         let all = groups.iter().copied();
-        let mut parts = differences(group, all, |it| it.varies(with_last), id);
-        parts.extend((!context.is_subject(group)).then(|| group.config().system.to_string()));
+        let mut parts = differences(group, all, |setting| setting.varies(with_last), id);
+        if !context.is_subject(group) {
+            parts.push(group.config().system.to_string());
+        }
         if parts.is_empty() {
             range(group)
         } else {
@@ -186,47 +194,73 @@ pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     context.groups.iter().all(Group::has_elections)
 }
 
+/// The medians of configurations that differ only in their timeouts.
+struct Clause {
+    settings: Vec<String>,
+    medians: Vec<String>,
+}
+
+impl Clause {
+    fn text(&self) -> String {
+        let medians = listed(&self.medians, "and");
+        if self.settings.is_empty() {
+            return medians;
+        }
+        let each = text_if(self.medians.len() > 1, "each with ");
+        format!("{medians} ({each}{})", self.settings.join(", "))
+    }
+}
+
 /// Names the median for each timeout, and the elections that did not end.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let all = of_first_directory(measured(context), |elections| elections.group.directory());
     let last = all.last()?.group;
-    let is_shared = |setting: Setting| !setting.varies(all.iter().map(|it| it.group.config()));
-    // Configurations that differ only in their timeouts share a clause.
-    let mut clauses: Vec<(Vec<String>, Vec<String>)> = Vec::new();
-    for (nth, it) in all.iter().enumerate().take(MAX_NAMED) {
-        let time = match percentile(&it.elected(), 50) {
+    let is_shared =
+        |setting: Setting| !setting.varies(all.iter().map(|elections| elections.group.config()));
+    let mut clauses: Vec<Clause> = Vec::new();
+    for (nth, elections) in all.iter().enumerate().take(MAX_NAMED) {
+        let time = match percentile(&elections.elected(), 50) {
             ms if ms.is_finite() => sig3(ms),
-            _ => format!("more than {}", all_digits(it.limit_ms())),
+            _ => format!("more than {}", all_digits(elections.limit_ms())),
         };
-        let is_named = nth == 0 && timeout(it.group)[0].is_some();
+        let is_named = nth == 0 && timeout(elections.group)[0].is_some();
         let name = if is_named { "a timeout of " } else { "" };
-        let median = format!("{time} ms with {name}{}", range(it.group));
-        let groups = all.iter().map(|it| it.group);
-        let own = differences(it.group, groups, |it| !is_shared(it), phrases::setting);
-        match clauses.iter_mut().find(|(other, _)| *other == own) {
-            Some((_, medians)) => medians.push(median),
-            None => clauses.push((own, vec![median])),
+        let median = format!("{time} ms with {name}{}", range(elections.group));
+        let groups = all.iter().map(|elections| elections.group);
+        let settings = differences(
+            elections.group,
+            groups,
+            |setting| !is_shared(setting),
+            phrases::setting,
+        );
+        match clauses
+            .iter_mut()
+            .find(|clause| clause.settings == settings)
+        {
+            Some(clause) => clause.medians.push(median),
+            None => clauses.push(Clause {
+                settings,
+                medians: vec![median],
+            }),
         }
     }
-    let clause = |(own, medians): &(Vec<String>, Vec<String>)| {
-        let each = if medians.len() > 1 { "each with " } else { "" };
-        match own.as_slice() {
-            [] => listed(medians, "and"),
-            own => format!("{} ({each}{})", listed(medians, "and"), own.join(", ")),
-        }
-    };
-    let clauses: Vec<String> = clauses.iter().map(clause).collect();
+    let clauses: Vec<String> = clauses.iter().map(Clause::text).collect();
     let unended = match all.iter().map(Elections::unended).sum() {
         0 => String::new(),
         unended => format!(
             " {} of {} had no winner within the time limit.",
             count(unended),
-            pluralize(all.iter().map(|it| it.rows.len()).sum(), "election"),
+            pluralize(
+                all.iter().map(|elections| elections.rows.len()).sum(),
+                "election"
+            ),
         ),
     };
     let conditions = Setting::further()
-        .filter(|it| it.is_condition() && it.is_unusual(last.config()) && is_shared(*it))
-        .map(|it| phrases::setting(it, last.config()));
+        .filter(|setting| {
+            setting.is_condition() && setting.is_unusual(last.config()) && is_shared(*setting)
+        })
+        .map(|setting| phrases::setting(setting, last.config()));
     let size = text_if(is_shared(Setting::Replicas), replicas(context, last));
     let setup = join_filled([size].into_iter().chain(conditions), ", ");
     let setup = text_if(!setup.is_empty(), format!(" ({setup})"));
@@ -236,18 +270,24 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-/// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms than those of the widest.
+/// Explains the slow elections of the narrowest range of timeouts, if they took clearly more terms
+/// than those of the widest.
 pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
-    let mut all = of_first_directory(measured(context), |it| it.group.directory());
-    // The last configuration is the reference. The others may differ from it only in their timeouts.
+    let mut all = of_first_directory(measured(context), |elections| elections.group.directory());
+    // The last configuration is the reference. The others may differ from it only in their
+    // timeouts.
     let last = all.last()?.group;
-    all.retain(|it| it.unended() == 0 && same_but(it.group, last, &[Setting::ElectionTimeout]));
-    let width = |it: &&Elections<'_, '_>| match timeout(it.group) {
+    all.retain(|elections| {
+        elections.unended() == 0 && same_but(elections.group, last, &[Setting::ElectionTimeout])
+    });
+    let width = |elections: &&Elections<'_, '_>| match timeout(elections.group) {
         [Some(least), Some(most)] => most.saturating_sub(least),
         _ => 0,
     };
-    let (narrow, wide) = (all.iter().min_by_key(width)?, all.iter().max_by_key(width)?);
-    let (many, few) = (narrow.mean_terms()?, wide.mean_terms()?);
+    let narrow = all.iter().min_by_key(width)?;
+    let wide = all.iter().max_by_key(width)?;
+    let many = narrow.mean_terms()?;
+    let few = wide.mean_terms()?;
     (width(&narrow) < width(&wide) && many >= few + CLEARLY_MORE_TERMS).then(|| {
         format!(
             "A narrow timeout range causes split votes: on average, an election takes {} terms with {}, and {} with {}.",
@@ -256,42 +296,53 @@ pub(crate) fn split_votes(context: &Context<'_>) -> Option<String> {
     })
 }
 
-/// Names what tells these elections from the fail-over, whose time readers would expect to be the same or longer.
+/// Names the size of a cluster, and those of the `conditions` that it has.
+fn cluster_phrase(group: &Group<'_>, conditions: &[Setting]) -> String {
+    let config = group.config();
+    let added: Vec<String> = conditions
+        .iter()
+        .filter(|setting| setting.is_unusual(config))
+        .map(|setting| phrases::setting(*setting, config))
+        .collect();
+    let size = phrases::size(config.replicas);
+    if added.is_empty() && !conditions.is_empty() {
+        size + " without added delays"
+    } else {
+        size + &phrases::with_clause(&added)
+    }
+}
+
+/// Explains how this experiment differs from the failover experiment. Readers would expect an
+/// outage to last at least as long as an election.
 pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
-    let all = of_first_directory(measured(context), |it| it.group.directory());
+    let all = of_first_directory(measured(context), |elections| elections.group.directory());
     let mut loaded = failover::usual(context)?.into_iter();
-    let loaded = loaded.find(|it| context.is_subject(it))?;
-    let (idle, outage) = (all.last()?, cells::rounded(failover::outage_ms(loaded)?));
-    let rows = || {
-        all.iter()
-            .map(|it| it.group.config())
-            .chain([loaded.config()])
+    let loaded = loaded.find(|group| context.is_subject(group))?;
+    let idle = all.last()?;
+    let outage = cells::rounded(failover::outage_ms(loaded)?);
+    let configs = all
+        .iter()
+        .map(|elections| elections.group.config())
+        .chain([loaded.config()]);
+    let conditions: Vec<Setting> = Setting::ALL
+        .into_iter()
+        .filter(|setting| setting.is_condition() && setting.varies(configs.clone()))
+        .collect();
+    let timeouts_differ = all
+        .iter()
+        .any(|elections| timeout(elections.group) != timeout(loaded));
+    let own_timeout = match election_timeout(loaded.config()) {
+        Some(text) if timeouts_differ => format!(" ({text})"),
+        _ => String::new(),
     };
-    let settings = Setting::ALL.into_iter().filter(|it| is_of_cluster(*it));
-    let settings = Vec::from_iter(settings.filter(|it| it.varies(rows())));
-    let cluster = |group: &Group<'_>| {
-        let conditions = settings.iter().filter(|it| it.is_condition());
-        let added = conditions.filter(|it| it.is_unusual(group.config()));
-        let added = Vec::from_iter(added.map(|it| phrases::setting(*it, group.config())));
-        let with = match phrases::with_clause(&added) {
-            none if none.is_empty() && settings.iter().any(|it| it.is_condition()) => {
-                " without added delays".to_owned()
-            }
-            with => with,
-        };
-        phrases::size(group.config().replicas) + &with
-    };
-    let own_timeout = election_timeout(loaded.config())
-        .filter(|_| all.iter().any(|it| timeout(it.group) != timeout(loaded)))
-        .map_or(String::new(), |it| format!(" ({it})"));
     let terms = idle
         .mean_terms()
-        .filter(|it| *it >= 1.0 + CLEARLY_MORE_TERMS);
-    let terms = terms.map_or(String::new(), |it| {
+        .filter(|terms| *terms >= 1.0 + CLEARLY_MORE_TERMS);
+    let terms = terms.map_or(String::new(), |terms| {
         format!(
             " With {}, an election took {} terms on average, so the first attempt often had no winner.",
             idle.label,
-            sig3(it)
+            sig3(terms)
         )
     });
     let bound = text_if(failover::unended(loaded) > 0, "over ");
@@ -299,17 +350,17 @@ pub(crate) fn beside_outage(context: &Context<'_>) -> Option<String> {
         "The write outage of {bound}{outage} ms comes from a separate experiment. It is the mean time until writes resume after one fault, in a \
          fresh, loaded cluster of {}{own_timeout}. Election times are medians over repeated leader crashes in an idle cluster of {}, \
          and end when a new leader is elected.{terms}",
-        cluster(loaded),
-        cluster(idle.group)
+        cluster_phrase(loaded, &conditions),
+        cluster_phrase(idle.group, &conditions)
     ))
 }
 
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = measured(context);
-    let groups: Vec<&Group<'_>> = all.iter().map(|it| it.group).collect();
+    let groups: Vec<&Group<'_>> = all.iter().map(|elections| elections.group).collect();
     let has_trials = groups.iter().any(|group| audited(group).count() > 1);
     let mut table = Table {
-        // The lengths of the trials are those of the load, which says nothing here.
+        // The standard caption gives the duration of the load, which is irrelevant to elections.
         caption: Text::parse(&[CAPTION, if has_trials { TRIALS } else { "" }].concat()),
         ..context.table(TableId::Elections, "", &groups, &COLUMNS)
     };
@@ -317,25 +368,26 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         ms if ms.is_finite() => Cell::number(Some(ms)),
         _ => Cell::text(">limit"),
     };
-    for it in &all {
-        let elected = it.elected();
-        let mut late = it.times(|row| row.uncertainty_ms);
-        late.retain(|ms| ms.is_finite());
+    for elections in &all {
+        let elected = elections.elected();
+        let mut polling_errors = elections.times(|row| row.uncertainty_ms);
+        polling_errors.retain(|ms| ms.is_finite());
         table.row(vec![
-            Cell::text(&it.label),
+            Cell::text(&elections.label),
             Cell::count(elected.len() as u64),
             time(percentile(&elected, 50)),
             time(percentile(&elected, 99)),
             Cell::number(mean(&elected).filter(|ms| ms.is_finite())),
-            it.means_of_trials()
+            elections
+                .means_of_trials()
                 .map_or(Cell::Unknown, |means| cells::range(&means)),
             time(percentile(&elected, 100)),
-            Cell::number(it.mean_terms()),
-            time(percentile(&it.times(|row| row.first_write_ms), 50)),
-            Cell::count(it.unended()),
-            Cell::Number(Number::setting(it.limit_ms())),
-            Cell::number((!late.is_empty()).then(|| percentile(&late, 99))),
-            cells::trials_of(audited(it.group).count(), it.group),
+            Cell::number(elections.mean_terms()),
+            time(percentile(&elections.times(|row| row.first_write_ms), 50)),
+            Cell::count(elections.unended()),
+            Cell::Number(Number::setting(elections.limit_ms())),
+            Cell::number((!polling_errors.is_empty()).then(|| percentile(&polling_errors, 99))),
+            cells::trials_of(audited(elections.group).count(), elections.group),
         ]);
     }
     table
@@ -343,15 +395,15 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Plots the distribution for each timeout; `None` without elections.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
-    let series = |it: &Elections<'_, '_>| Series {
-        label: it.label.clone(),
-        ended_ms: it
+    let series = |elections: &Elections<'_, '_>| Series {
+        label: elections.label.clone(),
+        ended_ms: elections
             .elected()
             .into_iter()
             .filter(|ms| ms.is_finite())
             .collect(),
-        count: it.rows.len(),
-        limit_ms: it.limit_ms(),
+        count: elections.rows.len(),
+        limit_ms: elections.limit_ms(),
     };
     let series: Vec<Series> = measured(context).iter().map(series).collect();
     let heading = heading("elections", "Leader election time");

@@ -60,10 +60,11 @@ fn by_trial(group: &Group<'_>) -> Vec<f64> {
     group.per_trial(|run| Some(run.outage()?.ms))
 }
 
-/// The number of trials in which writes never succeeded again. With any, the group's times are lower bounds.
+/// The number of trials in which writes never succeeded again. With any, the group's times are
+/// lower bounds.
 pub(crate) fn unended(group: &Group<'_>) -> usize {
     group
-        .per_trial(|run| run.outage().filter(|it| it.is_unended))
+        .per_trial(|run| run.outage().filter(|outage| outage.is_unended))
         .len()
 }
 
@@ -97,13 +98,17 @@ fn bound(group: &Group<'_>) -> &'static str {
     if unended(group) > 0 { "more than " } else { "" }
 }
 
-/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials. A lower bound has no
-/// interval.
+/// Returns the longest time without a successful write, in milliseconds, as the mean of the trials.
+/// A lower bound has no interval.
 pub(crate) fn outage_ms(group: &Group<'_>) -> Option<Estimate> {
     let trials = by_trial(group).into_iter().map(|ms| (ms, 1.0));
     let mean = stats::rate(&trials.collect::<Vec<_>>())?;
     Some(Estimate {
-        interval: mean.interval.filter(|_| unended(group) == 0),
+        interval: if unended(group) == 0 {
+            mean.interval
+        } else {
+            None
+        },
         ..mean
     })
 }
@@ -151,7 +156,7 @@ fn fault_name(fault: &EventRow, count: usize) -> String {
     }
 }
 
-/// Fail-over times of the configurations with faults.
+/// Failover times of the configurations with faults.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = with_faults(context).concat();
     let has_timeouts = all
@@ -176,10 +181,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     for group in all {
         let by_trial = by_trial(group);
         let [mut mean, interval] = estimate(outage_ms(group));
-        let (mut range, mut unended_trials) = (cells::range(&by_trial), Cell::Unknown);
+        let mut range = cells::range(&by_trial);
+        let mut unended_trials = Cell::Unknown;
         if let count @ 1.. = unended(group) {
             mean = Cell::text(format!(">{}", mean.shown()));
-            (range, unended_trials) = (Cell::Unknown, Cell::count(count as u64));
+            range = Cell::Unknown;
+            unended_trials = Cell::count(count as u64);
         }
         table.row(vec![
             Cell::text(&group.config().workload),
@@ -216,7 +223,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     distinct(sentences).into_iter().map(Text::plain).collect()
 }
 
-/// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage is unknown.
+/// Returns the sets of [`with_faults`] without stress runs, and without configurations whose outage
+/// is unknown.
 fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut sets = with_faults(context);
     for set in &mut sets {
@@ -226,7 +234,8 @@ fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     sets
 }
 
-/// Returns the configurations of the answer: several systems with the same faults, or else the usual cluster.
+/// Returns the configurations of the answer: several systems with the same faults, or else the
+/// usual cluster.
 pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<Vec<&'c Group<'a>>> {
     let sets = of_first_directory(measured(context), |set| set[0].directory()).into_iter();
     sets.min_by_key(|set| {
@@ -243,7 +252,8 @@ fn answered<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     of_first_directory(measured(context), |set| set[0].directory())
 }
 
-/// Describes a group's faults. It adds the settings, if the same faults were measured with others too.
+/// Describes a group's faults. It adds the settings, if the same faults were measured with others
+/// too.
 pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
     let mut similar = answered(context).concat();
     similar.retain(|other| faults(other) == faults(group));
@@ -257,7 +267,8 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
 /// Gives the usual cluster's mean outage, without the details of its load.
 pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = usual(context)?[0];
-    let (fault, ms) = (scenario(context, group), rounded(outage_ms(group)?));
+    let fault = scenario(context, group);
+    let ms = rounded(outage_ms(group)?);
     if !is_outage(group) {
         return Some(format!("After {fault}, writes continue."));
     }
@@ -274,7 +285,10 @@ pub(crate) fn comparison(context: &Context<'_>) -> Option<String> {
     let is_own = |group: &&Group<'_>| own.iter().any(|own| own.runs[0].name == group.runs[0].name);
     let mut sets = measured(context);
     sets.retain(|set| set.iter().any(is_own));
-    sentences(context, &sets).filter(|_| sets.iter().any(|set| set.len() > 1))
+    if !sets.iter().any(|set| set.len() > 1) {
+        return None;
+    }
+    sentences(context, &sets)
 }
 
 /// Gives the outage of each configuration with faults.
@@ -292,15 +306,16 @@ fn sentences(context: &Context<'_>, sets: &[Vec<&Group<'_>>]) -> Option<String> 
 }
 
 /// Ends a sentence with the load of a group.
-fn ended(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
-    let mut said = context.constant(group, &[Setting::Clients, Setting::Rate]);
-    said.push(Setting::ElectionTimeout);
-    ended_with_load(context, text, group, &said)
+fn with_load(context: &Context<'_>, text: &str, group: &Group<'_>) -> String {
+    let mut omitted = context.constant(group, &[Setting::Clients, Setting::Rate]);
+    omitted.push(Setting::ElectionTimeout);
+    ended_with_load(context, text, group, &omitted)
 }
 
 /// Describes the effect of the faults on one configuration.
 fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let (fault, cluster) = (faults(group), replicas(context, group));
+    let fault = faults(group);
+    let cluster = replicas(context, group);
     let range = span(by_trial(group), sig3)?;
     if !is_outage(group) {
         let text = format!("After {fault}, writes continued on {cluster}");
@@ -310,7 +325,7 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         });
         return Some(format!(
             "{} The longest gap between writes was {range} ms{before}.",
-            ended(context, &text, group)
+            with_load(context, &text, group)
         ));
     }
     let mut time = format!("{}{} ms", bound(group), rounded(outage_ms(group)?));
@@ -321,21 +336,30 @@ fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let timeout =
         election_timeout(group.config()).map_or(String::new(), |text| format!(" ({text})"));
     let text = format!("After {fault}, the write outage on {cluster} was {time}{timeout}");
-    Some(ended(context, &text, group) + &explanation(group))
+    Some(with_load(context, &text, group) + &explanation(group))
+}
+
+/// Like [`outage_ms`], but `None` if writes continued in every trial.
+fn actual_outage_ms(group: &Group<'_>) -> Option<Estimate> {
+    if is_outage(group) {
+        outage_ms(group)
+    } else {
+        None
+    }
 }
 
 /// Lists the outages of several configurations with the same faults.
 fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool) -> String {
-    let (first, fault) = (groups[0], faults(groups[0]));
+    let first = groups[0];
+    let fault = faults(first);
     if !groups.iter().any(|group| is_outage(group)) {
         return format!(
             "After {fault}, writes continued in all {} configurations.",
             groups.len()
         );
     }
-    let outage = |group: &Group<'_>| outage_ms(group).filter(|_| is_outage(group));
     let item = |group: &&Group<'_>| {
-        let mut text = outage(group).map_or("none".to_owned(), |ms| {
+        let mut text = actual_outage_ms(group).map_or("none".to_owned(), |ms| {
             format!("{}{} ms", bound(group), rounded(ms))
         });
         let mut notes = Vec::new();
@@ -356,14 +380,14 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
         listed(groups.iter().map(item), "and")
     } else {
         let mut sorted = groups.to_vec();
-        sorted.sort_by_key(|group| outage(group).map(|ms| ms.value as u64));
+        sorted.sort_by_key(|group| actual_outage_ms(group).map(|ms| ms.value as u64));
         let [min, max] = [&sorted[0], &sorted[sorted.len() - 1]].map(item);
         format!("between {min} and {max}")
     };
     let text = format!("After {fault}, the write outage was {times}");
     let wait = groups.iter().find_map(|group| client_limit(group));
     let text = if only_systems_differ {
-        ended(context, &text, first)
+        with_load(context, &text, first)
     } else {
         text + "."
     };
@@ -372,7 +396,8 @@ fn list(context: &Context<'_>, groups: &[&Group<'_>], only_systems_differ: bool)
 
 /// Returns the sentences that qualify a group's outage, each after a space.
 fn explanation(group: &Group<'_>) -> String {
-    let (outages, trials) = (outages(group), by_trial(group).len());
+    let outages = outages(group);
+    let trials = by_trial(group).len();
     let continued = format!(
         " In {} of {trials} trials, writes continued as before the fault.",
         trials - outages
@@ -387,8 +412,8 @@ fn new_leader(group: &Group<'_>) -> String {
     early_leader_ms(group).map_or(String::new(), sentence)
 }
 
-/// Returns a further sentence if the clients' time limit may explain an outage. A killed replica closes its connections, so
-/// no client waits for it.
+/// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
+/// closes its connections, so no client waits for it.
 pub(super) fn client_limit(group: &Group<'_>) -> Option<String> {
     let limit = group.config().attempt_limit_ms?;
     let mut events = group.valid_runs.iter().flat_map(|run| &run.events);

@@ -34,72 +34,100 @@ const RECORDED: [u64; 3] = [P50, P99, P999];
 
 /// Returns a percentile from the row of a probe, or else from its run.
 fn latency(capacity: &Capacity<'_>, probe: &ProbeRow, op: &Op, at: Percentile) -> LatencyUs {
-    match RECORDED.iter().position(|it| at == (*it).into()) {
+    match RECORDED
+        .iter()
+        .position(|recorded| at == (*recorded).into())
+    {
         Some(nth) if op == ALL => [probe.p50_us, probe.p99_us, probe.p999_us][nth],
-        _ => pooled(capacity.run(probe).as_slice(), op, "").map_or(LatencyUs::None, |it| it.at(at)),
+        _ => pooled(capacity.run(probe).as_slice(), op, "")
+            .map_or(LatencyUs::None, |latencies| latencies.at(at)),
     }
 }
 
-/// Returns the goal for response times that the most probes missed, or else the one that a probe came closest to.
-fn deciding_goal(capacity: &Capacity<'_>) -> Option<(Op, Percentile, Duration)> {
-    let slos = capacity.source.workloads.iter().flat_map(|it| &it.slo);
-    let goals = slos.flat_map(|(op, slo)| {
-        slo.limits()
-            .map(|(at, limit)| (Op::from(op.as_str()), at.into(), limit))
-    });
-    goals.max_by_key(|(op, at, limit)| {
-        let percent =
-            capacity
-                .source
-                .probes
-                .iter()
-                .map(|probe| match latency(capacity, probe, op, *at) {
-                    LatencyUs::Known(us) => u128::from(us) * 100 / limit.as_micros().max(1),
-                    LatencyUs::BeyondTimeout => u128::MAX,
-                    LatencyUs::None => 0,
-                });
-        (
-            percent.clone().filter(|it| *it >= 100).count(),
-            percent.max(),
-        )
+/// One latency limit of an SLO.
+struct LatencyLimit {
+    op: Op,
+    percentile: Percentile,
+    limit: Duration,
+}
+
+impl LatencyLimit {
+    /// Returns a probe's latency as a percentage of the limit.
+    fn percent_used(&self, capacity: &Capacity<'_>, probe: &ProbeRow) -> u128 {
+        match latency(capacity, probe, &self.op, self.percentile) {
+            LatencyUs::Known(us) => u128::from(us) * 100 / self.limit.as_micros().max(1),
+            LatencyUs::BeyondTimeout => u128::MAX,
+            LatencyUs::None => 0,
+        }
+    }
+}
+
+/// Returns the limit that the most probes missed, or else the one that a probe came closest to.
+fn deciding_limit(capacity: &Capacity<'_>) -> Option<LatencyLimit> {
+    let mut limits = Vec::new();
+    for (op, slo) in capacity
+        .source
+        .workloads
+        .iter()
+        .flat_map(|workload| &workload.slo)
+    {
+        for (percentile, limit) in slo.limits() {
+            limits.push(LatencyLimit {
+                op: Op::from(op.as_str()),
+                percentile: percentile.into(),
+                limit,
+            });
+        }
+    }
+    limits.into_iter().max_by_key(|limit| {
+        let percents = capacity
+            .source
+            .probes
+            .iter()
+            .map(|probe| limit.percent_used(capacity, probe));
+        let misses = percents.clone().filter(|percent| *percent >= 100).count();
+        (misses, percents.max())
     })
 }
 
 /// Plots the probes of each directory.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
-    let figure = |(nth, (name, capacity)): (usize, (String, Capacity<'_>))| {
-        let goal = deciding_goal(&capacity);
-        let (op, at) = goal.as_ref().map_or((ALL, P99.into()), |it| (&it.0, it.1));
-        let point = |probe: &ProbeRow| search::Point {
-            offered_per_s: probe.rate_per_s,
-            latency: latency_in_plot(latency(&capacity, probe, op, at)),
-            meets: probe.valid.then_some(probe.meets),
-        };
-        let of = if op == ALL {
-            "all operations"
-        } else {
-            op.as_str()
-        };
-        let probes = search::Probes {
-            measure: format!("{} of {of}", at.name()),
-            limit_ms: goal.as_ref().map(|it| it.2.as_micros() as f64 / 1e3),
-            answer_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
-            points: capacity.source.probes.iter().map(point).collect(),
-        };
-        let place = text_if(!name.is_empty(), format!(": {name}"));
-        let heading = heading(
-            numbered("offered-load", nth),
-            format!("Search for the highest rate{place}"),
-        );
-        let what = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
-        Figure::from_plot(search::draw(&heading, &probes), what)
-    };
-    Searched::new(context)
+    let searched = Searched::new(context);
+    searched
         .named
-        .into_iter()
+        .iter()
         .enumerate()
-        .map(figure)
+        .map(|(nth, (name, capacity))| figure(nth, name, capacity))
         .collect()
+}
+
+fn figure(nth: usize, name: &str, capacity: &Capacity<'_>) -> Figure {
+    let slo = deciding_limit(capacity);
+    let op = slo.as_ref().map_or(ALL, |slo| &slo.op);
+    let at: Percentile = slo.as_ref().map_or(P99.into(), |slo| slo.percentile);
+    let point = |probe: &ProbeRow| search::Point {
+        offered_per_s: probe.rate_per_s,
+        latency: latency_in_plot(latency(capacity, probe, op, at)),
+        meets: probe.valid.then_some(probe.meets),
+    };
+    let operations = if op == ALL {
+        "all operations"
+    } else {
+        op.as_str()
+    };
+    let probes = search::Probes {
+        measure: format!("{} of {operations}", at.name()),
+        limit_ms: slo.as_ref().map(|slo| slo.limit.as_micros() as f64 / 1e3),
+        answer_per_s: capacity.rate_per_s().filter(|rate| *rate > 0.0),
+        points: capacity.source.probes.iter().map(point).collect(),
+    };
+    let place = text_if(!name.is_empty(), format!(": {name}"));
+    let heading = heading(
+        numbered("offered-load", nth),
+        format!("Search for the highest rate{place}"),
+    );
+    let what = "Each point is one probe. A probe below the limit still fails if it misses another SLO or does not sustain the offered rate.";
+    Figure::from_plot(search::draw(&heading, &probes), what)
 }
 
 /// All probes, by rate.
@@ -107,9 +135,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let groups = context.select(|group| context.source(group).is_search());
     let mut shown = BTreeSet::from(RECORDED.map(Percentile::per_mille));
     shown.extend(&context.data.percentiles);
-    let workloads = groups.iter().filter_map(|it| context.workload(it));
-    let goals = workloads.flat_map(|it| it.slo.values());
-    shown.extend(goals.flat_map(Slo::limits).map(|it| Percentile::from(it.0)));
+    let workloads = groups.iter().filter_map(|group| context.workload(group));
+    let slos = workloads.flat_map(|workload| workload.slo.values());
+    shown.extend(
+        slos.flat_map(Slo::limits)
+            .map(|(percentile, _)| Percentile::from(percentile)),
+    );
     let mut columns = COLUMNS.to_vec();
     columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
     columns.push(Column::text("configuration", "configuration"));
@@ -119,11 +150,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = context.table(TableId::FindMax, CAPTION, &groups, &columns);
     for (name, capacity) in Searched::new(context).named {
         let searches = searches::split(&capacity.source.probes);
-        let numbered = (1..).zip(&searches);
-        let mut probes = Vec::from_iter(
-            numbered.flat_map(|(nth, it)| it.probes.iter().map(move |it| (nth, *it))),
-        );
-        probes.sort_by(|a, b| a.1.rate_per_s.total_cmp(&b.1.rate_per_s));
+        let mut probes: Vec<(usize, &ProbeRow)> = Vec::new();
+        for (number, search) in (1..).zip(&searches) {
+            probes.extend(search.probes.iter().map(|probe| (number, *probe)));
+        }
+        probes.sort_by(|(_, one), (_, other)| one.rate_per_s.total_cmp(&other.rate_per_s));
         for (search, probe) in probes {
             let mut row = vec![
                 Cell::text(&capacity.source.name).only_if(context.data.sources.len() > 1),

@@ -1,4 +1,4 @@
-//! Compares the time of writes with their *floor*: the least time that network and disk alone take.
+//! Compares write latency with its lower bound (`floor`): the time that network and disk take.
 
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
@@ -42,14 +42,16 @@ const VARIED: [(&str, &[Setting]); 2] = [
 /// The fewest points of a series.
 const MIN_POINTS: usize = 3;
 
-/// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it is unknown.
+/// Returns the time that network and disk take at least for a write, in milliseconds. `None` if it
+/// is unknown.
 fn floor_ms(context: &Context<'_>, group: &Group<'_>) -> Option<f64> {
     let row = group.config();
     if !row.promises().has(Promise::Metrics) || row.durability != LogStorage::Fsync {
         return None;
     }
     if row.places().is_some() {
-        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes that floor.
+        // With sites or a slow disk, the replicas differ from each other. `places.rs` computes that
+        // floor.
         return None;
     }
     let run = group.runs[0];
@@ -69,7 +71,7 @@ pub(crate) fn p50_ms(group: &Group<'_>) -> Option<f64> {
     cells::response_ms(group, SEND, P50)
 }
 
-/// Configurations with their floors, if they ran on hosts or under several conditions.
+/// Configurations with their lower bounds, if any of them ran on hosts or with an added delay.
 pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
     let groups = context.groups.iter();
     let known = groups
@@ -77,7 +79,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
     let found: Vec<_> = known
         .filter_map(|group| Some((group, floor_ms(context, group)?)))
         .collect();
-    let slower = |(group, _): &(&Group<'_>, f64)| {
+    let has_delays = |(group, _): &(&Group<'_>, f64)| {
         let row = group.config();
         row.hosts.is_some()
             || [row.rtt_us, row.sync_time_us, row.client_rtt_us]
@@ -85,7 +87,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
                 .flatten()
                 .any(|us| us > 0)
     };
-    if found.iter().any(slower) {
+    if found.iter().any(has_delays) {
         found
     } else {
         Vec::new()
@@ -107,12 +109,12 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 
 /// Like [`measured`], but only with single clients if there are several such configurations.
 fn shortlist<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, f64)> {
-    let mut alone = measured(context);
-    alone.retain(|(group, _)| group.config().clients == 1);
-    if alone.len() < 2 {
+    let mut single_client = measured(context);
+    single_client.retain(|(group, _)| group.config().clients == 1);
+    if single_client.len() < 2 {
         measured(context)
     } else {
-        alone
+        single_client
     }
 }
 
@@ -156,7 +158,8 @@ fn table_of(
     for (group, floor_ms) in measured {
         let name = system(group);
         let needs_mark = unreliable.contains(&group.directory()) && !name.is_marked();
-        let (clients, p50_ms) = (group.config().clients, p50_ms(group));
+        let clients = group.config().clients;
+        let p50_ms = p50_ms(group);
         table.row(vec![
             Cell::text(&group.config().workload),
             name.marked_if(needs_mark),
@@ -170,15 +173,15 @@ fn table_of(
     table
 }
 
-/// Returns the configurations of a user's program that differ only in the round trip. They have no floor, because the files
-/// do not say how the program uses its disk.
+/// Returns the configurations of a user's program that differ only in the round trip. They have no
+/// floor, because the files do not say how the program uses its disk.
 pub(crate) fn by_round_trip<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut curves = context.curves_of(Setting::Rtt);
     curves.retain(|curve| has_system_file(curve[0].config()) && context.is_subject(curve[0]));
-    let rank = |it: &Group<'_>| {
+    let rank = |group: &Group<'_>| {
         (
-            it.config().replicas != USUAL_REPLICAS,
-            it.config().clients != 1,
+            group.config().replicas != USUAL_REPLICAS,
+            group.config().clients != 1,
         )
     };
     curves.sort_by_key(|curve| (curve[0].directory(), rank(curve[0])));
@@ -193,7 +196,8 @@ pub(crate) fn round_trip_figure(context: &Context<'_>) -> Option<Figure> {
         .next()
 }
 
-/// Says how far a single client's sends are above the floor, or else how they grow with the round trip.
+/// Says how far a single client's sends are above the floor, or else how they grow with the round
+/// trip.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let [near, .., far] = by_round_trip(context)[..] {
         let change = english::change(&[Setting::Rtt], far.config(), near.config());
@@ -207,15 +211,15 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
             &[Setting::Rtt],
         ));
     }
-    let alone = measured(context).into_iter().filter(|(group, _)| {
+    let single_client = measured(context).into_iter().filter(|(group, _)| {
         let row = group.config();
         row.clients == 1 && row.replicas > 1
     });
-    let alone = of_first_directory(alone.collect(), |(group, _)| group.directory());
-    if unreliable_directories(context).contains(&alone.first()?.0.directory()) {
+    let single_client = of_first_directory(single_client.collect(), |(group, _)| group.directory());
+    if unreliable_directories(context).contains(&single_client.first()?.0.directory()) {
         return Some(UNRELIABLE.to_owned());
     }
-    let above = alone
+    let above = single_client
         .iter()
         .filter_map(|(group, floor_ms)| Some(p50_ms(group)? - floor_ms));
     let more = span(above, sig3)?;
@@ -224,16 +228,16 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     ))
 }
 
-/// Plots response time and throughput by the floor.
+/// Plots response time and throughput against the lower bound.
 pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
     let measured = measured(context);
     let mut curves = Vec::new();
     for (base, _) in &measured {
         for (what, names) in VARIED {
-            let differs_so = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
+            let is_on_curve = |(group, _): &&(&Group<'_>, f64)| same_but(group, base, names);
             let row = base.config();
             let is_base = [row.rtt_us, row.sync_time_us, row.client_rtt_us] == [Some(0); 3];
-            let similar: Vec<_> = measured.iter().filter(differs_so).collect();
+            let similar: Vec<_> = measured.iter().filter(is_on_curve).collect();
             if !is_base || similar.len() < MIN_POINTS {
                 continue;
             }

@@ -1,4 +1,5 @@
-//! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how long that takes.
+//! What clients notice while a replica restarts, writes a checkpoint, joins or is replaced, and how
+//! long that takes.
 
 use strum::IntoEnumIterator as _;
 use telegraft_formats::results::{EventKind, EventRow};
@@ -58,7 +59,7 @@ impl Phase {
     }
 }
 
-/// Returns the parts of a run in which the cluster had more to do than usually.
+/// Returns the phases of a run in which the cluster ran a maintenance task.
 fn phases(events: &[EventRow]) -> Vec<Phase> {
     let phases = events.iter().filter_map(|event| {
         let end = |kind: EventKind| {
@@ -74,7 +75,8 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
                 let took: f64 = event.detail.strip_suffix(" s")?.parse().ok()?;
                 return Some(Phase {
                     task: Task::Checkpoint,
-                    // Replicas are polled once a second, so the checkpoint may have ended up to a second before the event.
+                    // Replicas are polled once a second, so the checkpoint may have ended up to a
+                    // second before the event.
                     from_s: event.at_s - 1.0 - took,
                     to_s: Some(event.at_s),
                 });
@@ -90,7 +92,8 @@ fn phases(events: &[EventRow]) -> Vec<Phase> {
     phases.collect()
 }
 
-/// Whether `task` was the only additional work in this second. For `None`, whether there was no additional work.
+/// Whether `task` was the only additional work in this second. For `None`, whether there was no
+/// additional work.
 fn is_only_task(phases: &[Phase], task: Option<Task>, second: u32) -> bool {
     let mut overlapping = phases.iter().filter(|phase| phase.overlaps(second));
     // A larger cluster is slower, and would make all tasks look cheaper.
@@ -116,13 +119,14 @@ struct PhaseResult {
     worst_p99_ms: f64,
 }
 
-/// Returns what was measured during a task, or without any. None if there was no second with this alone.
+/// Measures the seconds in which only `task` ran, or no task. Returns `None` if there were none.
 fn measured(run: &Run, task: Option<Task>) -> Option<PhaseResult> {
     let phases = phases(&run.events);
     let timeline = run.timeline.as_ref()?;
     let seconds = timeline.operations.get(SEND)?.iter();
     let seconds = seconds.filter(|second| is_only_task(&phases, task, second.second));
-    let (mut p50, mut p99) = (Vec::new(), Vec::new());
+    let mut p50 = Vec::new();
+    let mut p99 = Vec::new();
     for second in seconds {
         p50.extend(second.p50_us.map(ms));
         p99.extend(known_us(second.p99()).map(ms));
@@ -159,18 +163,18 @@ fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
         .collect()
 }
 
-/// Response times while the cluster does something else.
+/// Response times during maintenance tasks.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = grown(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
     let mut table = context.table(TableId::Growth, CAPTION, &groups, &COLUMNS);
     for (group, run) in all {
-        let usual = measured(run, None);
+        let without_task = measured(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {
             let Some(measured) = measured(run, task) else {
                 continue;
             };
-            let ratio = usual.filter(|_| task.is_some());
+            let baseline = if task.is_some() { without_task } else { None };
             table.row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
@@ -179,8 +183,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
                 Cell::number(measured.took_s),
                 Cell::number(Some(measured.p50_ms)),
                 Cell::number(Some(measured.p99_ms)),
-                Cell::number(ratio.map(|usual| measured.p99_ms / usual.p99_ms)),
-                Cell::number(ratio.map(|usual| measured.p50_ms / usual.p50_ms)),
+                Cell::number(baseline.map(|baseline| measured.p99_ms / baseline.p99_ms)),
+                Cell::number(baseline.map(|baseline| measured.p50_ms / baseline.p50_ms)),
                 Cell::number(Some(measured.worst_p99_ms)),
             ]);
         }
@@ -188,9 +192,11 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-/// Names the highest cost of a new replica and the longest restart. None if no cluster got a new replica.
+/// Names the highest cost of a new replica and the longest restart. None if no cluster got a new
+/// replica.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    let (mut ratios, mut restarts) = (Vec::new(), Vec::new());
+    let mut ratios = Vec::new();
+    let mut restarts = Vec::new();
     for (_, run) in grown(context) {
         let ratio = |task| Some(measured(run, Some(task))?.p99_ms / measured(run, None)?.p99_ms);
         ratios.extend([Task::Join, Task::Replace].into_iter().filter_map(ratio));
@@ -209,8 +215,8 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Describes each configuration in a few sentences.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
     let sentences = grown(context).into_iter().filter_map(|(group, run)| {
-        let usual = measured(run, None)?;
-        let entries = usual.entries?;
+        let without_task = measured(run, None)?;
+        let entries = without_task.entries?;
         let mut text = format!(
             "{}, with {} entries in the log of {}",
             group.config().workload,
@@ -234,8 +240,8 @@ pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
             if let Some(measured) = measured(run, Some(task)) {
                 text += &format!(
                     ". While {task}, send latency is {} times its baseline at p50 and {} times at p99",
-                    sig3(measured.p50_ms / usual.p50_ms),
-                    sig3(measured.p99_ms / usual.p99_ms)
+                    sig3(measured.p50_ms / without_task.p50_ms),
+                    sig3(measured.p99_ms / without_task.p99_ms)
                 );
             }
         }

@@ -79,29 +79,38 @@ fn pooled(
     columns.extend(shown.iter().map(|at| Column::percentile("", *at)));
     columns.push(Column::number("count", "count", ""));
     let mut table = context.table(id, caption, groups, &columns);
-    let mut lacking = false;
+    let mut lacks_histograms = false;
     for group in groups {
         for op in group.operations() {
             let mut cells = cells::names(group, op);
-            let found = group.latencies(op, suffix);
-            cells.extend(shown.iter().map(|at| cells::pooled(found.as_deref(), *at)));
-            let some = !group.valid_runs.is_empty();
-            lacking |= found.as_ref().map_or(some, |found| found.left_out > 0);
-            cells.push(match &found {
-                Some(found) => Cell::count(found.operations()).marked_if(found.left_out > 0),
-                None if some => Cell::text("none").marked(),
+            let latencies = group.latencies(op, suffix);
+            cells.extend(
+                shown
+                    .iter()
+                    .map(|at| cells::pooled(latencies.as_deref(), *at)),
+            );
+            let has_valid_runs = !group.valid_runs.is_empty();
+            lacks_histograms |= latencies
+                .as_ref()
+                .map_or(has_valid_runs, |latencies| latencies.left_out > 0);
+            cells.push(match &latencies {
+                Some(latencies) => {
+                    Cell::count(latencies.operations()).marked_if(latencies.left_out > 0)
+                }
+                None if has_valid_runs => Cell::text("none").marked(),
                 None => Cell::Unknown,
             });
             table.row(cells);
         }
     }
-    table.notes.extend(cells::left_out_note(lacking));
+    table.notes.extend(cells::left_out_note(lacks_histograms));
     table
 }
 
 /// Percentiles with their intervals.
 pub(crate) fn intervals(context: &Context<'_>) -> Table {
-    let (shown, mut columns) = (context.data.percentiles_or(&[P50, P99]), NAMES.to_vec());
+    let shown = context.data.percentiles_or(&[P50, P99]);
+    let mut columns = NAMES.to_vec();
     for at in &shown {
         let key = interned(format!("{}_95_ms", at.key()));
         columns.push(Column::percentile("", *at));
@@ -135,54 +144,66 @@ pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
 
 /// Offered and achieved rates of open loops, with response and service times.
 pub(crate) fn open(context: &Context<'_>) -> Table {
-    let (shown, mut columns) = (context.data.percentiles_or(&[P50, P99]), NAMES.to_vec());
+    let shown = context.data.percentiles_or(&[P50, P99]);
+    let mut columns = NAMES.to_vec();
     columns.push(Column::number("offered_per_s", "offered", "ops/s"));
     columns.push(Column::number("achieved_per_s", "achieved", "ops/s"));
     for at in &shown {
-        columns.extend(["response ", "service "].map(|of| Column::percentile(of, *at)));
+        columns.extend(["response ", "service "].map(|prefix| Column::percentile(prefix, *at)));
     }
     let open = context.select(Group::is_open);
     let mut table = context.table(TableId::OpenLoop, OPEN_CAPTION, &open, &columns);
-    let mut lacking = false;
+    let mut lacks_histograms = false;
     for group in open {
         let operations = group.operations();
         for op in &operations {
             // The offered rate is that of all operations together.
-            let offered = group.config().target_rate_per_s;
-            let offered = offered.filter(|_| *op == ALL || operations.len() == 1);
-            let (response, service) =
-                (group.latencies(op, ""), group.latencies(op, SERVICE_SUFFIX));
-            for found in [&response, &service].into_iter().flatten() {
-                lacking |= found.left_out > 0;
+            let offered = if *op == ALL || operations.len() == 1 {
+                group.config().target_rate_per_s
+            } else {
+                None
+            };
+            let response = group.latencies(op, "");
+            let service = group.latencies(op, SERVICE_SUFFIX);
+            for latencies in [&response, &service].into_iter().flatten() {
+                lacks_histograms |= latencies.left_out > 0;
             }
-            let mut figures = vec![
+            let mut values = vec![
                 offered.map_or(Cell::Unknown, |rate| Cell::Number(Number::setting(rate))),
                 Cell::number(group.ok_per_s(op)),
             ];
             for at in &shown {
-                figures.extend([&response, &service].map(|it| cells::pooled(it.as_deref(), *at)));
+                values.extend(
+                    [&response, &service].map(|latencies| cells::pooled(latencies.as_deref(), *at)),
+                );
             }
-            table.row([cells::names(group, op), figures].concat());
+            table.row([cells::names(group, op), values].concat());
         }
     }
-    table.notes.extend(cells::left_out_note(lacking));
+    table.notes.extend(cells::left_out_note(lacks_histograms));
     table
 }
 
-/// Counts the groups in which the load generator's own delay was a large part of the p99. Response times include this delay.
+/// Counts the groups in which the load generator's own delay was a large part of the p99. Response
+/// times include this delay.
 pub(crate) fn with_late_generator(groups: &[&Group<'_>]) -> usize {
-    let is_late = |group: &&&Group<'_>| {
-        let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), P99) else {
-            return false;
-        };
-        let late = group.per_trial(|run| {
-            let rows = run.rows.iter();
-            let delays = rows.map(|it| it.schedule_lag_p99_us.max(it.generator_delay_p99_us));
-            delays.max()?.filter(|us| *us > p99_us / 4)
-        });
-        late.len() * 2 > group.valid_runs.len()
+    groups
+        .iter()
+        .filter(|group| has_late_generator(group))
+        .count()
+}
+
+/// Whether the load generator's delay exceeded a quarter of the p99 in most trials.
+fn has_late_generator(group: &Group<'_>) -> bool {
+    let LatencyUs::Known(p99_us) = cells::response(group, main_op(group), P99) else {
+        return false;
     };
-    groups.iter().filter(is_late).count()
+    let late = group.per_trial(|run| {
+        let rows = run.rows.iter();
+        let delays = rows.map(|row| row.schedule_lag_p99_us.max(row.generator_delay_p99_us));
+        delays.max()?.filter(|us| *us > p99_us / 4)
+    });
+    late.len() * 2 > group.valid_runs.len()
 }
 
 /// Returns a note if the load generator was late in any of the groups.
@@ -198,9 +219,11 @@ pub(crate) fn generator_delay(groups: &[&Group<'_>]) -> Option<String> {
 /// Returns the configuration that the answer is about.
 pub(crate) fn usual<'c, 'a>(context: &'c Context<'a>) -> Option<&'c Group<'a>> {
     let usual = of_first_directory(context.usual_groups(), |group| group.directory());
-    // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its latencies are more
-    // meaningful.
-    let open = usual.iter().find(|it| it.is_open() && !it.has_faults());
+    // Prefer an open loop without faults. Its rate does not fall when the cluster is slow, so its
+    // latencies are more meaningful.
+    let open = usual
+        .iter()
+        .find(|group| group.is_open() && !group.has_faults());
     open.or(usual.first()).copied()
 }
 
@@ -226,7 +249,8 @@ pub(crate) fn waits(context: &Context<'_>) -> Option<String> {
         .valid_runs
         .iter()
         .flat_map(|run| run.causes());
-    let has_waited = causes.any(|it| matches!(it, Cause::Connections(..) | Cause::Opening(_)));
+    let has_waited =
+        causes.any(|cause| matches!(cause, Cause::Connections(..) | Cause::Opening(_)));
     has_waited.then(|| WAITED.to_owned())
 }
 
@@ -237,18 +261,20 @@ pub(crate) fn of_load(context: &Context<'_>, group: &Group<'_>, label: &str) -> 
     Some(format!("Latency is {} ({load}).", listed(times, "and")))
 }
 
-/// Returns the settings that a sentence need not name once it has given the rate of an open loop, or the clients of a closed one.
+/// Returns the settings that a sentence need not name once it has given the rate of an open loop,
+/// or the clients of a closed one.
 fn implied_settings(context: &Context<'_>, group: &Group<'_>) -> Vec<Setting> {
-    let mut said = context.constant(group, &[Setting::Clients, Setting::MessageBytes]);
-    said.push(if group.is_open() {
+    let mut implied = context.constant(group, &[Setting::Clients, Setting::MessageBytes]);
+    implied.push(if group.is_open() {
         Setting::Rate
     } else {
         Setting::Clients
     });
-    said
+    implied
 }
 
-/// Words each percentile that the tables have, from its name and its time. Returns `None` if none is known.
+/// Words each percentile that the tables have, from its name and its time. Returns `None` if none
+/// is known.
 fn percentiles(
     context: &Context<'_>,
     group: &Group<'_>,
@@ -265,7 +291,8 @@ fn percentiles(
     (!times.is_empty()).then_some(times)
 }
 
-/// Names the load, the cluster and the caveats of a group's percentiles: `chat at 403 ops/s, 3 replicas`.
+/// Names the load, the cluster and the caveats of a group's percentiles:
+/// `chat at 403 ops/s, 3 replicas`.
 fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<String> {
     let op = main_op(group);
     let load = if group.is_open() {
@@ -285,8 +312,8 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
         format!("{label} with {}", Setting::Clients.phrase(group.config()))
     };
     let mut parts = vec![load, phrases::replicas(context, group)];
-    let said = implied_settings(context, group);
-    parts.extend(phrases::settings(context, group, &said));
+    let implied = implied_settings(context, group);
+    parts.extend(phrases::settings(context, group, &implied));
     parts.extend(phrases::few_trials(group.valid_runs.len()));
     let pooled = group.latencies(op, "")?;
     let mut shown = context.data.percentiles_or(&[P99]).into_iter();

@@ -1,4 +1,5 @@
-//! Runs with sites or a single slow disk: each median beside the time that the nearest majority takes.
+//! Runs with sites or a single slow disk: each median beside the time that the nearest majority
+//! takes.
 
 use std::time::Duration;
 
@@ -52,8 +53,8 @@ fn has_kept_leader(run: &Run, places: &Places) -> bool {
 }
 
 impl<'c, 'a> Row<'c, 'a> {
-    /// Returns none if the group has no such operation, or no floor for it.
-    fn of(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
+    /// Returns `None` if the group has no such operation, or no lower bound for it.
+    fn new(context: &Context<'_>, group: &'c Group<'a>, kind: Kind) -> Option<Self> {
         let row = group.config();
         let places = row.places()?;
         let mut runs = group.valid_runs.iter();
@@ -61,9 +62,10 @@ impl<'c, 'a> Row<'c, 'a> {
             return None;
         }
         let environment = context.source(group).environment.as_ref();
-        let disk = environment.and_then(|it| it.fdatasync_overwrite);
-        let is_synced = row.durability == LogStorage::Fsync;
-        let disk_us = disk.filter(|_| is_synced).map_or(0, |it| it.p50_us as u64);
+        let disk_us = match environment.and_then(|environment| environment.fdatasync_overwrite) {
+            Some(timing) if row.durability == LogStorage::Fsync => timing.p50_us as u64,
+            _ => 0,
+        };
         let even = Even {
             rtt: Duration::from_micros(row.rtt_us?),
             client_rtt: Duration::from_micros(row.client_rtt_us?),
@@ -71,7 +73,7 @@ impl<'c, 'a> Row<'c, 'a> {
         };
         let targets: Targets = row.targets.as_str().parse().ok()?;
         let floor = match kind {
-            // Without syncs, no disk is slow.
+            // Without fsync, a slow disk has no effect.
             Kind::Send if row.durability == LogStorage::NotSynced => return None,
             Kind::Send => places.send_floor(targets, even)?,
             _ => places.read_floor(row.consistency.as_str().parse().ok()?, targets, even)?,
@@ -124,12 +126,13 @@ impl<'c, 'a> Row<'c, 'a> {
 fn rows<'c, 'a>(context: &'c Context<'a>) -> Vec<Row<'c, 'a>> {
     let of_kind = |kind| {
         let groups = context.groups.iter();
-        groups.filter_map(move |group| Row::of(context, group, kind))
+        groups.filter_map(move |group| Row::new(context, group, kind))
     };
     of_kind(Kind::Send).chain(of_kind(Kind::Read)).collect()
 }
 
-/// Returns the sets of several rows of one kind that differ only in these settings, and are `alike`.
+/// Returns the sets of several rows of one kind that differ only in these settings, and are
+/// `alike`.
 fn compared<'r, 'c, 'a>(
     rows: &'r [Row<'c, 'a>],
     kind: Kind,
@@ -150,7 +153,8 @@ fn medians(rows: &[&Row<'_, '_>], text: impl Fn(&Row<'_, '_>) -> String) -> Stri
     listed(rows.iter().map(median), "and")
 }
 
-/// What does a far or slow minority cost? The compared rows have the same floor, so only their minorities differ.
+/// Describes the cost of a distant or slow minority. The compared rows have the same lower bound,
+/// so only their minorities differ.
 fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
     use Setting::{Placement, SlowReplica, SlowSyncTime};
     let same_floor = |one: &Row<'_, '_>, other: &Row<'_, '_>| one.floor_ms == other.floor_ms;
@@ -180,7 +184,7 @@ fn minority(rows: &[Row<'_, '_>]) -> Vec<String> {
     sets.into_iter().filter_map(sentence).collect()
 }
 
-/// What does the leader's place change?
+/// Describes the effect of leader placement.
 fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| one.p50_ms.total_cmp(&other.p50_ms));
@@ -201,7 +205,7 @@ fn leader(rows: &[Row<'_, '_>]) -> Vec<String> {
     sets.into_iter().map(sentence).collect()
 }
 
-/// What does each kind of read cost a far client?
+/// Gives the latency of each read mode for a distant client.
 fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
     let sentence = |mut set: Vec<&Row<'_, '_>>| {
         set.sort_by(|one, other| other.floor_ms.total_cmp(&one.floor_ms));
@@ -225,7 +229,7 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
     sets.into_iter().filter_map(sentence).collect()
 }
 
-/// Says how close single clients come to their floors.
+/// Says how close single clients come to their lower bounds.
 fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
     let alone = rows.iter().filter(|row| row.group.config().clients == 1);
     let above = alone.map(|row| row.p50_ms - row.floor_ms);
@@ -245,7 +249,8 @@ pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
     all
 }
 
-/// Whether every run has a single client and simulated sites or disks. The report then has no use for sweeps and throughputs.
+/// Whether every run has a single client and simulated sites or disks. The report then has no use
+/// for sweeps and throughputs.
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     let mut rows = context.groups.iter().map(Group::config);
     rows.all(|row| row.places().is_some() && row.clients == 1)
@@ -257,7 +262,7 @@ pub(crate) fn warnings(context: &Context<'_>) -> Vec<Text> {
     let moved = counted.filter(|run| {
         run.config()
             .places()
-            .is_some_and(|it| !has_kept_leader(run, &it))
+            .is_some_and(|places| !has_kept_leader(run, &places))
     });
     let warning = |run: &&Run| {
         Text::plain(format!(
@@ -303,7 +308,7 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
     let mut labels = Vec::new();
     for row in &rows {
-        let [id, label] = ["syncs of", "fsync"].map(|it| interned(row.replicas(site_name, it)));
+        let [id, label] = ["syncs of", "fsync"].map(|disk| interned(row.replicas(site_name, disk)));
         labels.push((id, label));
         let site = row
             .places

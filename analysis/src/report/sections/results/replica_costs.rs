@@ -21,12 +21,12 @@ const CAPTION: &str = "Throughput, or p50 latency for open loops.";
 
 const NOTE: &str = "Changes are relative to the smallest cluster; ranges are 95 % CIs.";
 
-/// Has a row for each workload and for the shares of a processor, and a column for each number of replicas.
+/// Has a row for each workload and one for CPU limits, and a column for each number of replicas.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let usual = context.usual_groups().into_iter();
-    let mut rows = Vec::from_iter(usual.filter_map(|it| sizes_of(context, it)));
-    if let [with_shares, _] = &curves(context)[..] {
-        rows.push(with_shares.clone());
+    let mut rows: Vec<_> = usual.filter_map(|group| sizes_of(context, group)).collect();
+    if let [cpu_limited, _] = &curves(context)[..] {
+        rows.push(cpu_limited.clone());
     }
     if context.is_sweep() {
         rows.extend(
@@ -37,30 +37,38 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         );
         rows = distinct(rows);
     }
-    let sizes = BTreeSet::from_iter(rows.iter().flatten().map(|it| it.config().replicas));
+    let sizes: BTreeSet<usize> = rows
+        .iter()
+        .flatten()
+        .map(|group| group.config().replicas)
+        .collect();
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
         let [key, head] = [format!("replicas_{size}"), pluralize(*size, "replica")].map(interned);
         columns.push(Column::text(key, head));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
-    let (mut note, mut is_apart) = (NOTE.to_owned(), false);
+    let mut note = NOTE.to_owned();
+    let mut spans_directories = false;
     for groups in rows {
-        let (base, name) = (groups[0], name(context, groups[0]));
+        let base = groups[0];
+        let name = name(context, base);
         let metric = base.main_metric();
         let mut own_values = Vec::new();
         let cell = |size: &usize| {
-            let group = groups.iter().find(|it| it.config().replicas == *size)?;
+            let group = groups
+                .iter()
+                .find(|group| group.config().replicas == *size)?;
             if *group == base {
-                return figure(base);
+                return baseline_value(base);
             }
             let found = difference(group, base, main_op(base), metric)?;
-            is_apart |= found.spans_directories;
+            spans_directories |= found.spans_directories;
             if found.has_own_figures {
-                let ([of, to], unit) = cells::both_figures(found);
+                let ([value, baseline], unit) = cells::both_figures(found);
                 own_values.push((
                     found.trials(),
-                    format!("{of} vs {to}{unit} ({size} replicas)"),
+                    format!("{value} vs {baseline}{unit} ({size} replicas)"),
                 ));
             }
             Some(change(found))
@@ -70,7 +78,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             .chain(sizes.iter().map(cell));
         table.row(
             texts
-                .map(|it| it.map_or(Cell::Unknown, Cell::Text))
+                .map(|text| text.map_or(Cell::Unknown, Cell::Text))
                 .collect(),
         );
         for same in own_values.chunk_by(|one, other| one.0 == other.0) {
@@ -81,7 +89,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             );
         }
     }
-    note += &text_if(is_apart, format!(" Some changes are {ACROSS_DIRECTORIES}."));
+    note += &text_if(
+        spans_directories,
+        format!(" Some changes are {ACROSS_DIRECTORIES}."),
+    );
     table.notes.insert(0, Text::plain(note));
     table
 }
@@ -100,15 +111,19 @@ fn name(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.config();
     let mut parts = vec![row.workload.clone()];
     let is_obvious = is_default(row) && context.is_subject(group);
-    parts.extend((!is_obvious).then(|| row.system.to_string()));
+    if !is_obvious {
+        parts.push(row.system.to_string());
+    }
     let mut named = context.named_in_label(group);
-    named.retain(|it| *it == Setting::Cpus || context.swept().any(|swept| swept.setting == *it));
-    parts.extend(named.iter().map(|it| id::in_row(*it, row)));
+    named.retain(|setting| {
+        *setting == Setting::Cpus || context.swept().any(|swept| swept.setting == *setting)
+    });
+    parts.extend(named.iter().map(|setting| id::in_row(*setting, row)));
     parts.join(", ")
 }
 
-/// Returns the figure that the changes refer to, as the main table has it.
-fn figure(group: &Group<'_>) -> Option<String> {
+/// Returns the value that the changes refer to, as the main table has it.
+fn baseline_value(group: &Group<'_>) -> Option<String> {
     Some(if group.is_open() {
         format!(
             "p50 {} ms",

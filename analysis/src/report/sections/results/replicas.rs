@@ -71,16 +71,17 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// Returns the ratios of throughput, p50 and p99, with their intervals, and then their own figures.
+/// Returns the ratios of throughput, p50 and p99 with their CIs, and then the values behind them.
 pub(crate) fn ratio_cells(group: &Group<'_>, base: &Group<'_>, op: &Op) -> Vec<Cell> {
     let found = Metric::EACH.map(|metric| difference(group, base, op, metric));
     let ratios = found
         .into_iter()
-        .flat_map(|it| cells::ratio(it, Number::sig3));
+        .flat_map(|difference| cells::ratio(difference, Number::sig3));
     ratios.chain(found.map(cells::own_figures)).collect()
 }
 
-/// Returns the clusters that differ from `usual` only in their number of replicas, from the smallest. There are at least two.
+/// Returns the clusters that differ from `usual` only in their number of replicas, from the
+/// smallest. There are at least two.
 pub(crate) fn sizes_of<'c, 'a>(
     context: &'c Context<'a>,
     usual: &Group<'_>,
@@ -91,32 +92,39 @@ pub(crate) fn sizes_of<'c, 'a>(
     (groups.len() > 1).then_some(groups)
 }
 
-/// Returns the sizes of the first usual cluster that was measured in several. Closed loops come first. If they were also
-/// measured with a share of a processor each, that curve comes before the one on the whole machine.
+/// Returns the sizes of the first usual cluster that was measured in several. Closed loops come
+/// first. If they were also measured with CPU limits, that curve comes before the one without.
 pub(crate) fn curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let mut usual = context.usual_groups();
     usual.sort_by_key(|group| (group.directory(), group.is_open()));
     // A later directory may have sizes that the first one lacks.
-    let is_later = |it: &&Group<'_>| it.directory() > 0 && !it.is_stress();
+    let is_later = |group: &&Group<'_>| group.directory() > 0 && !group.is_stress();
     usual.extend(context.groups.iter().filter(is_later));
     // A curve whose largest cluster has no valid trial gives way to a whole one.
-    let sizes = usual.into_iter().filter_map(|it| sizes_of(context, it));
-    let Some(sizes) =
-        sizes.min_by_key(|it| (it[0].directory(), it[0].is_open(), Reverse(it.len())))
-    else {
+    let sizes = usual
+        .into_iter()
+        .filter_map(|group| sizes_of(context, group));
+    let Some(sizes) = sizes.min_by_key(|curve| {
+        (
+            curve[0].directory(),
+            curve[0].is_open(),
+            Reverse(curve.len()),
+        )
+    }) else {
         return Vec::new();
     };
-    let has_share = |group: &Group<'_>| group.config().cpus().is_some();
-    let is_twin = |it: &&Group<'_>| {
-        has_share(it)
-            && (sizes.iter()).any(|own| !has_share(own) && same_but(it, own, &[Setting::Cpus]))
+    let has_cpu_limit = |group: &Group<'_>| group.config().cpus().is_some();
+    let is_twin = |group: &&Group<'_>| {
+        has_cpu_limit(group)
+            && (sizes.iter())
+                .any(|other| !has_cpu_limit(other) && same_but(group, other, &[Setting::Cpus]))
     };
     let mut twins = context.groups.iter().filter(is_twin);
-    let with_shares = twins.find_map(|it| sizes_of(context, it));
-    with_shares.into_iter().chain([sizes]).collect()
+    let limited = twins.find_map(|group| sizes_of(context, group));
+    limited.into_iter().chain([sizes]).collect()
 }
 
-/// Says what larger clusters change in the main table, and then what they change with a share of a processor each.
+/// Gives the effect of more replicas in the main table, and then under CPU limits.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let main = curves.last()?;
@@ -127,17 +135,18 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     if let Some(others) = by_other_loads(context, main) {
         first = format!("{first} {others}");
     }
-    Some(first + &remarks(context, &curves, WithShares::of(&curves)))
+    Some(first + &remarks(context, &curves, CpuLimitComparison::new(&curves)))
 }
 
-/// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or is empty.
+/// Returns a further sentence on CPU limits and on contention for CPUs. It begins with a space, or
+/// is empty.
 fn remarks(
     context: &Context<'_>,
     curves: &[Vec<&Group<'_>>],
-    shares: Option<WithShares<'_>>,
+    limited: Option<CpuLimitComparison<'_>>,
 ) -> String {
     let clauses = present([
-        shares.map(WithShares::effect),
+        limited.map(CpuLimitComparison::effect),
         lower_bound(curves).map(|_| UNDERSTATED.to_owned()),
         curves
             .first()
@@ -150,57 +159,80 @@ fn remarks(
     )
 }
 
-/// Returns the smallest and the largest cluster of each closed loop that was measured with both ends of `sizes`, and under the
-/// same conditions. Returns none if `sizes` themselves settle what the largest cluster costs.
+/// The smallest and the largest cluster under one load.
+pub(crate) struct SizeComparison<'c, 'a> {
+    pub(crate) small: &'c Group<'a>,
+    large: &'c Group<'a>,
+    throughput: Difference,
+}
+
+/// Whether two groups ran on the same cluster under the same conditions, whatever their load.
+fn is_same_cluster(one: &Group<'_>, other: &Group<'_>) -> bool {
+    let mut conditions = Setting::further().filter(|setting| !setting.is_load());
+    one.config().replicas == other.config().replicas
+        && one.runs[0].pool() == other.runs[0].pool()
+        && one.config().system == other.config().system
+        && conditions.all(|setting| setting.of(one.config()) == setting.of(other.config()))
+}
+
+/// Compares the two ends of `sizes` under each closed loop that ran on both. Returns nothing unless
+/// the result of `sizes` themselves is inconclusive.
 pub(crate) fn further_evidence<'c, 'a>(
     context: &'c Context<'a>,
     sizes: &[&Group<'_>],
-) -> Vec<([&'c Group<'a>; 2], Difference)> {
+) -> Vec<SizeComparison<'c, 'a>> {
     let [small, .., large] = *sizes else {
         return Vec::new();
     };
-    let conditions = Setting::further().filter(|it| !it.is_load());
-    let conditions = Vec::from_iter(conditions);
-    let ends = |curve: Vec<&'c Group<'a>>| {
-        let like = |own: &Group<'_>| {
-            let is_like = |it: &&Group<'_>| {
-                it.config().replicas == own.config().replicas
-                    && it.runs[0].pool() == own.runs[0].pool()
-                    && it.config().system == own.config().system
-                    && (conditions.iter()).all(|of| of.of(it.config()) == of.of(own.config()))
-            };
-            curve.iter().copied().find(is_like)
-        };
-        let (small, large) = (like(small)?, like(large)?);
-        let found = difference(large, small, main_op(large), Metric::OkPerS)?;
-        (!large.has_faults() && !large.has_elections()).then_some(([small, large], found))
-    };
-    let curves = context.curves_of(Setting::Replicas).into_iter();
-    let own = difference(large, small, main_op(large), Metric::OkPerS);
-    let is_needed = own.is_some_and(|it| it.is_inconclusive());
-    curves.filter(|_| is_needed).filter_map(ends).collect()
+    let main_result = difference(large, small, main_op(large), Metric::OkPerS);
+    if !main_result.is_some_and(|change| change.is_inconclusive()) {
+        return Vec::new();
+    }
+    let mut comparisons = Vec::new();
+    for curve in context.curves_of(Setting::Replicas) {
+        if let Some(&small) = curve.iter().find(|group| is_same_cluster(group, small))
+            && let Some(&large) = curve.iter().find(|group| is_same_cluster(group, large))
+            && let Some(throughput) = difference(large, small, main_op(large), Metric::OkPerS)
+            && !large.has_faults()
+            && !large.has_elections()
+        {
+            comparisons.push(SizeComparison {
+                small,
+                large,
+                throughput,
+            });
+        }
+    }
+    comparisons
 }
 
-/// Says what all loads together show of a cost that one load leaves unsettled. It counts every load, so that it picks no lucky one.
+/// Sums up all loads if the main one is inconclusive. Every load counts, to avoid cherry-picking.
 pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<String> {
     let loads = further_evidence(context, sizes);
-    let [([small, large], _), _, ..] = loads[..] else {
+    let [SizeComparison { small, large, .. }, _, ..] = loads[..] else {
         return None;
     };
-    let (mut pairs, mut slower) = (0, 0);
-    for both in loads.iter().filter_map(|it| in_same_trials(&it.0)) {
-        let rates = |it: &Group<'_>| it.ok_per_s_by_trial(main_op(it));
+    let mut pairs = 0;
+    let mut slower = 0;
+    for both in loads
+        .iter()
+        .filter_map(|load| in_same_trials(&[load.small, load.large]))
+    {
+        let rates = |group: &Group<'_>| group.ok_per_s_by_trial(main_op(group));
         for (few, many) in rates(&both[0]).into_iter().zip(rates(&both[1])) {
             pairs += 1;
             slower += usize::from(many < few);
         }
     }
-    let seen = loads.iter().filter(|it| it.1.is_significant());
-    let changes = Vec::from_iter(seen.map(|([_, large], found)| {
-        let load = phrases::load(context, large, &[]).join(", ");
-        let percent = signed_percent(found.ratio.value);
-        format!("{percent} % in {} ({load})", large.config().workload)
-    }));
+    let mut changes = Vec::new();
+    for comparison in &loads {
+        if comparison.throughput.is_significant() {
+            let workload = &comparison.large.config().workload;
+            let load = phrases::load(context, comparison.large, &[]).join(", ");
+            let percent = signed_percent(comparison.throughput.ratio.value);
+            changes.push(format!("{percent} % in {workload} ({load})"));
+        }
+    }
     let significant = format!(
         " The change is significant for {} of these loads: {}.",
         changes.len(),
@@ -215,13 +247,13 @@ pub(crate) fn by_other_loads(context: &Context<'_>, sizes: &[&Group<'_>]) -> Opt
     ))
 }
 
-/// Says how much of the loss comes from shared processors, and why CPU limits may understate it.
+/// Says how much of the loss comes from CPU contention, and why CPU limits may understate the loss.
 pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     if !Claim::CpuCost.is_allowed(context, curves.first()?.last()?) {
         return None;
     }
-    let cause = WithShares::of(&curves).and_then(WithShares::cause);
+    let cause = CpuLimitComparison::new(&curves).and_then(CpuLimitComparison::cause);
     let bound = lower_bound(&curves).and_then(LowerBound::reason);
     let sentences = cause.into_iter().chain(bound);
     sentences.reduce(|first, next| format!("{first} {next}"))
@@ -231,31 +263,30 @@ fn sentence(clause: &str) -> String {
     phrases::capitalised(clause) + "."
 }
 
-/// The largest cluster that was measured both on the whole machine and with a share for each replica.
+/// The largest cluster that was measured both with and without CPU limits.
 #[derive(Clone, Copy)]
-struct WithShares<'a> {
+struct CpuLimitComparison<'a> {
     row: &'a RunLine,
-    /// Its throughput against that of the smallest cluster, on the whole machine.
-    together: Difference,
-    /// The same with shares.
-    apart: Difference,
+    /// Its throughput relative to that of the smallest cluster.
+    without_limits: Difference,
+    with_limits: Difference,
 }
 
-impl<'a> WithShares<'a> {
-    fn of(curves: &[Vec<&Group<'a>>]) -> Option<Self> {
-        let [shares, main] = curves else {
+impl<'a> CpuLimitComparison<'a> {
+    fn new(curves: &[Vec<&Group<'a>>]) -> Option<Self> {
+        let [limited, main] = curves else {
             return None;
         };
-        let twin = |own: &Group<'_>| {
-            let mut shares = shares.iter();
-            shares.find(|it| it.config().replicas == own.config().replicas)
+        let twin = |unlimited: &Group<'_>| {
+            let mut limited = limited.iter();
+            limited.find(|group| group.config().replicas == unlimited.config().replicas)
         };
-        let largest = main[1..].iter().rfind(|it| twin(it).is_some())?;
-        let ratio = |of, to| difference(of, to, main_op(largest), Metric::OkPerS);
-        Some(WithShares {
+        let largest = main[1..].iter().rfind(|group| twin(group).is_some())?;
+        let ratio = |large, small| difference(large, small, main_op(largest), Metric::OkPerS);
+        Some(CpuLimitComparison {
             row: twin(largest)?.config(),
-            together: ratio(largest, main[0])?,
-            apart: ratio(twin(largest)?, twin(main[0])?)?,
+            without_limits: ratio(largest, main[0])?,
+            with_limits: ratio(twin(largest)?, twin(main[0])?)?,
         })
     }
 
@@ -265,24 +296,21 @@ impl<'a> WithShares<'a> {
         format!(
             "at {} CPU per replica, throughput is {}{}",
             Setting::Cpus.amount(self.row),
-            phrases::lower_or_higher(self.apart, PER_SECOND, &side),
-            phrases::limits(&[self.apart])
+            phrases::lower_or_higher(self.with_limits, PER_SECOND, &side),
+            phrases::limits(&[self.with_limits])
         )
     }
 
-    /// Says what the shared processors cost the cluster.
+    /// Estimates the part of the drop that CPU contention causes.
     fn cause(self) -> Option<String> {
-        let (own, shared) = self
-            .apart
-            .ratio
-            .interval
-            .zip(self.together.ratio.interval)?;
-        if shared.high >= own.low.min(1.0) {
+        let limited = self.with_limits.ratio.interval?;
+        let unlimited = self.without_limits.ratio.interval?;
+        if unlimited.high >= limited.low.min(1.0) {
             return Some("These trials do not show that CPU contention causes a drop.".to_owned());
         }
-        // Readers subtract the rounded figures.
-        let [all, rest] =
-            [self.together, self.apart].map(|it| ((1.0 - it.ratio.value).max(0.0) * 100.0).round());
+        // Round first, so that the result matches what readers get from the printed values.
+        let [all, rest] = [self.without_limits, self.with_limits]
+            .map(|change| ((1.0 - change.ratio.value).max(0.0) * 100.0).round());
         Some(format!(
             "CPU contention causes an estimated {} percentage points of the {all} % drop with {} replicas.",
             all - rest,
@@ -291,11 +319,11 @@ impl<'a> WithShares<'a> {
     }
 }
 
-/// Why shares may understate the loss of the largest cluster. The limiter's stops cost each leader about the same processor time,
-/// which brings their rates together.
+/// Why CPU limits may understate the loss of the largest cluster. Throttling costs each leader
+/// about the same CPU time, which narrows the gap in throughput.
 #[derive(Clone, Copy)]
 enum LowerBound {
-    /// The leaders' times without shares suggest this loss for so many replicas.
+    /// The leader's CPU time per operation without limits suggests this loss.
     Suggested { percent: f64, replicas: usize },
     /// These times were not measured.
     Unchecked,
@@ -314,26 +342,29 @@ impl LowerBound {
 }
 
 fn lower_bound(curves: &[Vec<&Group<'_>>]) -> Option<LowerBound> {
-    let shares = curves
+    let limited = curves
         .first()
-        .filter(|it| it[0].config().cpus().is_some() && !it[0].is_open())?;
-    let unlimited_us = |own: &Group<'_>| {
+        .filter(|curve| curve[0].config().cpus().is_some() && !curve[0].is_open())?;
+    let unlimited_us = |twin: &Group<'_>| {
         let mut unlimited = curves.get(1)?.iter();
-        sharing::leader_us(unlimited.find(|it| it.config().replicas == own.config().replicas)?)
+        sharing::leader_us(
+            unlimited.find(|group| group.config().replicas == twin.config().replicas)?,
+        )
     };
-    let mut larger = shares[1..].iter().rev();
+    let mut larger = limited[1..].iter().rev();
     let Some((largest, expected)) =
-        larger.find_map(|it| Some((it, unlimited_us(shares[0])? / unlimited_us(it)?)))
+        larger.find_map(|group| Some((group, unlimited_us(limited[0])? / unlimited_us(group)?)))
     else {
         return Some(LowerBound::Unchecked);
     };
-    let found = difference(largest, shares[0], main_op(largest), Metric::OkPerS)?;
-    let [found, percent] = [found.ratio.value, expected].map(|it| ((1.0 - it) * 100.0).round());
+    let found = difference(largest, limited[0], main_op(largest), Metric::OkPerS)?;
+    let [found, percent] =
+        [found.ratio.value, expected].map(|ratio| ((1.0 - ratio) * 100.0).round());
     let replicas = largest.config().replicas;
     (percent > found.max(0.0)).then_some(LowerBound::Suggested { percent, replicas })
 }
 
-/// Gives the cost on the whole machine after that with a share each, or says that the replicas competed for processors.
+/// Adds the cost without CPU limits to that with them, or says that the replicas competed for CPU.
 pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
     let whole = curves.get(1).and_then(|sizes| {
@@ -345,7 +376,8 @@ pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
             phrases::limits(&ratios)
         ))
     });
-    let bound = lower_bound(&curves).map(|it| it.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
+    let bound =
+        lower_bound(&curves).map(|bound| bound.reason().unwrap_or_else(|| sentence(UNDERSTATED)));
     let sentences = [
         bound,
         sharing::contention(context, curves.first()?).map(sentence),
@@ -356,10 +388,11 @@ pub(crate) fn on_sharing(context: &Context<'_>) -> Option<String> {
     sentences.reduce(|first, next| format!("{first} {next}"))
 }
 
-/// Compares the usual and the largest cluster with the smallest, and returns the ratios too. For open loops, it compares the median of
-/// the largest.
+/// Compares the usual and the largest cluster with the smallest, and returns the ratios too. For
+/// open loops, it compares the median of the largest.
 fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Difference>)> {
-    let (smallest, largest) = (*sizes.first()?, *sizes.last()?);
+    let smallest = *sizes.first()?;
+    let largest = *sizes.last()?;
     let fewest = smallest.config().replicas;
     if smallest.is_open() {
         let found = difference(largest, smallest, main_op(largest), Metric::P50)?;
@@ -370,18 +403,20 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
         );
         return Some((text, vec![found]));
     }
-    let (mut parts, mut ratios) = (Vec::new(), Vec::new());
+    let mut parts = Vec::new();
+    let mut ratios = Vec::new();
     let named = [USUAL_REPLICAS, largest.config().replicas];
     for more in sizes[1..]
         .iter()
-        .filter(|it| named.contains(&it.config().replicas))
+        .filter(|cluster| named.contains(&cluster.config().replicas))
     {
-        let found = difference(more, smallest, main_op(more), Metric::OkPerS)?;
+        let found = difference(larger, smallest, main_op(larger), Metric::OkPerS)?;
         ratios.push(found);
-        let side = format!(" with {}", more.config().replicas);
+        let side = format!(" with {}", larger.config().replicas);
         parts.push(phrases::lower_or_higher(found, PER_SECOND, &side));
     }
-    let (base, changes) = (phrases::replicas(context, smallest), parts.join(", and "));
+    let base = phrases::replicas(context, smallest);
+    let changes = parts.join(", and ");
     let text = format!("compared with {base}, throughput is {changes}");
     Some((text, ratios))
 }
@@ -392,8 +427,9 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'c
     let with_base = |group: &'c Group<'a>| {
         let groups = context.groups.iter();
         let similar = groups.filter(|other| same_but_replicas(group, other));
-        let size = |it: &Group<'_>| it.config().replicas;
-        let base = similar.min_by_key(|it| (size(it) != USUAL_REPLICAS, size(it)))?;
+        let size = |cluster: &Group<'_>| cluster.config().replicas;
+        let base =
+            similar.min_by_key(|cluster| (size(cluster) != USUAL_REPLICAS, size(cluster)))?;
         (size(base) != size(group)).then_some((group, base))
     };
     let groups = context.select(|group| !group.is_null_system() && !group.is_stress());

@@ -1,4 +1,5 @@
-//! The effects of settings: read modes, mailboxes, durability, targets, and a slower network or disk.
+//! The effects of settings: read modes, mailboxes, durability, targets, and a slower network or
+//! disk.
 
 use telegraft_formats::results::{LogStorage, Operation};
 use telegraft_formats::settings::Setting;
@@ -34,8 +35,8 @@ pub(crate) struct SettingChange<'c, 'a> {
     pub(crate) id: String,
 }
 
-/// Pairs each configuration with the earlier one that differs in the fewest settings, at most two. The
-/// suite's own configurations come first.
+/// Pairs each configuration with the earlier one that differs in the fewest settings, at most two.
+/// The suite's own configurations come first.
 pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, 'a>> {
     let mut found = Vec::new();
     let mut free: Vec<Setting> = Setting::further().collect();
@@ -44,29 +45,30 @@ pub(crate) fn pairs<'c, 'a>(context: &'c Context<'a>) -> Vec<SettingChange<'c, '
         if group.is_null_system() {
             continue;
         }
-        let earlier = context.groups[..at].iter();
-        let candidates = earlier
+        let nearest = context.groups[..at]
+            .iter()
             .filter(|base| same_but(group, base, &free))
-            .filter_map(|base| {
-                let changed = changed(&group.settings, &base.settings);
-                // The number of connections follows the number of clients in a closed loop.
-                let named = changed.filter(|(aspect, ..)| *aspect != Aspect::Connections);
-                let named: Vec<String> = named
-                    .map(|(name, own, other)| format!("{name} {own} instead of {other}"))
-                    .collect();
-                (1..=MAX_CHANGES).contains(&named.len()).then(|| {
-                    let pair = SettingChange {
-                        group,
-                        base,
-                        id: named.join(", "),
-                    };
-                    (named.len(), pair)
-                })
+            .map(|base| (base, changes(group, base)))
+            .filter(|(_, changes)| (1..=MAX_CHANGES).contains(&changes.len()))
+            .min_by_key(|(_, changes)| changes.len());
+        if let Some((base, changes)) = nearest {
+            found.push(SettingChange {
+                group,
+                base,
+                id: changes.join(", "),
             });
-        let nearest = candidates.min_by_key(|(changes, _)| *changes);
-        found.extend(nearest.map(|(_, pair)| pair));
+        }
     }
     found
+}
+
+/// Names each setting in which `group` differs from `base`.
+fn changes(group: &Group<'_>, base: &Group<'_>) -> Vec<String> {
+    // The number of connections follows the number of clients in a closed loop.
+    changed(&group.settings, &base.settings)
+        .filter(|(aspect, ..)| *aspect != Aspect::Connections)
+        .map(|(name, new, old)| format!("{name} {new} instead of {old}"))
+        .collect()
 }
 
 /// Compares each changed setting with the suite's own.
@@ -78,7 +80,10 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("change", "change"),
     ];
     let pairs = pairs(context);
-    let groups: Vec<&Group<'_>> = pairs.iter().flat_map(|p| [p.group, p.base]).collect();
+    let groups: Vec<&Group<'_>> = pairs
+        .iter()
+        .flat_map(|pair| [pair.group, pair.base])
+        .collect();
     let columns = [&columns[..], &RATIO_COLUMNS].concat();
     let caption = format!(
         "Ratios of the results with and without the change, with 95 % CIs from {}. Open \
@@ -103,7 +108,12 @@ fn with_read_modes<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
         same_but(one, other, &[Setting::Consistency, Setting::Targets])
             && !same_but(one, other, &[Setting::Targets])
     };
-    let has_twin = |one: &Group<'_>| context.groups.iter().any(|it| differs_in_reads(one, it));
+    let has_twin = |one: &Group<'_>| {
+        context
+            .groups
+            .iter()
+            .any(|other| differs_in_reads(one, other))
+    };
     context.select(|group| !group.is_null_system() && has_twin(group))
 }
 
@@ -123,7 +133,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
     ];
     let groups = with_read_modes(context);
     let mut table = context.table(TableId::ReadModes, READ_CAPTION, &groups, &columns);
-    let mut lacking = false;
+    let mut lacks_histograms = false;
     for group in groups {
         let row = group.config();
         let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
@@ -131,7 +141,7 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
         for op in group.operations().into_iter().filter(is_read) {
             let [rate, interval] = estimate(group.throughput(op));
             let pooled = group.latencies(op, "");
-            lacking |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
+            lacks_histograms |= pooled.as_ref().is_some_and(|pooled| pooled.left_out > 0);
             let at = |per_mille| cells::pooled(pooled.as_deref(), per_mille);
             table.row(vec![
                 Cell::text(&row.workload),
@@ -147,11 +157,11 @@ pub(crate) fn read_modes(context: &Context<'_>) -> Table {
             ]);
         }
     }
-    table.notes.extend(cells::left_out_note(lacking));
+    table.notes.extend(cells::left_out_note(lacks_histograms));
     table.without_empty_columns()
 }
 
-/// Returns the configuration that differs from `synced` only in that it does not wait for its disks.
+/// Returns the configuration that equals `synced`, but has fsync off.
 pub(crate) fn twin_without_syncs<'c, 'a>(
     context: &'c Context<'a>,
     synced: &Group<'_>,
@@ -161,7 +171,7 @@ pub(crate) fn twin_without_syncs<'c, 'a>(
     others.find(|group| syncs(synced) && same_but(group, synced, &[Setting::Durability]))
 }
 
-/// Compares a cluster that does not wait for its disks with the usual one.
+/// Compares throughput with and without fsync.
 pub(crate) fn without_syncs(context: &Context<'_>) -> Option<String> {
     context.usual_closed().into_iter().find_map(|usual| {
         let not_synced = twin_without_syncs(context, usual)?;

@@ -1,4 +1,4 @@
-//! How much of the cost of more replicas comes from sharing one machine, where the followers take processor time from the leader.
+//! Detects and plots CPU contention: on one machine, the followers take CPU time from the leader.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{site, trials};
 use crate::stats;
 
-/// Returns the leader's processor time for an operation, in microseconds.
+/// Returns the leader's CPU time per operation, in microseconds.
 pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
     let trials = group.per_trial(|run| {
         let cores = run.cluster.as_ref()?.leader_cores?.per_s();
@@ -61,24 +61,32 @@ pub(super) fn contention(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<
     competed(context, largest).then_some(text)
 }
 
-/// Plots the relative throughput of replicas with a share each, beside that on the whole machine.
+/// Plots relative throughput by number of replicas, with and without CPU limits.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let curves = <[_; 2]>::try_from(replicas::curves(context)).ok()?;
-    let first = Some(curves[0][0]).filter(|it| !it.is_open())?;
-    let sizes = curves.iter().flatten().map(|it| it.config().replicas);
-    let sizes = Vec::from_iter(BTreeSet::from_iter(sizes));
+    let first = curves[0][0];
+    if first.is_open() {
+        return None;
+    }
+    let sizes: BTreeSet<usize> = curves
+        .iter()
+        .flatten()
+        .map(|group| group.config().replicas)
+        .collect();
+    let sizes: Vec<usize> = sizes.into_iter().collect();
     let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
-        place: sizes.partition_point(|it| *it < group.config().replicas),
+        place: sizes.partition_point(|size| *size < group.config().replicas),
         value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
             _ if group == smallest => PointValue::Known(DrawnEstimate {
                 value: 1.0,
                 interval: Some((1.0, 1.0)),
             }),
-            found => cells::estimate_in_plot(found.map(|it| it.ratio)),
+            found => cells::estimate_in_plot(found.map(|change| change.ratio)),
         },
         trials: Vec::new(),
     };
-    let points = (curves.iter()).map(|curve| curve.iter().map(|it| point(it, curve[0])).collect());
+    let points =
+        (curves.iter()).map(|curve| curve.iter().map(|group| point(group, curve[0])).collect());
     let series = (curves.iter().zip(0..)).map(|(curve, nth)| {
         (
             phrases::setting(Setting::Cpus, curve[0].config()),

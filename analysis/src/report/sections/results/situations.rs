@@ -23,45 +23,57 @@ const COLUMNS: [Column; 6] = [
 /// The most characters of a finding. `situations.json` has all of it.
 const LONGEST_FINDING: usize = 200;
 
-/// Returns a table with a row for each situation. It names the directories only if there are several.
+/// Returns a table with a row for each situation. It names the directories only if there are
+/// several.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = &context.data.situations;
     let mut table = Table::new(TableId::Situations, Text::parse(CAPTION), &COLUMNS);
-    for it in all {
+    for situation in all {
         table.row(vec![
-            Cell::text(&context.data.sources[it.source].name),
-            Cell::text(&it.system),
-            Cell::text(&it.name),
-            Cell::text(it.result()).marked_if(is_wrong(it)),
-            Cell::text(&it.text),
-            finding(it).map_or(Cell::Unknown, Cell::Text),
+            Cell::text(&context.data.sources[situation.source].name),
+            Cell::text(&situation.system),
+            Cell::text(&situation.name),
+            Cell::text(situation.result()).marked_if(needs_attention(situation)),
+            Cell::text(&situation.text),
+            finding(situation).map_or(Cell::Unknown, Cell::Text),
         ]);
     }
-    if all.iter().all(|it| it.source == all[0].source) {
+    if all
+        .iter()
+        .all(|situation| situation.source == all[0].source)
+    {
         table.remove_column(0);
     }
     table.without_empty_columns()
 }
 
 /// Returns the first violation, or else why the script did not end.
-fn finding(it: &Situation) -> Option<String> {
-    let text = it.violations.first().or(it.reason.as_ref())?;
+fn finding(situation: &Situation) -> Option<String> {
+    let text = situation.violations.first().or(situation.reason.as_ref())?;
     Some(shortened(text.lines().next()?, LONGEST_FINDING))
 }
 
 /// Returns the findings of the table as a list.
 pub(crate) fn findings(context: &Context<'_>) -> Vec<Text> {
-    let named = |it: &Situation| Some(format!("{} ({}): {}", it.name, it.standing, finding(it)?));
+    let named = |situation: &Situation| {
+        Some(format!(
+            "{} ({}): {}",
+            situation.name,
+            situation.standing,
+            finding(situation)?
+        ))
+    };
     let all = context.data.situations.iter();
     all.filter_map(named).map(Text::plain).collect()
 }
 
-/// Returns whether the cluster kept its promises in all situations, and the same as a sentence. `None` without situations.
+/// Returns whether the guarantees held in all situations, and the same as a sentence. `None`
+/// without situations.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
     let all = &context.data.situations;
-    let mut standings = Vec::from_iter(all.iter().map(|it| it.standing));
+    let mut standings: Vec<_> = all.iter().map(|situation| situation.standing).collect();
     standings.sort();
-    let mut results = grouped_by(all, |it| it.result());
+    let mut results = grouped_by(all, |situation| situation.result());
     results.sort_by_key(|same| (same[0].standing, same[0].result()));
     let counts = results.iter().map(|same| match same[0].standing {
         Standing::Unknown => "others unknown".to_owned(),
@@ -69,22 +81,24 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
     });
     let counts = format!(
         "Selected situations (scripted fault scenarios): {}.",
-        Vec::from_iter(counts).join(", ")
+        counts.collect::<Vec<_>>().join(", ")
     );
     Some(if *standings.first()? == Standing::Violated {
-        let violated = all.iter().filter(|it| it.standing == Standing::Violated);
-        let names = distinct(violated.map(|it| match &context.data.sources[..] {
-            [_] => format!("{} ({})", it.name, it.system),
+        let violated = all
+            .iter()
+            .filter(|situation| situation.standing == Standing::Violated);
+        let names = distinct(violated.map(|situation| match &context.data.sources[..] {
+            [_] => format!("{} ({})", situation.name, situation.system),
             several => format!(
                 "{} ({}, in {})",
-                it.name, it.system, several[it.source].name
+                situation.name, situation.system, several[situation.source].name
             ),
         }));
         let names = listed(&names, "and");
         let text =
             format!("{MARK} Violated: the cluster violated a guarantee in {names}. {counts}");
         (Some(false), text)
-    } else if all.iter().any(is_wrong) || !standings.contains(&Standing::Passed) {
+    } else if all.iter().any(needs_attention) || !standings.contains(&Standing::Passed) {
         (None, format!("{MARK} Inconclusive. {counts}"))
     } else {
         (Some(true), counts)
@@ -93,22 +107,20 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 
 /// Says in clauses what the situations do not show, as `stress --situations` does.
 pub(super) fn gaps(data: &Data) -> Vec<String> {
-    let all = [
-        (true, "no situation changed the membership"),
-        (
-            true,
-            "the situations test snapshots only if the program takes one every 5, 10 or 20 entries",
-        ),
-        // With a stress run, the threats to validity name the missing sync.
-        (
-            data.stress.is_empty(),
-            "the situations have no load, and cannot reveal a missing fsync",
-        ),
+    if data.situations.is_empty() {
+        return Vec::new();
+    }
+    let mut gaps = vec![
+        "no situation changed the membership",
+        "the situations test snapshots only if the program takes one every 5, 10 or 20 entries",
     ];
-    let own = all.iter().filter(|it| it.0 && !data.situations.is_empty());
-    own.map(|it| it.1.to_owned()).collect()
+    // With a stress run, the threats to validity name the missing fsync.
+    if data.stress.is_empty() {
+        gaps.push("the situations have no load, and cannot reveal a missing fsync");
+    }
+    gaps.into_iter().map(str::to_owned).collect()
 }
 
-fn is_wrong(situation: &Situation) -> bool {
+fn needs_attention(situation: &Situation) -> bool {
     situation.standing <= Standing::Failed || situation.standing == Standing::Unknown
 }

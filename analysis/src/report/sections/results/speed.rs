@@ -1,4 +1,4 @@
-//! Throughput.
+//! The throughput table, and the findings on throughput and its ceiling.
 
 use super::transports;
 use crate::groups::group::{Group, ceiling};
@@ -43,8 +43,9 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
             let [rate, interval] = estimate(group.throughput(op));
             let found = share_of_ceiling(group, op, context);
             let [share, share_interval] = cells::ratio(found, cells::share);
-            let at = table.rows.len();
-            table.set_rates.extend(group.is_open().then_some(at));
+            if group.is_open() {
+                table.set_rates.push(table.rows.len());
+            }
             table.row(vec![
                 Cell::text(&group.config().workload),
                 Cell::text(op),
@@ -63,7 +64,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
     table.without_empty_columns()
 }
 
-/// Returns a group's throughput as a fraction of that of the baseline under the same load. `None`
+/// Returns a group's throughput as a fraction of that of `null` under the same load. `None`
 /// for open loops.
 pub(crate) fn share_of_ceiling(
     group: &Group<'_>,
@@ -73,8 +74,8 @@ pub(crate) fn share_of_ceiling(
     difference(group, ceiling(group, &context.groups)?, op, Metric::OkPerS)
 }
 
-/// Returns the two figures behind a share of the ceiling, if the tables do not show them: ` (9,600 vs 20,000 in 5 paired
-/// trials)`.
+/// Returns the two values behind a share of the ceiling, if the tables do not show them:
+/// ` (9,600 vs 20,000 in 5 paired trials)`.
 pub(crate) fn own_figures(share: Difference) -> String {
     let figures = format!(" ({})", cells::figures(share));
     text_if(share.has_own_figures, figures)
@@ -82,13 +83,17 @@ pub(crate) fn own_figures(share: Difference) -> String {
 
 /// Returns the usual closed loops that differ from the first one only in their workloads.
 fn similar_closed<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let key = |it: &Group<'_>| {
-        let load = phrases::load(context, it, &[]);
-        (it.config().replicas, it.config().system.to_string(), load)
+    let key = |group: &Group<'_>| {
+        let load = phrases::load(context, group, &[]);
+        (
+            group.config().replicas,
+            group.config().system.to_string(),
+            load,
+        )
     };
     let mut groups = context.usual_closed();
-    let first = groups.first().map(|it| key(it));
-    groups.retain(|it| Some(key(it)) == first);
+    let first = groups.first().map(|group| key(group));
+    groups.retain(|group| Some(key(group)) == first);
     groups
 }
 
@@ -124,9 +129,13 @@ pub(crate) fn by_workload(context: &Context<'_>) -> Option<String> {
     groups.sort_by(|one, other| {
         share_of_sends(context, one).total_cmp(&share_of_sends(context, other))
     });
-    let (reads, sends) = (groups.first()?, groups.last()?);
+    let reads = groups.first()?;
+    let sends = groups.last()?;
     let [of_reads, of_sends] = [reads, sends].map(|group| mix(context, group));
-    let found = difference(reads, sends, ALL, Metric::OkPerS).filter(|_| of_reads != of_sends)?;
+    if of_reads == of_sends {
+        return None;
+    }
+    let found = difference(reads, sends, ALL, Metric::OkPerS)?;
     let text = format!(
         "With {of_reads} instead of {of_sends}, throughput is {}",
         phrases::lower_or_higher(found, PER_SECOND, "")

@@ -44,15 +44,16 @@ fn leader(stages: &[StageRow]) -> Option<u64> {
     (most.count > 0).then_some(most.replica)
 }
 
-/// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log, so log writes are taken only
-/// from the replica that led the longest.
+/// Returns the mean time of a stage over all writes and all leaders. Every replica writes its log,
+/// so log writes are taken only from the replica that led the longest.
 fn mean_ms(group: &Group<'_>, stage: &str) -> Option<f64> {
-    let (mut sum, mut count) = (0.0, 0.0);
+    let mut sum = 0.0;
+    let mut count = 0.0;
     for run in &group.valid_runs {
         let leader = leader(&run.stages);
-        let counts = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
+        let is_included = |row: &&StageRow| stage != LOG_WRITE || Some(row.replica) == leader;
         let rows = run.stages.iter().filter(|row| row.stage == stage);
-        for row in rows.filter(counts) {
+        for row in rows.filter(is_included) {
             if let Some(mean_us) = row.mean_us {
                 sum += mean_us * row.count as f64;
                 count += row.count as f64;
@@ -71,7 +72,7 @@ fn commit_p99_ms(run: &Run) -> Option<f64> {
     let mut rows = run.stages.iter();
     let commit = rows.find(|row| row.replica == leader && row.stage == "commit")?;
     // The estimate may lie anywhere in its bucket, and no commit takes longer than its send.
-    let slowest_us = run.row(ALL).and_then(|it| known_us(it.response_max_us));
+    let slowest_us = run.row(ALL).and_then(|row| known_us(row.response_max_us));
     Some(ms(commit.p99_us?.min(slowest_us.unwrap_or(u64::MAX))))
 }
 

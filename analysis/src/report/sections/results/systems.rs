@@ -26,7 +26,8 @@ deduplication of retries (*once*), or *fresh reads* that see every acknowledged 
 *baseline* row";
 
 /// Follows rates that have no trial in common.
-const APART: &str = " Trials were not interleaved, so machine drift may explain the difference.";
+const NOT_INTERLEAVED: &str =
+    " Trials were not interleaved, so machine drift may explain the difference.";
 
 /// The fewest flushes for each write of a system that syncs first.
 pub(crate) const SYNCED: f64 = 0.9;
@@ -42,18 +43,18 @@ pub(crate) fn beside<'c, 'a>(
     groups.filter(move |other| are_rivals(one, other, &context.groups))
 }
 
-/// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this key does not depend on the
-/// order of the runs.
+/// Returns a sort key that puts configurations with fewer unusual settings first. A choice by this
+/// key does not depend on the order of the runs.
 fn plainest_first<'a>(group: &Group<'a>) -> (usize, &'a str) {
-    let unusual = Setting::further().filter(|it| it.is_unusual(group.config()));
+    let unusual = Setting::further().filter(|setting| setting.is_unusual(group.config()));
     (unusual.count(), &group.config().config_hash)
 }
 
-/// Returns the configuration of the default system with which another system is compared. Several fit if they differ in a
-/// setting that the other system lacks, such as the transport.
+/// Returns the configuration of the default system with which another system is compared. Several
+/// fit if they differ in a setting that the other system lacks, such as the transport.
 fn reference<'c, 'a>(context: &'c Context<'a>, group: &'c Group<'a>) -> Option<&'c Group<'a>> {
-    let ours = beside(context, group).filter(|it| is_default(it.config()));
-    ours.min_by_key(|it| plainest_first(it))
+    let ours = beside(context, group).filter(|other| is_default(other.config()));
+    ours.min_by_key(|other| plainest_first(other))
 }
 
 /// Sorts by workload, and puts configurations that differ only in the system next to each other.
@@ -62,8 +63,9 @@ pub(crate) fn side_by_side<'c, 'a>(
     context: &Context<'_>,
     groups: &[&'c Group<'a>],
 ) -> Vec<Vec<&'c Group<'a>>> {
-    // The grouping below puts each configuration into the first set that fits. Sort the default system's plainest configuration
-    // first, so that other systems land beside the one that they are compared with.
+    // The grouping below puts each configuration into the first set that fits. Sort the default
+    // system's plainest configuration first, so that other systems land beside the one that they
+    // are compared with.
     let mut groups = groups.to_vec();
     for of_workload in
         groups.chunk_by_mut(|one, other| one.config().workload == other.config().workload)
@@ -71,12 +73,13 @@ pub(crate) fn side_by_side<'c, 'a>(
         of_workload.sort_by_key(|group| (!is_default(group.config()), plainest_first(group).0));
     }
     grouped_by_fit(groups, |set, group| {
-        set.iter().all(|it| are_rivals(it, group, &context.groups))
+        set.iter()
+            .all(|other| are_rivals(other, group, &context.groups))
     })
 }
 
-/// Returns whether a system syncs a write before it acknowledges it. This uses the median of the trials, because other
-/// programs' flushes can distort a single count.
+/// Returns whether a system syncs a write before it acknowledges it. This uses the median of the
+/// trials, because other programs' flushes can distort a single count.
 pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     let runs = group.runs.iter();
     match spread(runs.filter_map(|run| run.config().flushes_per_write)) {
@@ -87,9 +90,10 @@ pub(crate) fn synced(group: &Group<'_>) -> &'static str {
     }
 }
 
-/// Lists the promises that a configuration does without.
+/// Lists the guarantees that a configuration does not use.
 fn not_used(group: &Group<'_>) -> String {
-    let (row, promises) = (group.config(), group.config().promises());
+    let row = group.config();
+    let promises = row.promises();
     let reads = [Kind::Read, Kind::Inbox].map(Operation::Kind);
     let has_reads = group
         .operations()
@@ -108,33 +112,38 @@ fn not_used(group: &Group<'_>) -> String {
     }
 }
 
-/// Compares the subject with other systems in one sentence. All rates come from the same trials, if any load has such trials.
+/// Compares the subject with other systems in one sentence. All rates come from the same trials, if
+/// any load has such trials.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    // A later directory may repeat a usual configuration, in turns with other systems.
+    // A later directory may repeat a main configuration, interleaved with other systems.
     let usual = context.usual_groups();
-    let later = context.select(|it| it.directory() > 0 && !it.is_stress());
+    let later = context.select(|group| group.directory() > 0 && !group.is_stress());
     let mut own = [usual, later].concat();
-    own.retain(|it| !it.is_open() && !it.valid_runs.is_empty() && context.is_subject(it));
-    let sets = own.into_iter().map(|own| {
-        let others = beside(context, own).filter(|it| !it.valid_runs.is_empty());
-        Vec::from_iter(std::iter::once(own).chain(others))
+    own.retain(|group| {
+        !group.is_open() && !group.valid_runs.is_empty() && context.is_subject(group)
     });
-    let sets = Vec::from_iter(sets.filter(|set| set.len() > 1));
+    let sets = own.into_iter().map(|own| {
+        let others = beside(context, own).filter(|group| !group.valid_runs.is_empty());
+        std::iter::once(own).chain(others).collect::<Vec<_>>()
+    });
+    let sets: Vec<_> = sets.filter(|set| set.len() > 1).collect();
     match sets.iter().find_map(|set| in_same_trials(set)) {
-        Some(paired) => rates(context, &Vec::from_iter(&paired)),
-        None => Some(rates(context, sets.first()?)? + APART),
+        Some(paired) => rates(context, &paired.iter().collect::<Vec<_>>()),
+        None => Some(rates(context, sets.first()?)? + NOT_INTERLEAVED),
     }
 }
 
 /// Gives the throughput of each system, from the fastest. The first group is the subject's.
 fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let named = |it: &&Group<'_>| {
-        let rate = rounded(it.throughput(main_op(it))?);
-        Some((it.config().system.to_string(), rate))
+    let named = |group: &&Group<'_>| {
+        let rate = rounded(group.throughput(main_op(group))?);
+        Some((group.config().system.to_string(), rate))
     };
-    let mut rates = Vec::from_iter(groups.iter().filter_map(named));
-    rates.sort_by(|a, b| b.1.value.total_cmp(&a.1.value));
-    rates.get(1)?;
+    let mut rates: Vec<_> = groups.iter().filter_map(named).collect();
+    if rates.len() < 2 {
+        return None;
+    }
+    rates.sort_by(|(_, one), (_, other)| other.value.total_cmp(&one.value));
     let clause = |(nth, (name, rate)): (usize, &(String, Number))| match nth {
         0 => format!("{name} reaches {rate}{PER_SECOND}"),
         _ => format!("{name} {rate}"),
@@ -150,7 +159,7 @@ fn rates(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     ))
 }
 
-/// Lists the systems with their results and promises.
+/// Lists the systems with their results and guarantees.
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let columns = [
         Column::text("workload", "workload"),
@@ -166,18 +175,18 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         Column::text("ops_per_s_ratio_to", "baseline"),
         Column::text("ops_per_s_ratio_from", "computed from"),
     ];
-    // List a configuration if any other system ran its workload, even with other settings: each system may have its own best
-    // settings.
-    let others = context.select(|it| !it.is_null_system() && !is_default(it.config()));
-    let workloads = distinct(others.iter().map(|it| &it.config().workload));
-    let groups =
-        context.select(|it| !it.is_null_system() && workloads.contains(&&it.config().workload));
+    // List a configuration if any other system ran its workload, even with other settings: each
+    // system may have its own best settings.
+    let others = context.select(|group| !group.is_null_system() && !is_default(group.config()));
+    let workloads = distinct(others.iter().map(|group| &group.config().workload));
+    let groups = context
+        .select(|group| !group.is_null_system() && workloads.contains(&&group.config().workload));
     let groups = side_by_side(context, &groups).concat();
     let caption = format!("{CAPTION}, in {}.", kind_of_trials(&groups));
     let mut table = context.table(TableId::Systems, &caption, &groups, &columns);
     let others = groups
         .iter()
-        .map(|it| it.config())
+        .map(|group| group.config())
         .filter(|row| !is_default(row));
     let versions = distinct(
         others.filter_map(|row| Some(format!("{} {}", row.system, row.system_version.as_ref()?))),
@@ -190,8 +199,9 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         let ours = reference(context, group);
         let found = ours.and_then(|ours| difference(group, ours, op, Metric::OkPerS));
         let [ratio, ratio_interval] = cells::ratio(found, Number::sig3);
-        let nth = table.rows.len();
-        table.set_rates.extend(group.is_open().then_some(nth));
+        if group.is_open() {
+            table.set_rates.push(table.rows.len());
+        }
         table.row(vec![
             Cell::text(&row.workload),
             cells::system(group),
@@ -205,7 +215,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             ratio_interval,
             found
                 .and(ours)
-                .map_or(Cell::Unknown, |it| Cell::text(it.system())),
+                .map_or(Cell::Unknown, |group| Cell::text(group.system())),
             cells::own_figures(found),
         ]);
     }

@@ -48,7 +48,7 @@ pub(crate) fn with_ceilings<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'
     usual.retain(|group| ceiling(group, &context.groups).is_some());
     let sockets: Vec<_> = usual
         .iter()
-        .filter_map(|it| on_socket(context, it))
+        .filter_map(|group| on_socket(context, group))
         .collect();
     [usual, sockets].concat()
 }
@@ -58,15 +58,17 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut groups = with_ceilings(context);
     if groups
         .iter()
-        .all(|it| is_socket(it) == is_socket(groups[0]))
+        .all(|group| is_socket(group) == is_socket(groups[0]))
     {
         groups.clear();
     }
     let mut table = context.table(TableId::Transports, CAPTION, &groups, &COLUMNS);
     for group in groups {
-        let (row, op) = (group.config(), main_op(group));
+        let row = group.config();
+        let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
-        let [most, _] = estimate(ceiling(group, &context.groups).and_then(|it| it.throughput(op)));
+        let [ceiling_rate, _] =
+            estimate(ceiling(group, &context.groups).and_then(|null| null.throughput(op)));
         let share = share_of_ceiling(group, op, context);
         let pooled = group.latencies(op, "");
         table.row(vec![
@@ -75,7 +77,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
             Cell::text(row.replicas.to_string()),
             rate,
             interval,
-            most,
+            ceiling_rate,
             share.map_or(Cell::Unknown, |share| {
                 Cell::Number(percent_of_ceiling(share.ratio))
             }),
@@ -91,7 +93,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
 pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
     let groups = with_ceilings(context);
     let sentence = |same: &[&Group<'_>]| {
-        let (mut rates, mut shares) = (Vec::new(), Vec::new());
+        let mut rates = Vec::new();
+        let mut shares = Vec::new();
         for group in same {
             let op = main_op(group);
             let rate = rounded(ceiling(group, &context.groups)?.throughput(op)?);

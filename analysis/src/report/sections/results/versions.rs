@@ -1,4 +1,4 @@
-//! Before and after: two versions of a user's program that took turns in one suite.
+//! Compares two versions of a user's program whose trials were interleaved in one suite.
 
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
@@ -34,20 +34,44 @@ const COLUMNS: [Column; 6] = [
     Column::interval("ratio_95", "95 % CI", ""),
 ];
 
-/// What is compared, with its name in the table and the plot, and in `values.tex`.
-const MEASURES: [(Metric, &str, &str); 3] = [
-    (Metric::OkPerS, "operations/s", "Throughput"),
-    (Metric::P50, "p50 (ms)", "PFifty"),
-    (Metric::P99, "p99 (ms)", "PNinetyNine"),
+struct Measure {
+    metric: Metric,
+    /// The name in the table and on the plot's vertical axis.
+    name: &'static str,
+    /// The name in `values.tex`.
+    macro_name: &'static str,
+    panel_label: &'static str,
+}
+
+const MEASURES: [Measure; 3] = [
+    Measure {
+        metric: Metric::OkPerS,
+        name: "operations/s",
+        macro_name: "Throughput",
+        panel_label: "throughput",
+    },
+    Measure {
+        metric: Metric::P50,
+        name: "p50 (ms)",
+        macro_name: "PFifty",
+        panel_label: "median",
+    },
+    Measure {
+        metric: Metric::P99,
+        name: "p99 (ms)",
+        macro_name: "PNinetyNine",
+        panel_label: "tail",
+    },
 ];
 
 /// The most loads that get a sentence. The table has all.
-const MOST_TOLD: usize = 3;
+const MAX_DESCRIBED: usize = 3;
 
 /// Both versions under one load.
 struct Pair<'c, 'a> {
-    /// The two configurations with all their trials. The other fields have only the valid trials that both have.
-    whole: [&'c Group<'a>; 2],
+    /// The two configurations with all their trials. The other fields have only the valid trials
+    /// that both have.
+    all_trials: [&'c Group<'a>; 2],
     before: Group<'a>,
     after: Group<'a>,
 }
@@ -60,31 +84,32 @@ impl Pair<'_, '_> {
 
     fn difference(&self, metric: Metric) -> Option<Difference> {
         let found = difference(&self.after, &self.before, main_op(&self.after), metric)?;
-        // The table has the figures of this ratio.
+        // The table shows the values behind this ratio, so sentences need not repeat them.
         Some(Difference {
             has_own_figures: false,
             ..found
         })
     }
 
-    /// Returns the figures before and after, their ratio, and its interval.
+    /// Returns the values before and after, their ratio, and its CI.
     fn cells(&self, metric: Metric) -> [Cell; 4] {
         let found = self.difference(metric);
-        let alone = |it: &Group<'_>| match metric {
-            Metric::Response(at) => cells::latency(cells::response(it, main_op(it), at)),
-            _ => Cell::number(it.ok_per_s(main_op(it))),
+        let pooled = |group: &Group<'_>| match metric {
+            Metric::Response(at) => cells::latency(cells::response(group, main_op(group), at)),
+            _ => Cell::number(group.ok_per_s(main_op(group))),
         };
         let [after, before] = match found {
             Some(found) => cells::both_figures(found).0.map(Cell::Number),
-            None => [&self.after, &self.before].map(alone),
+            None => [&self.after, &self.before].map(pooled),
         };
         let [ratio, interval] = cells::ratio(found, Number::sig3);
         [before, after, ratio, interval]
     }
 
-    /// Says how the throughput changed, or for a set rate the median: `new handles 2 times as many ops/s as old`.
+    /// Says how the throughput changed, or for a set rate the median:
+    /// `new handles 2 times as many ops/s as old`.
     fn change(&self) -> Option<String> {
-        let [before, after] = self.whole.map(|it| it.config().system.as_str());
+        let [before, after] = self.all_trials.map(|group| group.config().system.as_str());
         let found = self.difference(self.after.main_metric())?;
         let change = if self.after.is_open() {
             let how = phrases::latency(found);
@@ -93,19 +118,23 @@ impl Pair<'_, '_> {
             let how = phrases::throughput(found, PER_SECOND, Some(before));
             format!("{after} handles {how}")
         };
-        let interval = found.ratio.interval.filter(|_| found.is_significant());
-        let interval = interval.map(|it| {
-            let [low, high] = [it.low, it.high].map(|end| Number::sig3(end).apart_from(1.0));
+        if found.is_significant()
+            && let Some(interval) = found.ratio.interval
+        {
+            let [low, high] =
+                [interval.low, interval.high].map(|end| Number::sig3(end).apart_from(1.0));
             let ratio = sig3(found.ratio.value);
-            format!(" (ratio {ratio}, 95 % CI {low} to {high})")
-        });
-        Some(change + &interval.unwrap_or_else(|| phrases::limits(&[found])))
+            return Some(format!("{change} (ratio {ratio}, 95 % CI {low} to {high})"));
+        }
+        Some(change + &phrases::limits(&[found]))
     }
 
     /// Says how the response times changed, as far as [`Pair::change`] does not.
     fn response_times(&self) -> Option<String> {
         let named = [("median latency", Metric::P50), ("p99", Metric::P99)];
-        let rest = named.iter().filter(|it| it.1 != self.after.main_metric());
+        let rest = named
+            .iter()
+            .filter(|(_, metric)| *metric != self.after.main_metric());
         let sentences = rest.filter_map(|(name, metric)| {
             let how = phrases::latency(self.difference(*metric)?);
             Some(format!("The {name} is {how}."))
@@ -120,7 +149,8 @@ impl Pair<'_, '_> {
         format!("{} ({})", self.after.config().workload, words.join(", "))
     }
 
-    /// Like [`Pair::load`], but as the id of a row in CSV, JSON and write-ups. ⚠ Its spelling never changes.
+    /// Like [`Pair::load`], but as the id of a row in CSV, JSON and write-ups. ⚠ Its spelling never
+    /// changes.
     fn id(&self, context: &Context<'_>) -> String {
         let row = self.after.config();
         let mut numbers = "no one two three four five six seven eight nine ten".split(' ');
@@ -129,8 +159,13 @@ impl Pair<'_, '_> {
             .map_or(row.replicas.to_string(), str::to_owned);
         let mut words = vec![format!("{size} replica{}", text_if(row.replicas != 1, "s"))];
         for phrase in phrases::load(context, &self.after, &[]) {
-            let setting = Setting::further().find(|it| phrases::setting(*it, row) == phrase);
-            words.push(setting.and_then(|it| setting_id(it, row)).unwrap_or(phrase));
+            let setting =
+                Setting::further().find(|setting| phrases::setting(*setting, row) == phrase);
+            words.push(
+                setting
+                    .and_then(|setting| setting_id(setting, row))
+                    .unwrap_or(phrase),
+            );
         }
         format!("{} ({})", row.workload, words.join(", "))
     }
@@ -156,6 +191,38 @@ fn setting_id(setting: Setting, row: &RunLine) -> Option<String> {
     })
 }
 
+/// Pairs the first program of a directory with its last one, under each load.
+fn pairs_in<'c, 'a>(context: &'c Context<'a>, directory: usize) -> Vec<Pair<'c, 'a>> {
+    let mut groups = context.select(|group| group.directory() == directory);
+    groups.retain(|group| has_system_file(group.config()) && !group.is_stress());
+    groups.retain(|group| !group.has_faults() && !group.has_elections());
+    let systems = &context.data.sources[directory].systems;
+    groups.sort_by_key(|group| {
+        systems
+            .iter()
+            .position(|name| name == group.config().system.as_str())
+    });
+    let names = distinct(groups.iter().map(|group| &group.config().system));
+    let [first, .., last] = names[..] else {
+        return Vec::new();
+    };
+    groups.sort_by_key(|group| (group.is_open(), group.config().replicas != USUAL_REPLICAS));
+    let pair = |before: &&'c Group<'a>| {
+        let after = beside(context, before).find(|group| group.config().system == *last)?;
+        let all_trials = [*before, after];
+        let [before, after] = in_same_trials(&all_trials)?.try_into().ok()?;
+        Some(Pair {
+            all_trials,
+            before,
+            after,
+        })
+    };
+    let earlier = groups
+        .iter()
+        .filter(|group| group.config().system == *first);
+    earlier.filter_map(pair).collect()
+}
+
 /// The comparison of two programs. The one that the user named first is the earlier version.
 pub(crate) struct Versions<'c, 'a> {
     context: &'c Context<'a>,
@@ -166,46 +233,24 @@ pub(crate) struct Versions<'c, 'a> {
 impl<'c, 'a> Versions<'c, 'a> {
     /// Takes the first and the last program of the first directory that has several.
     pub(crate) fn of(context: &'c Context<'a>) -> Option<Self> {
-        let pairs_in = |directory: usize| {
-            let mut groups = context.select(|it| it.directory() == directory);
-            groups.retain(|it| has_system_file(it.config()) && !it.is_stress());
-            groups.retain(|it| !it.has_faults() && !it.has_elections());
-            let listed = &context.data.sources[directory].systems;
-            let nth = |it: &Group<'_>| {
-                listed
-                    .iter()
-                    .position(|name| name == it.config().system.as_str())
-            };
-            groups.sort_by_key(|it| nth(it));
-            let names = distinct(groups.iter().map(|it| &it.config().system));
-            let [first, .., last] = names[..] else {
-                return None;
-            };
-            groups.sort_by_key(|it| (it.is_open(), it.config().replicas != USUAL_REPLICAS));
-            let pair = |before: &&'c Group<'a>| {
-                let after = beside(context, before).find(|it| it.config().system == *last)?;
-                let whole = [*before, after];
-                let [before, after] = in_same_trials(&whole)?.try_into().ok()?;
-                Some(Pair {
-                    whole,
-                    before,
-                    after,
-                })
-            };
-            let earlier = groups.iter().filter(|it| it.config().system == *first);
-            Some(Vec::from_iter(earlier.filter_map(pair))).filter(|it| !it.is_empty())
-        };
-        let pairs = (0..context.data.sources.len()).find_map(pairs_in)?;
+        let pairs = (0..context.data.sources.len())
+            .map(|directory| pairs_in(context, directory))
+            .find(|pairs| !pairs.is_empty())?;
         Some(Versions { context, pairs })
     }
 
     /// Returns the names of the earlier and the later version.
     pub(crate) fn names(&self) -> [&'a str; 2] {
-        self.pairs[0].whole.map(|it| it.config().system.as_str())
+        self.pairs[0]
+            .all_trials
+            .map(|group| group.config().system.as_str())
     }
 
     fn groups(&self) -> Vec<&Group<'a>> {
-        let both = self.pairs.iter().flat_map(|it| [&it.before, &it.after]);
+        let both = self
+            .pairs
+            .iter()
+            .flat_map(|pair| [&pair.before, &pair.after]);
         both.collect()
     }
 
@@ -218,8 +263,10 @@ impl<'c, 'a> Versions<'c, 'a> {
         let mut found = caveats::sentences(self.context, &self.groups());
         found.extend(caveats::delayed_ack(&self.groups()));
         let build = &self.context.source(&self.pairs[0].after).environment;
-        let slow = build.iter().filter(|it| it.profile != "release");
-        found.extend(slow.map(|it| format!("The load generator was a slow {} build.", it.profile)));
+        let slow = build.iter().filter(|build| build.profile != "release");
+        found.extend(
+            slow.map(|build| format!("The load generator was a slow {} build.", build.profile)),
+        );
         if self.is_separate() {
             found.push("Machine performance may differ from the other experiments.".to_owned());
         }
@@ -229,14 +276,16 @@ impl<'c, 'a> Versions<'c, 'a> {
     /// Gives the main change under the first load, and names a version that is not consistent.
     pub(crate) fn headline(&self) -> Option<String> {
         let pair = &self.pairs[0];
-        let (load, change) = (pair.load(self.context), pair.change()?);
+        let load = pair.load(self.context);
+        let change = pair.change()?;
         let is_broken = |name: &&str| {
             let own = (self.context.data).of_system(&Subject::Program((*name).to_owned()));
             Summary::new(&Context::new(&own)).consistent == Some(false)
         };
         let broken = self.names().into_iter().filter(is_broken);
-        let broken = broken.map(|it| format!(" However, {it} violated its guarantees."));
-        let broken = String::from_iter(broken);
+        let broken: String = broken
+            .map(|name| format!(" However, {name} violated its guarantees."))
+            .collect();
         Some(if self.is_separate() {
             format!(
                 "In a separate comparison under {load}, {change}. Its throughput is not comparable with that in the other experiments.{broken}"
@@ -254,12 +303,15 @@ impl<'c, 'a> Versions<'c, 'a> {
     /// Says how the versions were measured, and what changed under each load.
     pub(crate) fn sentences(&self) -> Vec<String> {
         let [before, after] = self.names();
-        let warmups = self.groups().into_iter().map(|it| it.config().warmup_s);
+        let warmups = self
+            .groups()
+            .into_iter()
+            .map(|group| group.config().warmup_s);
         let warmup = span(warmups, all_digits).unwrap_or_default();
         let mut found = vec![format!(
             "Trials of {before} (before) and {after} (after) were interleaved, each with a warm-up of {warmup} s."
         )];
-        for pair in self.pairs.iter().take(MOST_TOLD) {
+        for pair in self.pairs.iter().take(MAX_DESCRIBED) {
             let load = pair.load(self.context);
             if let Some(change) = pair.change() {
                 found.push(format!("In {load}, {change}."));
@@ -273,19 +325,20 @@ impl<'c, 'a> Versions<'c, 'a> {
         let [before, after] = self.names();
         let mut table = (self.context).table(TableId::Versions, CAPTION, &self.groups(), &COLUMNS);
         table.caveats = self.caveats();
-        table.notes = not_counted(&Vec::from_iter(self.pairs.iter().flat_map(|it| it.whole)));
+        let groups: Vec<_> = self.pairs.iter().flat_map(|pair| pair.all_trials).collect();
+        table.notes = not_counted(&groups);
         table
             .notes
             .push(Text::plain(format!("Before: {before}. After: {after}.")));
-        let label = |it: &Pair<'_, '_>| {
+        let label = |pair: &Pair<'_, '_>| {
             (
-                interned(it.id(self.context)),
-                interned(it.load(self.context)),
+                interned(pair.id(self.context)),
+                interned(pair.load(self.context)),
             )
         };
         table.columns[0].labels = Vec::leak(self.pairs.iter().map(label).collect());
         for pair in &self.pairs {
-            for (metric, name, _) in MEASURES {
+            for Measure { metric, name, .. } in MEASURES {
                 if pair.has(metric) {
                     let names = [pair.id(self.context), name.to_owned()].map(Cell::Text);
                     table.row([&names[..], &pair.cells(metric)].concat());
@@ -316,18 +369,17 @@ impl<'c, 'a> Versions<'c, 'a> {
             }
         };
         let places = ["before", "after"].map(String::from);
-        let panel = |((metric, name, _), below): ((Metric, &str, &str), &str)| Quantity {
-            across: Some((below.to_owned(), places.to_vec())),
-            axis: name.to_owned(),
-            name: name.to_owned(),
+        let panel = |measure: &Measure| Quantity {
+            across: Some((measure.panel_label.to_owned(), places.to_vec())),
+            axis: measure.name.to_owned(),
+            name: measure.name.to_owned(),
             points: vec![vec![
-                point(0, &pair.before, metric),
-                point(1, &pair.after, metric),
+                point(0, &pair.before, measure.metric),
+                point(1, &pair.after, measure.metric),
             ]],
             ..Quantity::default()
         };
-        let panels = MEASURES.into_iter().zip(["throughput", "median", "tail"]);
-        let panels = panels.filter(|((metric, ..), _)| pair.has(*metric));
+        let panels = MEASURES.iter().filter(|measure| pair.has(measure.metric));
         let plot = sweep::draw(&sweep::Sweep {
             heading: heading("versions", "Before and after"),
             what: "Throughput and latency of two versions".to_owned(),
@@ -341,13 +393,14 @@ impl<'c, 'a> Versions<'c, 'a> {
         Figure::from_plot(plot, "Latencies are geometric means over trials.").noting(note)
     }
 
-    /// Returns the figures of the first load, with their names in `values.tex`.
+    /// Returns the results of the first load, with their names in `values.tex`.
     pub(crate) fn values(&self) -> Vec<(String, Cell)> {
-        let of = |(metric, _, name): (Metric, &str, &str)| {
-            let names = ["Before", "After", "Ratio", "RatioInterval"];
-            let names = names.map(|end| format!("Versions{name}{end}"));
-            names.into_iter().zip(self.pairs[0].cells(metric))
-        };
-        MEASURES.into_iter().flat_map(of).collect()
+        let mut values = Vec::new();
+        for measure in MEASURES {
+            let names = ["Before", "After", "Ratio", "RatioInterval"]
+                .map(|suffix| format!("Versions{}{suffix}", measure.macro_name));
+            values.extend(names.into_iter().zip(self.pairs[0].cells(measure.metric)));
+        }
+        values
     }
 }

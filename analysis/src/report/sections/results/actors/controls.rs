@@ -1,5 +1,5 @@
-//! Tests the design choices (*bets*) of the consensus actor. A *control* tests one bet: it is a pair of overloaded
-//! configurations that differ only in the bet's setting.
+//! Tests the design choices of the consensus actor. A *control* tests one choice: it is a pair of
+//! overloaded configurations that differ only in that choice's setting.
 
 use telegraft_formats::results::LogStorage;
 use telegraft_formats::settings::Setting;
@@ -26,12 +26,28 @@ use crate::report::wording::phrases::{self, main_op};
 use crate::report::wording::{english, trials};
 use crate::stats::{self, NOISE};
 
-/// A metric, with its name and unit.
-type Observation = (&'static str, RunMetric, &'static str);
+#[derive(Clone, Copy)]
+struct NamedMetric {
+    name: &'static str,
+    measure: RunMetric,
+    unit: &'static str,
+}
 
-const RATE: Observation = ("throughput", RunMetric::Throughput, "ops/s");
-const TAIL: Observation = ("p99 latency", RunMetric::P99, "ms");
-const DELAY: Observation = ("heartbeat delay", HEARTBEAT, "ms");
+const RATE: NamedMetric = NamedMetric {
+    name: "throughput",
+    measure: RunMetric::Throughput,
+    unit: "ops/s",
+};
+const TAIL: NamedMetric = NamedMetric {
+    name: "p99 latency",
+    measure: RunMetric::P99,
+    unit: "ms",
+};
+const DELAY: NamedMetric = NamedMetric {
+    name: "heartbeat delay",
+    measure: HEARTBEAT,
+    unit: "ms",
+};
 
 #[derive(Clone, Copy, PartialEq)]
 enum DesignChoice {
@@ -49,7 +65,7 @@ impl DesignChoice {
         }
     }
 
-    /// Ranks a configuration by how strongly it applies the bet.
+    /// Ranks a configuration by how strongly it applies the design choice.
     fn rank(self, group: &Group<'_>) -> f64 {
         match self {
             DesignChoice::Batches => self.setting().rank(group.config()),
@@ -59,7 +75,7 @@ impl DesignChoice {
     }
 
     /// Returns the metric that the design choice should improve.
-    fn target(self) -> Observation {
+    fn target(self) -> NamedMetric {
         match self {
             DesignChoice::Batches => RATE,
             DesignChoice::SmallMailbox => TAIL,
@@ -68,68 +84,85 @@ impl DesignChoice {
     }
 }
 
-/// The conclusion from one control: whether its design choice pays off, and the evidence.
+/// Whether a control supports the hypothesis behind its design choice, and the evidence.
 pub(crate) struct Verdict<'c, 'a> {
     /// For example `a small mailbox lowers throughput`.
     pub(crate) judgement: String,
-    /// The change in throughput, in parentheses. It is empty unless that change is significant and decides.
+    /// The change in throughput, in parentheses. It is empty unless that change is significant and
+    /// decides.
     pub(super) gain: String,
-    /// The sentences with the figures that decide.
+    /// The sentences with the values of the deciding metric.
     pub(crate) evidence: String,
     /// The outcome of the hypothesis, and the evidence.
     pub(super) paragraph: String,
-    /// Why the bet ended so, if the measurements show it.
+    /// The cause of the outcome, if the measurements show it.
     pub(crate) reason: Option<String>,
     /// The two configurations of the control.
     pub(crate) groups: [&'c Group<'a>; 2],
 }
 
-/// A configuration that follows a bet, and one that does not but is equal otherwise.
+/// A configuration that applies a design choice, and one that does not but is otherwise equal.
 struct Control<'c, 'a> {
-    bet: DesignChoice,
+    choice: DesignChoice,
     with: &'c Group<'a>,
     without: &'c Group<'a>,
 }
 
-/// Returns a control for each bet whose setting was varied: its two extremes, if possible with syncs, under the load with
-/// the longest queue.
+/// Returns a control for each design choice whose setting was varied.
 fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
     let groups = overloaded(context);
-    let of = |bet: DesignChoice| {
-        let pairs = groups.iter().flat_map(|&with| {
-            let others = groups.iter();
-            others.map(move |&without| Control { bet, with, without })
-        });
-        let depth = |it: &Control<'_, '_>| overall(it.with, DEPTH).unwrap_or(0.0);
-        pairs
-            .filter(|it| it.span() > 0.0 && same_but(it.with, it.without, &[bet.setting()]))
-            .max_by(|one, other| {
-                let by_span = one.span().total_cmp(&other.span());
-                let by_syncs = by_span.then(one.is_synced().cmp(&other.is_synced()));
-                by_syncs.then(depth(one).total_cmp(&depth(other)))
-            })
-    };
-    let bets = [
+    let choices = [
         DesignChoice::Batches,
         DesignChoice::SmallMailbox,
         DesignChoice::Lanes,
     ];
-    bets.into_iter().filter_map(of).collect()
+    choices
+        .into_iter()
+        .filter_map(|choice| best_control(choice, &groups))
+        .collect()
+}
+
+/// Prefers the extremes of the setting, then runs with fsync, then the load with the longest queue.
+fn best_control<'c, 'a>(choice: DesignChoice, groups: &[&'c Group<'a>]) -> Option<Control<'c, 'a>> {
+    let mut candidates = Vec::new();
+    for &with in groups {
+        for &without in groups {
+            let control = Control {
+                choice,
+                with,
+                without,
+            };
+            if control.span() > 0.0 && same_but(with, without, &[choice.setting()]) {
+                candidates.push(control);
+            }
+        }
+    }
+    candidates.into_iter().max_by(|one, other| {
+        one.span()
+            .total_cmp(&other.span())
+            .then(one.is_synced().cmp(&other.is_synced()))
+            .then(one.queue_depth().total_cmp(&other.queue_depth()))
+    })
 }
 
 impl<'c, 'a> Control<'c, 'a> {
+    fn queue_depth(&self) -> f64 {
+        overall(self.with, DEPTH).unwrap_or(0.0)
+    }
+
+    /// How far apart the two values of the setting are.
     fn span(&self) -> f64 {
-        self.bet.rank(self.with) - self.bet.rank(self.without)
+        self.choice.rank(self.with) - self.choice.rank(self.without)
     }
 
     fn is_synced(&self) -> bool {
         self.with.config().durability != LogStorage::NotSynced
     }
 
-    /// Returns the same control without syncs, if it was measured.
+    /// Returns the same control without fsync, if it was measured.
     fn unsynced(&self, context: &'c Context<'a>) -> Option<Self> {
         Some(Control {
-            bet: self.bet,
+            choice: self.choice,
             with: twin_without_syncs(context, self.with)?,
             without: twin_without_syncs(context, self.without)?,
         })
@@ -137,10 +170,11 @@ impl<'c, 'a> Control<'c, 'a> {
 
     fn difference(&self, measure: RunMetric) -> Option<Difference> {
         let of_clients = |metric| difference(self.with, self.without, main_op(self.with), metric);
-        // A mean is a rate of trials with equal weights. A percentile's resolution is in microseconds.
+        // Equal weights turn the pooled rate into a mean. The values are compared like a p99, so
+        // they must be in microseconds.
         let means = |group: &Group<'_>| {
             group.per_trial(|run| {
-                let mean = TrialValue::Rate(measure.of(run, group)? * 1e3, 1.0);
+                let mean = TrialValue::Rate(measure.value(run, group)? * 1e3, 1.0);
                 Some((run.turn(), mean))
             })
         };
@@ -154,34 +188,45 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
-    /// Gives both figures, and says if the trials do not show that they differ. Returns `None` if both are 0.
-    fn clause(&self, (name, measure, unit): Observation) -> Option<String> {
-        let (with, without) = (shown(self.with, measure)?, shown(self.without, measure)?);
+    /// Gives both values, and says if their difference is not significant. Returns `None` if both
+    /// are 0.
+    fn clause(&self, metric: NamedMetric) -> Option<String> {
+        let NamedMetric {
+            name,
+            measure,
+            unit,
+        } = metric;
+        let with = shown(self.with, measure)?;
+        let without = shown(self.without, measure)?;
         let found = self.difference(measure);
         let doubt = found.and_then(phrases::insignificant).unwrap_or_default();
-        let typical = found.filter(|it| matches!(measure, RunMetric::P99) && !it.is_significant());
-        let basis = typical.map(phrases::basis_clause).unwrap_or_default();
+        let basis = match (measure, found) {
+            (RunMetric::P99, Some(change)) if !change.is_significant() => {
+                phrases::basis_clause(change)
+            }
+            _ => Default::default(),
+        };
         let text = format!("{name} is {with} {unit}, compared with {without}{basis}{doubt}");
         (with.value > 0.0 || without.value > 0.0).then_some(text)
     }
 
-    /// Returns the name of the bet on batches, and a sentence that splits their gain into that of batching and that of the
-    /// shared sync.
+    /// Returns the name of the batching hypothesis, and a sentence that splits the gain between
+    /// batching itself and the shared fsync.
     fn batches(&self, context: &'c Context<'a>) -> (&'static str, String) {
-        let gain = |it: &Self| Some(it.difference(RunMetric::Throughput)?.ratio.value);
+        let gain = |control: &Self| Some(control.difference(RunMetric::Throughput)?.ratio.value);
         let parts = self.unsynced(context).and_then(|unsynced| {
-            let own = gain(&unsynced)?;
-            Some((unsynced.clause(RATE)?, own, gain(self)? / own))
+            let batch_gain = gain(&unsynced)?;
+            Some((unsynced.clause(RATE)?, batch_gain, gain(self)? / batch_gain))
         });
         match parts {
-            Some((rates, own, shared)) => {
-                let [of_batches, of_sync] = [own, shared].map(times);
+            Some((rates, batch_gain, fsync_gain)) => {
+                let [of_batches, of_sync] = [batch_gain, fsync_gain].map(times);
                 let text = format!(
                     " With fsync off in both configurations, {rates}. So batching alone contributes a factor of {of_batches}, and the \
                      shared fsync a further factor of {of_sync}."
                 );
                 (
-                    if shared > own {
+                    if fsync_gain > batch_gain {
                         "group commit"
                     } else {
                         "batching"
@@ -198,28 +243,35 @@ impl<'c, 'a> Control<'c, 'a> {
         }
     }
 
-    /// Judges the bet by the metric that it should improve. A bet that lowers the throughput always fails.
+    /// Judges the design choice by the metric that it should improve. Lower throughput always
+    /// contradicts the hypothesis.
     fn verdict(&self, context: &'c Context<'a>) -> Option<Verdict<'c, 'a>> {
-        let outcome = |measure| self.difference(measure).map(|it| it.verdict());
-        let target = self.bet.target();
+        let outcome = |measure| {
+            self.difference(measure)
+                .map(|difference| difference.verdict())
+        };
+        let target = self.choice.target();
         let is_slower = outcome(RunMetric::Throughput) == Some(stats::Verdict::Slower);
-        let deciding = if is_slower || outcome(target.1).is_none() {
+        let deciding = if is_slower || outcome(target.measure).is_none() {
             RATE
         } else {
             target
         };
-        let reason = self.reason(outcome(deciding.1), is_slower);
-        let (name, parts) = match self.bet {
+        let reason = self.reason(outcome(deciding.measure), is_slower);
+        let (name, breakdown) = match self.choice {
             DesignChoice::Batches => self.batches(context),
             DesignChoice::SmallMailbox => ("a small mailbox", String::new()),
             DesignChoice::Lanes => ("the priority mailbox", String::new()),
         };
-        let (metric, measure, _) = deciding;
+        let metric = deciding.name;
+        let measure = deciding.measure;
         let [better, worse] = match measure {
             RunMetric::Throughput => ["raises", "lowers"],
             _ => ["lowers", "raises"],
         };
-        let found = self.difference(measure).map(|it| it.change());
+        let found = self
+            .difference(measure)
+            .map(|difference| difference.change());
         let (outcome, judgement) = match outcome(measure) {
             Some(stats::Verdict::Faster) => (
                 "hypothesis is supported",
@@ -238,28 +290,29 @@ impl<'c, 'a> Control<'c, 'a> {
                 format!("the result for {name} is inconclusive"),
             ),
         };
-        let setting = self.bet.setting();
+        let setting = self.choice.setting();
         let change = english::change(&[setting], self.with.config(), self.without.config());
         let load = conditions(self.with, Some(setting));
         let lead = format!("For {name}, the {outcome}.");
         let clause = self.clause(deciding)?;
         let limits = phrases::limits(self.difference(measure).as_slice());
         let result = phrases::capitalised(&format!("{change} ({load}), {clause}{limits}."));
-        let elections = text_if(self.bet == DesignChoice::Lanes, self.elections());
-        let by_rate = self.difference(deciding.1);
-        let by_rate =
-            by_rate.filter(|it| matches!(deciding.1, RunMetric::Throughput) && it.is_significant());
-        Some(Verdict {
-            judgement,
-            gain: by_rate.map_or(String::new(), |it| {
+        let elections = text_if(self.choice == DesignChoice::Lanes, self.elections());
+        let gain = match (measure, self.difference(measure)) {
+            (RunMetric::Throughput, Some(gain)) if gain.is_significant() => {
                 let other = english::with(setting, self.without.config());
                 format!(
                     " ({})",
-                    phrases::throughput(it, phrases::PER_SECOND, Some(&other))
+                    phrases::throughput(gain, phrases::PER_SECOND, Some(&other))
                 )
-            }),
-            evidence: format!("{result}{parts}"),
-            paragraph: format!("{lead} {result}{parts}{elections}"),
+            }
+            _ => String::new(),
+        };
+        Some(Verdict {
+            judgement,
+            gain,
+            evidence: format!("{result}{breakdown}"),
+            paragraph: format!("{lead} {result}{breakdown}{elections}"),
             reason,
             groups: [self.with, self.without],
         })
@@ -267,24 +320,24 @@ impl<'c, 'a> Control<'c, 'a> {
 
     /// Explains the outcome by what the leader did.
     fn reason(&self, outcome: Option<stats::Verdict>, is_slower: bool) -> Option<String> {
-        let of = |measure| shown(self.with, measure).filter(|it| it.value > 0.0);
-        let pays = outcome == Some(stats::Verdict::Faster);
-        let is_open = !pays && outcome != Some(stats::Verdict::Slower);
-        Some(match self.bet {
-            DesignChoice::Batches if pays && self.is_synced() => format!(
+        let nonzero = |measure| shown(self.with, measure).filter(|number| number.value > 0.0);
+        let is_supported = outcome == Some(stats::Verdict::Faster);
+        let is_undecided = !is_supported && outcome != Some(stats::Verdict::Slower);
+        Some(match self.choice {
+            DesignChoice::Batches if is_supported && self.is_synced() => format!(
                 "Concurrent sends share an fsync: the leader needs only {} fsyncs/s for {} ops/s. Its mean batch size is \
                  {} messages, and one fsync can cover several batches.",
-                of(SYNCS)?,
-                of(RunMetric::Throughput)?,
-                of(BATCH)?
+                nonzero(SYNCS)?,
+                nonzero(RunMetric::Throughput)?,
+                nonzero(BATCH)?
             ),
             DesignChoice::SmallMailbox if is_slower => format!(
                 "A small mailbox sheds no load here, because rejected clients retry: the leader rejects {} requests/s.{}",
-                of(REFUSALS)?,
+                nonzero(REFUSALS)?,
                 self.quicker_heartbeats().unwrap_or_default()
             ),
             DesignChoice::Lanes
-                if is_open && [self.with, self.without].map(elections) == [0, 0] =>
+                if is_undecided && [self.with, self.without].map(elections) == [0, 0] =>
             {
                 format!(
                     "Even in FIFO order, heartbeat delay is only {} ms. No election occurred, so this load cannot show whether a priority mailbox prevents elections.",
@@ -297,12 +350,15 @@ impl<'c, 'a> Control<'c, 'a> {
 
     /// Names what a small mailbox gains although it loses throughput, if the trials show it.
     fn quicker_heartbeats(&self) -> Option<String> {
-        let is_quicker = self.difference(HEARTBEAT)?.verdict() == stats::Verdict::Faster;
-        let clause = self.clause(DELAY).filter(|_| is_quicker)?;
+        if self.difference(HEARTBEAT)?.verdict() != stats::Verdict::Faster {
+            return None;
+        }
+        let clause = self.clause(DELAY)?;
         Some(format!(" It does keep the queue short: {clause}."))
     }
 
-    /// Says how many elections began with lanes and with one queue. Late heartbeats may cause them.
+    /// Counts the elections with the priority mailbox and with FIFO. Late heartbeats may cause
+    /// them.
     fn elections(&self) -> String {
         match [self.with, self.without].map(elections) {
             [0, 0] => " Neither mailbox causes an election.".to_owned(),
@@ -311,7 +367,7 @@ impl<'c, 'a> Control<'c, 'a> {
     }
 }
 
-/// Returns the verdict on each bet that has a control.
+/// Returns the verdict on each design choice that has a control.
 pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>> {
     let mut controls = controls(context);
     controls.retain(|control| Claim::ActorDesign.is_allowed(context, control.with));
@@ -321,46 +377,59 @@ pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>>
         .collect()
 }
 
-/// Plots throughput and p99, with a column for each pair of configurations that differ in one setting.
-pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
-    let controls = controls(context);
-    controls.first()?;
-    let panel = |control: &Control<'c, 'a>, axis: &str, measure: RunMetric| {
-        let point = |(place, group): (usize, &Group<'_>)| Point {
-            place,
-            trials: measure.by_trial(group),
-            ..match measure {
-                RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
-                _ => sweep_figures::throughput(group),
-            }
-        };
-        let mut points = vec![Vec::new(); 2];
-        for it in [control].into_iter().chain(&control.unsynced(context)) {
-            let bars = [it.without, it.with].into_iter().enumerate();
-            points[usize::from(!it.is_synced())] = bars.map(point).collect();
-        }
-        let (title, name) = match control.bet {
-            DesignChoice::Batches => ("Batching", "batch"),
-            DesignChoice::SmallMailbox => ("Mailbox size", "size"),
-            DesignChoice::Lanes => ("Mailbox order", "order"),
-        };
-        let places =
-            [control.without, control.with].map(|it| control.bet.setting().amount(it.config()));
-        Quantity {
-            title: title.to_owned(),
-            axis: axis.to_owned(),
-            name: axis.to_owned(),
-            across: Some((name.to_owned(), places.into())),
-            points,
-            ..Quantity::default()
+/// Returns the bars of one control: a series with fsync, and one without.
+fn panel<'c, 'a>(
+    context: &'c Context<'a>,
+    control: &Control<'c, 'a>,
+    axis: &str,
+    measure: RunMetric,
+) -> Quantity {
+    let point = |(place, group): (usize, &Group<'_>)| Point {
+        place,
+        trials: measure.by_trial(group),
+        ..match measure {
+            RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
+            _ => sweep_figures::throughput(group),
         }
     };
+    let mut points = vec![Vec::new(); 2];
+    for variant in [control].into_iter().chain(&control.unsynced(context)) {
+        let bars = [variant.without, variant.with].into_iter().enumerate();
+        points[usize::from(!variant.is_synced())] = bars.map(point).collect();
+    }
+    let (title, name) = match control.choice {
+        DesignChoice::Batches => ("Batching", "batch"),
+        DesignChoice::SmallMailbox => ("Mailbox size", "size"),
+        DesignChoice::Lanes => ("Mailbox order", "order"),
+    };
+    let places = [control.without, control.with]
+        .map(|group| control.choice.setting().amount(group.config()));
+    Quantity {
+        title: title.to_owned(),
+        axis: axis.to_owned(),
+        name: axis.to_owned(),
+        across: Some((name.to_owned(), places.into())),
+        points,
+        ..Quantity::default()
+    }
+}
+
+/// Plots throughput and p99, with a column for each control.
+pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
+    let controls = controls(context);
+    if controls.is_empty() {
+        return None;
+    }
     let rows = [
         ("ops/s", RunMetric::Throughput),
         ("p99 (ms)", RunMetric::P99),
     ];
-    let panels =
-        rows.map(|(axis, measure)| controls.iter().map(move |it| panel(it, axis, measure)));
+    let mut panels = Vec::new();
+    for (axis, measure) in rows {
+        for control in &controls {
+            panels.push(panel(context, control, axis, measure));
+        }
+    }
     let plot = sweep::draw(&sweep::Sweep {
         heading: heading("actors", "The consensus actor under overload"),
         what: "Throughput and p99 response time, with a pair of bars for each hypothesis"
@@ -370,10 +439,10 @@ pub(crate) fn figure<'c, 'a>(context: &'c Context<'a>) -> Option<Figure> {
             ("with fsync".to_owned(), Colour::Hue(0)),
             ("without fsync".to_owned(), Colour::Hue(1)),
         ],
-        quantities: panels.into_iter().flatten().collect(),
+        quantities: panels,
         ..sweep::Sweep::default()
     });
-    let groups: Vec<_> = controls.iter().map(|it| it.with).collect();
+    let groups: Vec<_> = controls.iter().map(|control| control.with).collect();
     let loads = groups.iter().map(|group| load(group));
     let what = format!(
         "Within a column, bars of the same colour differ in one setting. From left to right, the columns have {}.",

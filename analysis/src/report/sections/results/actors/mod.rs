@@ -1,4 +1,4 @@
-//! How the consensus actor and its mailbox bear an overload.
+//! The tables and findings on the consensus actor and its mailbox under overload.
 
 mod controls;
 
@@ -94,19 +94,19 @@ const HEARTBEAT: RunMetric = RunMetric::OfActor(|actor| actor.heartbeat_ms);
 
 impl RunMetric {
     fn by_trial(self, group: &Group<'_>) -> Vec<f64> {
-        group.per_trial(|run| self.of(run, group))
+        group.per_trial(|run| self.value(run, group))
     }
 
-    fn of(self, run: &Run, group: &Group<'_>) -> Option<f64> {
+    fn value(self, run: &Run, group: &Group<'_>) -> Option<f64> {
         match self {
-            RunMetric::OfActor(of) => of(&run.cluster.as_ref()?.actor),
+            RunMetric::OfActor(read) => read(&run.cluster.as_ref()?.actor),
             RunMetric::Throughput => Some(run.ok_per_s()),
             RunMetric::P99 => Some(Metric::P99.of(run, main_op(group))?.known()? / 1e3),
         }
     }
 }
 
-/// Returns the figure of all trials together.
+/// Returns the value over all trials.
 fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
         RunMetric::OfActor(_) => mean(&measure.by_trial(group)),
@@ -118,7 +118,7 @@ fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
 /// Returns throughput, p99 and heartbeat delay, each with its confidence interval.
 fn estimates(group: &Group<'_>) -> [[Cell; 2]; 3] {
     let op = main_op(group);
-    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.of(run, group)?, 1.0)));
+    let heartbeats = group.per_trial(|run| Some((HEARTBEAT.value(run, group)?, 1.0)));
     [
         cells::estimate(group.throughput(op)),
         cells::measurement(&group.measure(op, Metric::P99)),
@@ -135,12 +135,15 @@ fn elections(group: &Group<'_>) -> u64 {
     sum(group.valid_runs.iter().map(|run| run.leader_changes()))
 }
 
-/// The overloaded configurations, by their clients, syncs and bounds. Lanes come before one queue.
+/// The overloaded configurations, by clients, durability, batch size and mailbox size. The priority
+/// mailbox comes before FIFO.
 fn overloaded<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let mut groups = context.select(|it| context.is_overload(it) && overall(it, DEPTH).is_some());
+    let mut groups =
+        context.select(|group| context.is_overload(group) && overall(group, DEPTH).is_some());
     groups.sort_by_key(|group| {
         let row = group.config();
-        let bounds = [Setting::Batch, Setting::MailboxSize].map(|it| it.rank(row).to_bits());
+        let bounds =
+            [Setting::Batch, Setting::MailboxSize].map(|setting| setting.rank(row).to_bits());
         (
             &row.workload,
             row.replicas,
@@ -180,12 +183,16 @@ fn has_lanes(group: &Group<'_>) -> bool {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let caption = format!("{CAPTION}{DETAILS}");
     let groups = overloaded(context);
-    let is_one_set = groups.iter().all(|it| same_but(it, groups[0], &VARIED));
+    let is_one_set = groups
+        .iter()
+        .all(|group| same_but(group, groups[0], &VARIED));
     let settings = |group: &Group<'_>| -> Vec<String> {
         let unusual = VARIED[2..]
             .iter()
-            .filter(|it| it.is_unusual(group.config()));
-        unusual.map(|it| it.phrase(group.config())).collect()
+            .filter(|setting| setting.is_unusual(group.config()));
+        unusual
+            .map(|setting| setting.phrase(group.config()))
+            .collect()
     };
     let has_settings = groups.iter().any(|group| !settings(group).is_empty());
     let mut table = context.table(TableId::Actors, &caption, &groups, &COLUMNS);
@@ -247,7 +254,9 @@ pub(crate) fn paper_table(context: &Context<'_>) -> Table {
 
 /// Gives the verdict on each hypothesis. Without any, it only names the table.
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
-    overloaded(context).first()?;
+    if overloaded(context).is_empty() {
+        return None;
+    }
     let verdicts = verdicts(context).into_iter();
     let clauses: Vec<String> = verdicts
         .map(|verdict| verdict.judgement + &verdict.gain)
@@ -262,7 +271,9 @@ pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
 /// Returns a paragraph for each hypothesis.
 pub(crate) fn evidence(context: &Context<'_>) -> Vec<Text> {
     let verdicts = verdicts(context).into_iter();
-    verdicts.map(|it| Text::plain(it.paragraph)).collect()
+    verdicts
+        .map(|verdict| Text::plain(verdict.paragraph))
+        .collect()
 }
 
 /// Gives the evidence for the verdicts, the reasons of rejections, and any replica that lags.

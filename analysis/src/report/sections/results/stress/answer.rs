@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::stress::{FaultKind, Situation, StressVerdict};
 use telegraft_history::{Consistency, Kind, Percentiles, Staleness};
 
-use super::violations::cut;
+use super::violations::truncated;
 use crate::input::run::{Run, sum};
 use crate::input::stress::{Stress, StressAnswer};
 use crate::lists::{distinct, listed, text_if};
@@ -17,7 +17,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalised, pluralize, some_of};
 
 /// The maximum number of runs that are described individually.
-const MAX_TOLD: usize = 20;
+const MAX_DESCRIBED: usize = 20;
 
 /// The rule that stale linearizable and lease reads break.
 const STALE: &str = "stale-read";
@@ -26,7 +26,7 @@ const STALE: &str = "stale-read";
 const DIGEST: &str = "digest";
 
 /// What a consistent run shows.
-const KEPT: &str =
+const GUARANTEES_HELD: &str =
     "under faults, no acknowledged message was lost and no linearizable read was stale";
 
 /// Returns the conditions of all stress runs, for captions.
@@ -56,35 +56,53 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
 pub(crate) fn gaps_in_sentences(context: &Context<'_>) -> Option<String> {
     let sentences = gaps(context)
         .into_iter()
-        .map(|it| format!(" {}.", capitalised(&it)));
+        .map(|gap| format!(" {}.", capitalised(&gap)));
     let sentences = sentences.reduce(|all, next| all + &next)?;
     Some(format!("Fault coverage is incomplete.{sentences}"))
+}
+
+/// Lists the planned scenarios that no run reached.
+fn missed_scenarios(stress: &[Stress]) -> String {
+    let planned = verdicts(stress).flat_map(|verdict| &verdict.course);
+    let reached: Vec<&Situation> = planned
+        .clone()
+        .filter(|(_, is_reached)| **is_reached)
+        .map(|(scenario, _)| scenario)
+        .collect();
+    let missed = planned
+        .filter(|(scenario, _)| !reached.contains(scenario))
+        .map(|(scenario, _)| format!("“{}”", scenario.text()));
+    listed(distinct(missed), "or")
 }
 
 /// Says in clauses what the stress runs left out or did not reach, as the summary of `stress` does.
 pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     let data = context.for_answers().data;
-    let course = || verdicts(&data.stress).flat_map(|it| &it.course);
-    let is_missed = |own: &Situation| course().all(|it| it.0 != own || !it.1);
-    let missed = course().map(|it| it.0).filter(|it| is_missed(it));
-    let missed = listed(distinct(missed.map(|it| format!("“{}”", it.text()))), "or");
+    let missed = missed_scenarios(&data.stress);
     let mut found = Vec::new();
     if !missed.is_empty() {
         found.push(format!("no stress run reached the scenario {missed}"));
     }
-    let runs = Vec::from_iter(data.stress.iter().filter_map(|it| data.run_of(it)));
+    let runs: Vec<_> = data
+        .stress
+        .iter()
+        .filter_map(|stress| data.run_of(stress))
+        .collect();
     let kept_leader = |run: &&Run| run.config().replicas > 1 && run.leader_changes() == 0;
     // Without events.csv, the changes of the leader are unknown.
     if !runs.is_empty()
         && runs
             .iter()
-            .all(|it| kept_leader(it) && !it.events.is_empty())
+            .all(|run| kept_leader(run) && !run.events.is_empty())
     {
         found.push("the leader never changed".to_owned());
     }
-    let notes = verdicts(&data.stress).flat_map(|it| &it.skipped);
-    found.extend(distinct(notes.map(|it| cut(it))));
-    if let passed_over @ 1.. = verdicts(&data.stress).map(|it| it.passed_over.len()).sum() {
+    let notes = verdicts(&data.stress).flat_map(|verdict| &verdict.skipped);
+    found.extend(distinct(notes.map(|note| truncated(note))));
+    if let passed_over @ 1.. = verdicts(&data.stress)
+        .map(|verdict| verdict.passed_over.len())
+        .sum()
+    {
         let faults = pluralize(passed_over, "planned fault");
         found.push(format!("{faults} did not start"));
     }
@@ -92,8 +110,8 @@ pub(crate) fn gaps(context: &Context<'_>) -> Vec<String> {
     found
 }
 
-/// Returns whether all stress runs were consistent (`None` if some of them show too little), and the
-/// same as a sentence. Returns `None` without stress runs.
+/// Returns whether all stress runs were consistent (`None` if some of them show too little), and
+/// the same as a sentence. Returns `None` without stress runs.
 pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
     let stress = &context.for_answers().data.stress;
     let any = |answer| runs_with(stress, answer).next().is_some();
@@ -110,7 +128,8 @@ pub(crate) fn verdict(context: &Context<'_>) -> Option<(Option<bool>, String)> {
 /// Returns the findings that follow the main ones.
 pub(super) fn further_findings(context: &Context<'_>) -> Vec<Text> {
     let stress = &context.for_answers().data.stress;
-    let mut found = Vec::from_iter(gaps_in_sentences(context).map(Text::plain));
+    let mut found = Vec::new();
+    found.extend(gaps_in_sentences(context).map(Text::plain));
     found.extend(on_unknown_sends(stress));
     found.extend(digests(stress));
     found.extend(outage(stress));
@@ -129,14 +148,16 @@ pub(crate) fn effective_faults(stress: &[Stress]) -> BTreeSet<FaultKind> {
     effective.map(|(kind, _)| *kind).collect()
 }
 
-/// Adds up a figure of all verdicts.
-fn total(stress: &[Stress], figure: impl Fn(&StressVerdict) -> u64) -> u64 {
-    sum(verdicts(stress).map(figure))
+/// Adds up a counter over all verdicts.
+fn total(stress: &[Stress], counter: impl Fn(&StressVerdict) -> u64) -> u64 {
+    sum(verdicts(stress).map(counter))
 }
 
 /// Returns the number of faults that had an effect.
 fn effective_count(stress: &[Stress]) -> u64 {
-    total(stress, |it| sum(it.faults.values().map(|of| of.happened)))
+    total(stress, |verdict| {
+        sum(verdict.faults.values().map(|tally| tally.happened))
+    })
 }
 
 fn runs(n: usize) -> String {
@@ -145,11 +166,11 @@ fn runs(n: usize) -> String {
 
 /// Describes how much was checked.
 fn extent(stress: &[Stress]) -> String {
-    let sizes: BTreeSet<usize> = verdicts(stress).map(|it| it.replicas).collect();
+    let sizes: BTreeSet<usize> = verdicts(stress).map(|verdict| verdict.replicas).collect();
+    let plural = text_if(sizes != BTreeSet::from([1]), "s");
     let replicas = listed(sizes, "and");
     let seconds: f64 = verdicts(stress).map(|verdict| verdict.duration_s).sum();
-    let acknowledged = total(stress, |it| it.check.acknowledged);
-    let plural = if replicas == "1" { "" } else { "s" };
+    let acknowledged = total(stress, |verdict| verdict.check.acknowledged);
     format!(
         "The check covers {} on {replicas} replica{plural}: {} s with {} operations (failed ones included) and {} acknowledged messages, and {} \
          with an observed effect ({}).",
@@ -168,13 +189,11 @@ fn runs_with(stress: &[Stress], answer: StressAnswer) -> impl Iterator<Item = &S
         .filter(move |stress| stress.answer() == answer)
 }
 
-/// Returns the answer.
+/// Returns the overall verdict: the worst of any run.
 fn answer(stress: &[Stress]) -> Text {
-    let many = |answer| runs_with(stress, answer).count();
-    let (violated, open) = (
-        many(StressAnswer::Violated),
-        many(StressAnswer::Inconclusive),
-    );
+    let count_runs = |answer| runs_with(stress, answer).count();
+    let violated = count_runs(StressAnswer::Violated);
+    let inconclusive = count_runs(StressAnswer::Inconclusive);
     let all = stress.len();
     let others = |rest: &[(usize, StressAnswer)]| {
         let rest = rest.iter().filter(|(n, _)| *n > 0);
@@ -184,20 +203,20 @@ fn answer(stress: &[Stress]) -> Text {
             rest => format!(" Other runs: {}.", listed(rest, "and")),
         }
     };
-    let consistent = many(StressAnswer::Consistent);
-    Text::plain(match (violated, open) {
-        (0, 0) => match staleness(stress, |it| it.milliseconds).map(|ms| ms.max) {
-            None => format!("Consistent: {KEPT}."),
-            Some(0) => format!("Consistent: {KEPT}. No local read was stale either."),
+    let consistent = count_runs(StressAnswer::Consistent);
+    Text::plain(match (violated, inconclusive) {
+        (0, 0) => match staleness(stress, |stale| stale.milliseconds).map(|ms| ms.max) {
+            None => format!("Consistent: {GUARANTEES_HELD}."),
+            Some(0) => format!("Consistent: {GUARANTEES_HELD}. No local read was stale either."),
             Some(ms) => format!(
-                "Consistent, but replicas lag: {KEPT}. Local reads were stale by up to {}.",
+                "Consistent, but replicas lag: {GUARANTEES_HELD}. Local reads were stale by up to {}.",
                 duration_text(ms)
             ),
         },
-        (0, open) => format!(
+        (0, inconclusive) => format!(
             "{MARK} Inconclusive: {} tested less than planned ({}). No recorded response violates a guarantee.{}",
-            some_of(open, all, "stress run"),
-            cut(&distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")),
+            some_of(inconclusive, all, "stress run"),
+            truncated(&distinct(stress.iter().flat_map(Stress::inconclusive_reasons)).join("; ")),
             others(&[(consistent, StressAnswer::Consistent)])
         ),
         (violated, _) => format!(
@@ -205,7 +224,7 @@ fn answer(stress: &[Stress]) -> Text {
             some_of(violated, all, "stress run"),
             others(&[
                 (consistent, StressAnswer::Consistent),
-                (open, StressAnswer::Inconclusive)
+                (inconclusive, StressAnswer::Inconclusive)
             ])
         ),
     })
@@ -215,22 +234,24 @@ fn answer(stress: &[Stress]) -> Text {
 fn exceptions(stress: &[Stress]) -> Vec<Text> {
     let mut worse: Vec<&Stress> = runs_with(stress, StressAnswer::Violated).collect();
     // The answer has the reasons of a single run.
-    worse.extend(runs_with(stress, StressAnswer::Inconclusive).filter(|_| stress.len() > 1));
+    if stress.len() > 1 {
+        worse.extend(runs_with(stress, StressAnswer::Inconclusive));
+    }
     let mut sentences: Vec<Text> = worse
         .iter()
-        .take(MAX_TOLD)
+        .take(MAX_DESCRIBED)
         .map(|stress| {
             let mut reasons = Vec::new();
             if stress.answer() == StressAnswer::Violated {
-                reasons.push(broken(stress));
+                reasons.push(violated_rules(stress));
             }
             reasons.extend(stress.inconclusive_reasons());
-            let text = cut(&reasons.join("; "));
+            let text = truncated(&reasons.join("; "));
             let name = stress.answer();
             Text::plain(format!("{MARK} {} ({name}): {text}.", stress.name))
         })
         .collect();
-    let more = worse.len().saturating_sub(MAX_TOLD);
+    let more = worse.len().saturating_sub(MAX_DESCRIBED);
     if more > 0 {
         sentences.push(Text::plain(format!(
             "{MARK} {more} more runs: see the table."
@@ -240,7 +261,7 @@ fn exceptions(stress: &[Stress]) -> Vec<Text> {
 }
 
 /// For example `rules violated: lost (1), stale-read (2)`.
-fn broken(stress: &Stress) -> String {
+fn violated_rules(stress: &Stress) -> String {
     let Some(verdict) = &stress.verdict else {
         return String::new();
     };
@@ -270,9 +291,10 @@ fn violated(stress: &[Stress], rule: &str) -> u64 {
 fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
     let operations = verdicts(stress).flat_map(|verdict| &verdict.check.operations);
     let answered = |consistency| {
-        let of = operations.clone();
-        let of = of.filter(move |of| of.kind != Kind::Send && of.consistency == Some(consistency));
-        sum(of.map(|of| of.ok))
+        let reads = operations.clone().filter(move |counts| {
+            counts.kind != Kind::Send && counts.consistency == Some(consistency)
+        });
+        sum(reads.map(|counts| counts.ok))
     };
     let linearizable = answered(Consistency::Linearizable);
     let lease = answered(Consistency::Lease);
@@ -282,7 +304,7 @@ fn on_fresh_reads(stress: &[Stress]) -> Option<Text> {
             "{MARK} No linearizable or lease read succeeded, so they are untested."
         )));
     }
-    let lease = String::from_iter((lease > 0).then(|| format!(" and {} lease", count(lease))));
+    let lease = text_if(lease > 0, format!(" and {} lease", count(lease)));
     let reads = format!(
         "The replicas served {} linearizable{lease} reads",
         count(linearizable)
@@ -326,7 +348,7 @@ fn staleness(stress: &[Stress], measure: fn(&Staleness) -> Percentiles) -> Optio
 
 /// Describes the reads that may be stale.
 fn on_local_reads(stress: &[Stress]) -> Option<Text> {
-    let reads = total(stress, |it| it.check.staleness.reads);
+    let reads = total(stress, |verdict| verdict.check.staleness.reads);
     if reads == 0 {
         return verdicts(stress).next().is_some().then(|| {
             Text::plain(format!(
@@ -334,15 +356,16 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
             ))
         });
     }
-    let ms = staleness(stress, |it| it.milliseconds)?;
+    let ms = staleness(stress, |stale| stale.milliseconds)?;
     let several = text_if(stress.len() > 1, " Each value is from the worst run.");
-    let messages = staleness(stress, |it| it.messages)?;
+    let messages = staleness(stress, |stale| stale.messages)?;
     let shares = [
         ("99 %", messages.p99),
         ("90 %", messages.p90),
         ("half", messages.p50),
     ];
-    let (p50, p99) = (duration_text(ms.p50), duration_text(ms.p99));
+    let p50 = duration_text(ms.p50);
+    let p99 = duration_text(ms.p99);
     let behind = match shares.into_iter().find(|(_, missed)| *missed == 0) {
         Some((share, _)) if messages.p99 == 0 => format!("at least {share} were up to date"),
         Some((share, _)) => format!("at least {share} were up to date (p99 staleness {p99})"),
@@ -356,23 +379,34 @@ fn on_local_reads(stress: &[Stress]) -> Option<Text> {
     )))
 }
 
-/// Returns the main figures of all stress runs, with their names in `values.tex`.
+/// Returns the main results of all stress runs, with their names in `values.tex`.
 pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
     let stress = &context.for_answers().data.stress;
-    let Some(outage_ns) = verdicts(stress).map(|it| it.check.longest_outage_ns).max() else {
+    let Some(outage_ns) = verdicts(stress)
+        .map(|verdict| verdict.check.longest_outage_ns)
+        .max()
+    else {
         return Vec::new();
     };
-    let behind = staleness(stress, |it| it.milliseconds);
+    let behind = staleness(stress, |stale| stale.milliseconds);
     let counts = [
         ("Operations", sum(stress.iter().map(Stress::operations))),
-        ("Acknowledged", total(stress, |it| it.check.acknowledged)),
+        (
+            "Acknowledged",
+            total(stress, |verdict| verdict.check.acknowledged),
+        ),
         ("Faults", effective_count(stress)),
         ("Violations", sum(stress.iter().map(Stress::violations))),
         ("Outage", outage_ns / 1_000_000),
-        ("LocalReads", total(stress, |it| it.check.staleness.reads)),
+        (
+            "LocalReads",
+            total(stress, |verdict| verdict.check.staleness.reads),
+        ),
     ];
     let mut values = Vec::from(counts.map(|(name, count)| (name, Cell::count(count))));
-    let cell = |of: fn(Percentiles) -> u64| behind.map(of).map_or(Cell::Unknown, Cell::count);
+    let cell = |percentile: fn(Percentiles) -> u64| {
+        behind.map(percentile).map_or(Cell::Unknown, Cell::count)
+    };
     values.push(("BehindPNinetyNine", cell(|ms| ms.p99)));
     values.push(("BehindMax", cell(|ms| ms.max)));
     values
@@ -380,9 +414,9 @@ pub(crate) fn values(context: &Context<'_>) -> Vec<(&'static str, Cell)> {
 
 /// Describes the sends whose outcome is unknown.
 pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
-    let sends = total(stress, |it| it.check.unknown_sends);
-    let appeared = total(stress, |it| it.check.unknown_appeared);
-    let implied = total(stress, |it| it.check.unknown_implied);
+    let sends = total(stress, |verdict| verdict.check.unknown_sends);
+    let appeared = total(stress, |verdict| verdict.check.unknown_appeared);
+    let implied = total(stress, |verdict| verdict.check.unknown_implied);
     verdicts(stress).next()?;
     if sends == 0 {
         return Some(Text::plain("Every send had a known outcome."));
@@ -400,7 +434,7 @@ pub(crate) fn on_unknown_sends(stress: &[Stress]) -> Option<Text> {
 /// Describes the comparison of the replicas' digests.
 fn digests(stress: &[Stress]) -> Option<Text> {
     verdicts(stress).next()?;
-    let compared = total(stress, |it| it.check.digests_compared);
+    let compared = total(stress, |verdict| verdict.check.digests_compared);
     Some(Text::plain(match (compared, violated(stress, DIGEST)) {
         (0, _) => format!("{MARK} The states of the replicas were never compared."),
         (compared, 0) => format!(
@@ -417,7 +451,7 @@ fn digests(stress: &[Stress]) -> Option<Text> {
 
 /// Returns the longest time without a successful send: `4.27 s`.
 pub(crate) fn longest_outage(stress: &[Stress]) -> Option<String> {
-    let outages = verdicts(stress).map(|it| it.check.longest_outage_ns);
+    let outages = verdicts(stress).map(|verdict| verdict.check.longest_outage_ns);
     Some(format!("{} s", sig3(outages.max()? as f64 / 1e9)))
 }
 

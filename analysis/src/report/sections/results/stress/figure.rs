@@ -21,7 +21,8 @@ use crate::report::wording::context::Context;
 /// The maximum number of plots. Runs with violations come first.
 const MAX_DRAWN: usize = 6;
 
-/// The kinds of faults that hit single replicas, with their letters in the lanes of these.
+/// The kinds of faults that hit single replicas, with the letters that mark them in a replica's
+/// lane.
 const LETTERS: [(FaultKind, char); 6] = [
     (FaultKind::Kill, 'K'),
     (FaultKind::Pause, 'P'),
@@ -73,11 +74,13 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
                 .iter()
                 .filter_map(|second| Some((f64::from(second.second), second.ok_per_s(end_s)?)))
                 .collect(),
-            // The lanes of replicas have whole seconds too, and the bursts before faults would dwarf the rest.
-            tenths: timeline
-                .tenths(op, end_s)
-                .filter(|_| timeline.replicas.is_empty())
-                .unwrap_or_default(),
+            // Beside replica lanes, use their 1 s resolution: at 0.1 s, the bursts before faults
+            // would dwarf the rest.
+            tenths: if timeline.replicas.is_empty() {
+                timeline.tenths(op, end_s).unwrap_or_default()
+            } else {
+                Vec::new()
+            },
         })
     });
     let kinds = FaultKind::ALL
@@ -100,7 +103,9 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
         .iter()
         .filter(|(_, letter)| faults().any(|fault| fault.2 == *letter));
     faults::Faults {
-        letters: Vec::from_iter(used.map(|(kind, letter)| format!("{letter}: {kind}"))),
+        letters: used
+            .map(|(kind, letter)| format!("{letter}: {kind}"))
+            .collect(),
         heading: heading(format!("stress-{}", run.name), title),
         series: series.collect(),
         lanes: lanes.filter(|lane| !lane.bands_s.is_empty()).collect(),
@@ -110,23 +115,23 @@ fn plot_input(stress: &Stress, run: &Run) -> faults::Faults {
     }
 }
 
-/// Returns the lanes of the replicas. Older results have no seconds of replicas, and so no lanes.
+/// Returns the lanes of the replicas. Older results have no per-second samples, and so no lanes.
 fn replicas(run: &Run) -> Vec<Replica> {
     let Some(timeline) = &run.timeline else {
         return Vec::new();
     };
     let mut highest: BTreeMap<u32, u64> = BTreeMap::new();
-    for seen in timeline.replicas.values().flatten() {
-        let index = highest.entry(seen.second).or_default();
-        *index = seen.applied_index.unwrap_or(0).max(*index);
+    for sample in timeline.replicas.values().flatten() {
+        let index = highest.entry(sample.second).or_default();
+        *index = sample.applied_index.unwrap_or(0).max(*index);
     }
-    let second = |seen: &ReplicaSecond| {
-        let unapplied = highest[&seen.second] - seen.applied_index?;
+    let second = |sample: &ReplicaSecond| {
+        let unapplied = highest[&sample.second] - sample.applied_index?;
         Some(Second {
-            begins_s: f64::from(seen.second),
-            leads: seen.leads(),
-            term: seen.term?,
-            lag: seen.lag_entries.unwrap_or(0).min(unapplied) as f64,
+            begins_s: f64::from(sample.second),
+            leads: sample.leads(),
+            term: sample.term?,
+            lag: sample.lag_entries.unwrap_or(0).min(unapplied) as f64,
             unapplied: unapplied as f64,
         })
     };
@@ -147,8 +152,8 @@ fn replicas(run: &Run) -> Vec<Replica> {
     timeline.replicas.iter().map(lane).collect()
 }
 
-/// Whether an event belongs into a replica's lane. A partition belongs to the replicas that lose the most links, which
-/// are the smaller side. Its detail lists the links: `1–2 3→1`.
+/// Whether an event belongs into a replica's lane. A partition belongs to the replicas that lose
+/// the most links, which are the smaller side. Its detail lists the links: `1–2 3→1`.
 fn concerns(event: &EventRow, id: u64) -> bool {
     if event.replica != 0 {
         return event.replica == id;
@@ -249,15 +254,24 @@ mod tests {
             event(4.0, "start", 1, ""),
             event(5.0, "pause", 3, "pause of the leader: replica 3 (3 leads)"),
         ];
-        let of = |begin, end| bands(events.iter(), begin, end, 10.0);
+        let bands_between = |begin, end| bands(events.iter(), begin, end, 10.0);
         assert_eq!(
-            of(EventKind::Kill, EventKind::Start),
+            bands_between(EventKind::Kill, EventKind::Start),
             [(1.0, 4.0), (2.0, 3.0)]
         );
-        assert_eq!(of(EventKind::Partition, EventKind::Mend), [(2.5, 3.5)]);
+        assert_eq!(
+            bands_between(EventKind::Partition, EventKind::Mend),
+            [(2.5, 3.5)]
+        );
         // The end of the fault is missing.
-        assert_eq!(of(EventKind::Loss, EventKind::Mend), [(1.5, 10.0)]);
-        assert_eq!(of(EventKind::Pause, EventKind::Resume), [(5.0, 10.0)]);
-        assert!(of(EventKind::Delay, EventKind::Mend).is_empty());
+        assert_eq!(
+            bands_between(EventKind::Loss, EventKind::Mend),
+            [(1.5, 10.0)]
+        );
+        assert_eq!(
+            bands_between(EventKind::Pause, EventKind::Resume),
+            [(5.0, 10.0)]
+        );
+        assert!(bands_between(EventKind::Delay, EventKind::Mend).is_empty());
     }
 }

@@ -38,7 +38,12 @@ pub(crate) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::question("stress", title);
     let mut scripted = Section::new("situations", "Scripted situations");
     let verdict = situations::verdict(context.for_answers());
-    scripted.list(Vec::from_iter(verdict.map(|it| Text::plain(it.1))));
+    scripted.list(
+        verdict
+            .into_iter()
+            .map(|(_, sentence)| Text::plain(sentence))
+            .collect::<Vec<_>>(),
+    );
     scripted.table(situations::table(context));
     section.section(scripted);
     if context.data.stress.is_empty() {

@@ -74,16 +74,16 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
     let mut table = table(context, "stress-runs", RUNS_CAPTION, &columns);
     for stress in &context.data.stress {
         let verdict = stress.verdict.as_ref();
-        let number = |of: fn(&StressVerdict) -> u64| {
-            verdict.map_or(Cell::Unknown, |verdict| Cell::count(of(verdict)))
+        let number = |field: fn(&StressVerdict) -> u64| {
+            verdict.map_or(Cell::Unknown, |verdict| Cell::count(field(verdict)))
         };
         let unread = |verdict: &StressVerdict| {
             let check = &verdict.check;
-            let there = check.unknown_appeared.saturating_add(check.unknown_implied);
-            check.unknown_sends.saturating_sub(there)
+            let stored = check.unknown_appeared.saturating_add(check.unknown_implied);
+            check.unknown_sends.saturating_sub(stored)
         };
-        let words = |of: fn(&StressVerdict) -> String| {
-            verdict.map_or(Cell::Unknown, |verdict| Cell::Text(of(verdict)))
+        let words = |field: fn(&StressVerdict) -> String| {
+            verdict.map_or(Cell::Unknown, |verdict| Cell::Text(field(verdict)))
         };
         table.row(vec![
             Cell::text(marked(stress)),
@@ -97,8 +97,8 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
             number(|verdict| verdict.check.unknown_sends),
             number(|verdict| verdict.check.unknown_appeared),
             number(unread),
-            Cell::number(verdict.map(|it| it.check.longest_outage_ns as f64 / 1e9)),
-            Cell::number(verdict.and_then(|it| Some(it.heal_ms? / 1e3))),
+            Cell::number(verdict.map(|verdict| verdict.check.longest_outage_ns as f64 / 1e9)),
+            Cell::number(verdict.and_then(|verdict| Some(verdict.heal_ms? / 1e3))),
         ]);
         let notes = verdict.into_iter().flat_map(|verdict| {
             let check = verdict.check.notes.iter();
@@ -119,6 +119,14 @@ pub(super) fn runs(context: &Context<'_>) -> Table {
 /// The maximum number of notes for one run.
 const MAX_NOTES: usize = 12;
 
+/// One kind of fault over all runs.
+#[derive(Default)]
+struct FaultTotals {
+    runs: u64,
+    runs_without_effect: u64,
+    tally: Tally,
+}
+
 /// A row for each requested kind of fault.
 pub(super) fn faults(context: &Context<'_>) -> Table {
     let columns = [
@@ -130,22 +138,26 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
         Column::text("seen", "observed"),
     ];
     let mut table = table(context, "stress-faults", FAULTS_CAPTION, &columns);
-    let mut kinds: BTreeMap<FaultKind, (u64, u64, Tally)> = BTreeMap::new();
+    let mut kinds: BTreeMap<FaultKind, FaultTotals> = BTreeMap::new();
     for (kind, tally) in verdicts(context).flat_map(|verdict| &verdict.faults) {
-        let (runs, never, of_kind) = kinds.entry(*kind).or_default();
-        *runs += 1;
-        *never += u64::from(tally.happened == 0);
-        let add = |to: &mut u64, more: u64| *to = to.saturating_add(more);
-        add(&mut of_kind.scheduled, tally.scheduled);
-        add(&mut of_kind.done, tally.done);
-        add(&mut of_kind.happened, tally.happened);
+        let totals = kinds.entry(*kind).or_default();
+        totals.runs += 1;
+        totals.runs_without_effect += u64::from(tally.happened == 0);
+        totals.tally.scheduled = totals.tally.scheduled.saturating_add(tally.scheduled);
+        totals.tally.done = totals.tally.done.saturating_add(tally.done);
+        totals.tally.happened = totals.tally.happened.saturating_add(tally.happened);
     }
-    for (kind, (runs, never, tally)) in kinds {
-        let name = match never {
+    for (kind, totals) in kinds {
+        let FaultTotals {
+            runs,
+            runs_without_effect,
+            tally,
+        } = totals;
+        let name = match runs_without_effect {
             0 => kind.name().to_owned(),
             _ => format!("{MARK} {kind}"),
         };
-        let runs = match never {
+        let runs = match runs_without_effect {
             0 => runs.to_string(),
             never => format!("{runs}, in {never} without an effect"),
         };
@@ -158,7 +170,7 @@ pub(super) fn faults(context: &Context<'_>) -> Table {
             Cell::text(observed_effect(context, kind)),
         ]);
     }
-    let frames = of_proxies(context, |it| it.frames);
+    let frames = proxy_total(context, |links| links.frames);
     if frames > 0 {
         table.notes.push(Text::plain(format!(
             "The replicas sent {} frames to each other in total.",
@@ -179,7 +191,7 @@ fn in_namespaces(verdict: &StressVerdict) -> bool {
 }
 
 /// Adds up a count of the links, over the runs with proxies.
-fn of_proxies(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
+fn proxy_total(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
     let with_proxies = verdicts(context).filter(|verdict| !in_namespaces(verdict));
     sum(with_proxies.map(|verdict| count(&verdict.link_totals)))
 }
@@ -188,13 +200,14 @@ fn of_proxies(context: &Context<'_>, count: fn(&LinkTotals) -> u64) -> u64 {
 /// those of frames from the links.
 fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
     let several = |n: u64, what| pluralize(n as usize, what);
-    let frames = |of, how: &str| format!("{} {how}", several(of_proxies(context, of), "frame"));
+    let frames =
+        |counter, how: &str| format!("{} {how}", several(proxy_total(context, counter), "frame"));
     let events = || {
         let runs = context.data.stress.iter();
         let runs = runs.filter_map(|stress| context.data.run_of(stress));
         let events = runs.flat_map(|run| &run.events);
         let of_kind = events.filter(|event| event.event == kind.begin());
-        sum(of_kind.map(|_| 1))
+        of_kind.count() as u64
     };
     match kind {
         FaultKind::Kill => format!("{} killed", several(events(), "process")),
@@ -205,23 +218,27 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
         FaultKind::Partition => {
             let by_proxies = format!(
                 "{}, {} broken",
-                frames(|it| it.dropped_by_cuts, "dropped"),
-                several(of_proxies(context, |it| it.broken), "connection")
+                frames(|links| links.dropped_by_cuts, "dropped"),
+                several(proxy_total(context, |links| links.broken), "connection")
             );
-            let has_counts = |it: &&StressVerdict| in_namespaces(it) && it.cuts_counted;
-            let kernels = || {
+            let has_counts =
+                |verdict: &&StressVerdict| in_namespaces(verdict) && verdict.cuts_counted;
+            let kernel_totals = || {
                 verdicts(context)
                     .filter(has_counts)
-                    .map(|it| it.link_totals)
+                    .map(|verdict| verdict.link_totals)
             };
             let by_kernel = format!(
                 "in network namespaces {} dropped, {} rejected with a reset",
-                several(sum(kernels().map(|it| it.dropped_by_cuts)), "packet"),
-                several(sum(kernels().map(|it| it.broken)), "packet")
+                several(
+                    sum(kernel_totals().map(|links| links.dropped_by_cuts)),
+                    "packet"
+                ),
+                several(sum(kernel_totals().map(|links| links.broken)), "packet")
             );
             match (
                 verdicts(context).any(|verdict| !in_namespaces(verdict)),
-                kernels().next().is_some(),
+                kernel_totals().next().is_some(),
             ) {
                 (true, true) => format!("{by_proxies}; {by_kernel}"),
                 (false, true) => by_kernel,
@@ -230,11 +247,11 @@ fn observed_effect(context: &Context<'_>, kind: FaultKind) -> String {
             }
         }
         FaultKind::Delay | FaultKind::Throttle => {
-            frames(|it| it.delayed, "delayed (delay and throttle)")
+            frames(|links| links.delayed, "delayed (delay and throttle)")
         }
-        FaultKind::Loss => frames(|it| it.lost, "lost"),
-        FaultKind::Duplicate => frames(|it| it.duplicated, "duplicated"),
-        FaultKind::Reorder => frames(|it| it.reordered, "reordered"),
+        FaultKind::Loss => frames(|links| links.lost, "lost"),
+        FaultKind::Duplicate => frames(|links| links.duplicated, "duplicated"),
+        FaultKind::Reorder => frames(|links| links.reordered, "reordered"),
     }
 }
 
@@ -250,14 +267,19 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
     ];
     let mut table = table(context, "stress-operations", OPERATIONS_CAPTION, &columns);
     let mut found: BTreeMap<(Kind, Option<Consistency>), [u64; 3]> = BTreeMap::new();
-    for of in verdicts(context).flat_map(|verdict| &verdict.check.operations) {
-        let counts = found.entry((of.kind, of.consistency)).or_default();
-        for (sum, more) in counts.iter_mut().zip([of.ok, of.failed, of.unknown]) {
+    for outcomes in verdicts(context).flat_map(|verdict| &verdict.check.operations) {
+        let counts = found
+            .entry((outcomes.kind, outcomes.consistency))
+            .or_default();
+        for (sum, more) in counts
+            .iter_mut()
+            .zip([outcomes.ok, outcomes.failed, outcomes.unknown])
+        {
             *sum = sum.saturating_add(more);
         }
     }
     for ((kind, consistency), [ok, failed, unknown]) in found {
-        let (name, promise) = match consistency {
+        let (name, guarantee) = match consistency {
             None if kind == Kind::Send => (
                 "–",
                 "an acknowledged message is stored once, and keeps its position",
@@ -276,7 +298,7 @@ pub(super) fn operations(context: &Context<'_>) -> Table {
             Cell::count(ok),
             Cell::count(failed),
             Cell::count(unknown),
-            Cell::text(promise),
+            Cell::text(guarantee),
         ]);
     }
     table
@@ -295,17 +317,28 @@ pub(super) fn staleness(context: &Context<'_>) -> Table {
     ];
     let mut table = table(context, "stress-staleness", STALENESS_CAPTION, &columns);
     for stress in &context.data.stress {
-        let staleness = stress.verdict.as_ref().map(|it| &it.check.staleness);
-        let Some(staleness) = staleness.filter(|it| it.reads > 0) else {
+        let staleness = stress
+            .verdict
+            .as_ref()
+            .map(|verdict| &verdict.check.staleness);
+        let Some(staleness) = staleness.filter(|staleness| staleness.reads > 0) else {
             continue;
         };
-        let row = |measure: &str, of: Percentiles| {
+        let row = |measure: &str, percentiles: Percentiles| {
             let mut cells = vec![
                 Cell::text(marked(stress)),
                 Cell::text(measure),
                 Cell::count(staleness.reads),
             ];
-            cells.extend([of.p50, of.p90, of.p99, of.max].map(Cell::count));
+            cells.extend(
+                [
+                    percentiles.p50,
+                    percentiles.p90,
+                    percentiles.p99,
+                    percentiles.max,
+                ]
+                .map(Cell::count),
+            );
             cells
         };
         table.row(row("ms", staleness.milliseconds));

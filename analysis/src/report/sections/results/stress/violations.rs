@@ -18,7 +18,7 @@ const MAX_SHOWN: usize = 3;
 const MAX_LINES: usize = 40;
 
 /// The maximum number of characters in a line of an excerpt, or in a reason.
-const MAX_LINE: usize = 240;
+const MAX_LINE_CHARS: usize = 240;
 
 const CAPTION: &str = "\
 Violations by rule. *Explained*: how many of them the run's verdict file explains with lines of \
@@ -29,7 +29,9 @@ pub(super) fn section(context: &Context<'_>) -> Section {
     let mut section = Section::new("violations", "Violated guarantees");
     let stress = context.data.stress.iter();
     let violated = stress.filter(|stress| stress.answer() == StressAnswer::Violated);
-    let violated = Vec::from_iter(violated.filter_map(|it| Some((it, it.verdict.as_ref()?))));
+    let violated: Vec<_> = violated
+        .filter_map(|stress| Some((stress, stress.verdict.as_ref()?)))
+        .collect();
     section.table(table(&violated));
     for (stress, verdict) in violated {
         if verdict.wrong_answers > 0 {
@@ -73,7 +75,13 @@ fn table(violated: &[(&Stress, &StressVerdict)]) -> Table {
         };
         for (rule, n) in &verdict.check.violated {
             let explained = verdict.check.violations.iter();
-            row(rule, *n, explained.filter(|it| it.rule == *rule).count());
+            row(
+                rule,
+                *n,
+                explained
+                    .filter(|violation| violation.rule == *rule)
+                    .count(),
+            );
         }
         if verdict.wrong_answers > 0 {
             let examples = verdict.wrong_examples.len();
@@ -105,19 +113,23 @@ fn first_line(text: &str) -> &str {
     text.lines().next().unwrap_or_default()
 }
 
-pub(super) fn cut(line: &str) -> String {
-    if line.chars().count() > MAX_LINE {
-        line.chars().take(MAX_LINE).collect::<String>() + "…"
+pub(super) fn truncated(line: &str) -> String {
+    if line.chars().count() > MAX_LINE_CHARS {
+        line.chars().take(MAX_LINE_CHARS).collect::<String>() + "…"
     } else {
         line.to_owned()
     }
 }
 
-/// Returns the lines of the excerpt with the usual cause, or the rest of the violation's text if there is none.
+/// Returns the lines of the excerpt with the usual cause, or the rest of the violation's text if
+/// there is none.
 fn lines(violation: &Violation) -> String {
     let all: Vec<String> = match violation.excerpt.as_slice() {
-        [] => violation.text.lines().skip(1).map(cut).collect(),
-        excerpt => excerpt.iter().map(|line| cut(&of_excerpt(line))).collect(),
+        [] => violation.text.lines().skip(1).map(truncated).collect(),
+        excerpt => excerpt
+            .iter()
+            .map(|line| truncated(&excerpt_line(line)))
+            .collect(),
     };
     let mut shown = all[..all.len().min(MAX_LINES)].to_vec();
     if all.len() > shown.len() {
@@ -125,13 +137,16 @@ fn lines(violation: &Violation) -> String {
     }
     if !violation.excerpt.is_empty() {
         let text = violation.text.lines().map(str::trim_start);
-        shown.extend(text.filter(|line| line.starts_with(USUAL_CAUSE)).map(cut));
+        shown.extend(
+            text.filter(|line| line.starts_with(USUAL_CAUSE))
+                .map(truncated),
+        );
     }
     shown.join("\n")
 }
 
 /// For example `   4,711   12.345678 s  process 3   ok      read of room 7: …`.
-fn of_excerpt(line: &Excerpt) -> String {
+fn excerpt_line(line: &Excerpt) -> String {
     let seconds = line.at_ns as f64 / 1e9;
     let who = line.process.map(|process| format!("process {process}"));
     let who = who.unwrap_or_default();

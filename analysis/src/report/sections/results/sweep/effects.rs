@@ -22,15 +22,15 @@ struct Effect<'c> {
     baseline: &'c Group<'c>,
 }
 
-fn of_setting<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
+fn setting_effects<'c>(context: &'c Context<'c>, setting: Setting) -> Vec<Effect<'c>> {
     let curves = context.curves_of(setting);
     let judged = curves.iter().flat_map(|curve| judged_by(curve, setting));
     judged
-        .flat_map(|(metric, points)| along(context, setting, metric, &points))
+        .flat_map(|(metric, points)| curve_effects(context, setting, metric, &points))
         .collect()
 }
 
-fn along<'c>(
+fn curve_effects<'c>(
     context: &Context<'_>,
     setting: Setting,
     metric: Metric,
@@ -39,11 +39,11 @@ fn along<'c>(
     let [first, _, ..] = points else {
         return Vec::new();
     };
-    let wider: Vec<_> = points
+    let with_error_runs: Vec<_> = points
         .iter()
         .map(|group| group.counting_for(metric))
         .collect();
-    let counted = |at: usize| wider[at].as_ref().unwrap_or(points[at]);
+    let counted = |at: usize| with_error_runs[at].as_ref().unwrap_or(points[at]);
     let is_interleaved = points
         .iter()
         .all(|group| share_directory(&group.runs, &first.runs));
@@ -89,7 +89,7 @@ pub(crate) fn comparisons(context: &Context<'_>) -> Vec<Comparison> {
     let all = context
         .varied
         .iter()
-        .flat_map(|varied| of_setting(context, varied.setting));
+        .flat_map(|varied| setting_effects(context, varied.setting));
     all.map(|effect| effect.comparison).collect()
 }
 
@@ -99,7 +99,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut commands = Vec::new();
     let mut comparisons = Vec::new();
     for setting in context.varied.iter().map(|varied| varied.setting) {
-        let effects = of_setting(context, setting);
+        let effects = setting_effects(context, setting);
         let baseline = |effect: &Effect<'_>| Results::spelled(effect.baseline, setting);
         for same in grouped_by(&effects, |effect| baseline(effect)) {
             let layout = TableLayout {
@@ -122,13 +122,13 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
     if context.is_sweep() && context.swept().any(|varied| varied.setting != setting) {
         return None;
     }
-    let effects = of_setting(context, setting).into_iter();
+    let effects = setting_effects(context, setting).into_iter();
     effects::finding(&effects.map(|effect| effect.comparison).collect::<Vec<_>>())
 }
 
 /// Returns the finding on a setting, or else names the table that stands for it.
 pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
-    if of_setting(context, setting).is_empty() {
+    if setting_effects(context, setting).is_empty() {
         return effects::pointer(TableId::Results);
     }
     finding(context, setting).unwrap_or_else(|| effects::pointer(TableId::Effects))

@@ -12,13 +12,17 @@ use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::varied::{Varied, distinguishing, phrase};
 
-/// Returns the main metric of a sweep over several keys. The setting with the fewest values has the columns.
+/// Returns the main metric of a sweep over several keys. The setting with the fewest values has the
+/// columns.
 pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
     let widest = |varied: &&Varied| varied.curves.iter().map(Vec::len).max();
     let across = context
         .swept()
         .min_by_key(|varied| (widest(varied), Reverse(varied.setting)));
-    let setting = across.filter(|_| context.is_sweep())?.setting;
+    if !context.is_sweep() {
+        return None;
+    }
+    let setting = across?.setting;
     let value = |group: &Group<'_>| setting.of(group.config());
     let mut groups = context
         .select(|group| !group.is_null_system() && !group.has_faults() && value(group).is_some());

@@ -106,7 +106,8 @@ fn results(context: &Context<'_>) -> Option<Table> {
     Some(table)
 }
 
-/// Names the faults that the outages follow, and their rows if these differ in them.
+/// Names the faults behind the outages. If the faults differ between rows, each note names its
+/// rows.
 fn fault_notes(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<Text> {
     let with_outage = groups
         .iter()
