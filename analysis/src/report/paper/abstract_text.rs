@@ -1,6 +1,6 @@
-//! The abstract.
+//! Composes the paper's abstract from the set-up and the main conclusions.
 
-use super::conclusions::{self, on_bets, on_consensus, on_replicas};
+use super::conclusions::{self, on_actor_design, on_consensus, on_replicas};
 use super::{latency, speed, sweep};
 use crate::input::system::Subject;
 use crate::lists::{distinct, listed, present};
@@ -48,13 +48,16 @@ pub(super) fn paragraphs(
     let lessons = [
         on_consensus(context),
         on_replicas(context),
-        on_bets(context),
+        on_actor_design(context),
     ];
-    let has_caveats = lessons.iter().flatten().any(|it| !it.caveats.is_empty())
+    let has_caveats = lessons
+        .iter()
+        .flatten()
+        .any(|conclusion| !conclusion.caveats.is_empty())
         || !caveats::sentences(context, &covered).is_empty()
         || caveats::delayed_ack(&context.all()).is_some()
-        || versions.is_some_and(|it| !it.caveats().is_empty());
-    let [consensus, replicas, bets] = lessons;
+        || versions.is_some_and(|versions| !versions.caveats().is_empty());
+    let [consensus, replicas, actor_design] = lessons;
     let mut first = format!("This report evaluates {subject}.");
     let mut set_up = None;
     if consensus.is_some() || replicas.is_some() {
@@ -84,7 +87,7 @@ pub(super) fn paragraphs(
             Some(format!("{method} {}", conclusions::verdict(summary))),
             gaps,
             outage,
-            bets.map(|it| it.lesson),
+            actor_design.map(|conclusion| conclusion.lesson),
         ])),
         paragraph(present([
             Some(directories(context, versions)),
@@ -97,9 +100,9 @@ pub(super) fn paragraphs(
 fn directories(context: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> String {
     let sources = context.data.sources.iter();
     let names = sources
-        .map(|it| it.name.as_str())
+        .map(|source| source.name.as_str())
         .chain(versions.map(Versions::directory));
-    let names = distinct(names.map(|it| format!("“{it}”")));
+    let names = distinct(names.map(|name| format!("“{name}”")));
     let noun = if names.len() == 1 {
         "directory"
     } else {

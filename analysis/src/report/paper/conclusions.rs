@@ -1,4 +1,5 @@
-//! The conclusions of the paper. Each is a lesson that the data select, with its conditions, its reason and its caveats.
+//! The conclusions of the paper. Each is a lesson that the data select, with its conditions, its
+//! reason and its caveats.
 
 use telegraft_formats::results::LatencyUs;
 use telegraft_formats::settings::Setting;
@@ -30,7 +31,7 @@ use crate::report::wording::{caveats, site};
 const IMMEDIATE_MS: f64 = 100.0;
 
 /// A time is much longer than another from this factor on.
-const MUCH: f64 = 1.5;
+const MUCH_LONGER: f64 = 1.5;
 
 /// What the cluster has, and its ceiling lacks.
 const CONSENSUS: &str = "adding a log and consensus";
@@ -67,7 +68,7 @@ pub(super) fn conclusions(
     versions: Option<&Versions<'_, '_>>,
 ) -> Vec<Conclusion> {
     present([
-        on_bets(context),
+        on_actor_design(context),
         on_consistency(context, summary),
         on_consensus(context),
         on_latency(context),
@@ -85,20 +86,25 @@ fn on_versions(versions: &Versions<'_, '_>) -> Option<Conclusion> {
     })
 }
 
-/// Gives the verdict on each bet of the actors' design.
-pub(super) fn on_bets(context: &Context<'_>) -> Option<Conclusion> {
+/// Gives the verdict on each design choice of the consensus actor.
+pub(super) fn on_actor_design(context: &Context<'_>) -> Option<Conclusion> {
     let verdicts = actors::verdicts(context);
-    let judgements = Vec::from_iter(verdicts.iter().map(|it| it.judgement.as_str()));
-    let groups = Vec::from_iter(verdicts.iter().flat_map(|it| it.groups));
-    groups.first()?;
+    if verdicts.is_empty() {
+        return None;
+    }
+    let judgements: Vec<_> = verdicts
+        .iter()
+        .map(|verdict| verdict.judgement.as_str())
+        .collect();
+    let groups: Vec<_> = verdicts.iter().flat_map(|verdict| verdict.groups).collect();
     let lesson = format!("Under overload, {}.", judgements.join("; "));
     let reasons = verdicts
         .into_iter()
-        .map(|it| it.reason.or(Some(it.evidence)));
+        .map(|verdict| verdict.reason.or(Some(verdict.evidence)));
     Conclusion::new(context, &groups, lesson, reasons)
 }
 
-/// Whether a stress run or a situation has checked the answers under faults.
+/// Whether a stress run or a situation has checked the responses under faults.
 pub(super) fn has_faults(context: &Context<'_>) -> bool {
     !context.data.stress.is_empty() || !context.data.situations.is_empty()
 }
@@ -164,13 +170,13 @@ fn effect(context: &Context<'_>, group: &Group<'_>, change: &str, found: Differe
         _ if site::is_local(group.runs[0]) => "On one machine with".to_owned(),
         _ => "In this set-up with".to_owned(),
     };
-    let said = [
+    let already_named = [
         Setting::Clients,
         Setting::Transport,
         Setting::Cpus,
         Setting::MessageBytes,
     ];
-    let mut load = phrases::settings(context, group, &context.constant(group, &said));
+    let mut load = phrases::settings(context, group, &context.constant(group, &already_named));
     load.retain(|setting| *setting != clients(group));
     load.insert(0, phrases::mix(context, group));
     format!(
@@ -228,14 +234,16 @@ fn effect_for_abstract(
         phrases::settings(context, group, &[]),
     ]
     .concat();
-    let (load, untested) = (listed(&load, "and"), phrases::limits(&[found]));
+    let load = listed(&load, "and");
+    let untested = phrases::limits(&[found]);
     format!(
         "With {load}, {change} {}{untested}.",
         throughput_change(found)
     )
 }
 
-/// Compares the usual cluster with its ceiling, and divides the loss between the log and the replication.
+/// Compares the usual cluster with its ceiling, and divides the loss between the log and the
+/// replication.
 pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     let (group, found) = beside_ceiling(context)?;
     let [with, without] = found.figures.map(sig3);
@@ -243,19 +251,7 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
         "With {}, throughput is {with} ops/s, compared with {without} for the same server without consensus or a log.",
         phrases::mix(context, group)
     );
-    let is_alone = |it: &&Group<'_>| it.config().replicas == 1 && same_but_replicas(it, group);
-    let alone = context.groups.iter().find(is_alone);
-    let alone = alone.and_then(|it| share_of_ceiling(it, main_op(it), context));
-    let alone = alone.filter(|it| {
-        it.is_significant() && it.ratio.value > found.ratio.value && it.ratio.value < 1.0
-    });
-    let single = alone.map(|share| {
-        format!(
-            "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %.",
-            sig3(share.figures[0]),
-            percent_off(share.ratio.value)
-        )
-    });
+    let single = single_replica_loss(context, group, found);
     let (mut others, losses) = other_losses(context, group);
     let lesson = effect(context, group, CONSENSUS, found) + &losses;
     others.push(group);
@@ -267,28 +263,53 @@ pub(super) fn on_consensus(context: &Context<'_>) -> Option<Conclusion> {
     )
 }
 
-/// Returns the other loads that have a ceiling, and a sentence with their losses, which begins with a space or is empty.
+/// Gives the part of the `loss` against the ceiling that a single replica already has.
+fn single_replica_loss(
+    context: &Context<'_>,
+    group: &Group<'_>,
+    loss: Difference,
+) -> Option<String> {
+    let single = context
+        .groups
+        .iter()
+        .find(|other| other.config().replicas == 1 && same_but_replicas(other, group))?;
+    let share = share_of_ceiling(single, main_op(single), context)?;
+    let is_part = share.ratio.value > loss.ratio.value && share.ratio.value < 1.0;
+    if !share.is_significant() || !is_part {
+        return None;
+    }
+    Some(format!(
+        "A single replica, which writes its log but replicates nothing, reaches {} ops/s, already a drop of {} %.",
+        sig3(share.figures[0]),
+        percent_off(share.ratio.value)
+    ))
+}
+
+/// Returns the other loads that have a ceiling, and a sentence with their losses, which begins with
+/// a space or is empty.
 fn other_losses<'c, 'a>(
     context: &'c Context<'a>,
     usual: &Group<'a>,
 ) -> (Vec<&'c Group<'a>>, String) {
     let mut others = transports::with_ceilings(context);
     others.retain(|group| *group != usual && Claim::ReplicationCost.is_allowed(context, group));
-    let loss = |it: &&Group<'_>| {
-        let found = share_of_ceiling(it, main_op(it), context)?;
-        let (mix, transport) = (phrases::mix(context, it), phrases::over_transport(it));
+    let loss = |group: &&Group<'_>| {
+        let found = share_of_ceiling(group, main_op(group), context)?;
+        let mix = phrases::mix(context, group);
+        let transport = phrases::over_transport(group);
         let percent = percent_off(found.ratio.value);
         (found.is_significant() && found.ratio.value < 1.0)
             .then(|| format!("{percent} % with {mix} {transport}"))
     };
-    let sentence = match &Vec::from_iter(others.iter().filter_map(loss))[..] {
+    let losses: Vec<String> = others.iter().filter_map(loss).collect();
+    let sentence = match &losses[..] {
         [] => String::new(),
         losses => format!(" Throughput drops by {}.", listed(losses, "and")),
     };
     (others, sentence)
 }
 
-/// Judges the wait of the usual load, and then that with the slowest network or disk.
+/// Judges the latency under the main load, and then with the slowest network or disk.
 fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
     let group = *loads(context).first()?;
     if !Claim::PerceivedLatency.is_allowed(context, group) {
@@ -322,7 +343,7 @@ fn dominant_delay(context: &Context<'_>) -> Option<String> {
     bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));
     let (group, bound_ms) = bounds.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let p50_ms = floor::p50_ms(group)?;
-    (bound_ms..bound_ms * MUCH).contains(&p50_ms).then(|| {
+    (bound_ms..bound_ms * MUCH_LONGER).contains(&p50_ms).then(|| {
         format!(
             "With {}, network and disk set a lower bound of {} ms, and the median send takes {} ms.",
             listed(phrases::load(context, group, &[]), "and"),
@@ -332,14 +353,16 @@ fn dominant_delay(context: &Context<'_>) -> Option<String> {
     })
 }
 
-/// Compares the outage after the measured fault with the election timeout. The faults of a stress run may cost more.
+/// Compares the outage after the measured fault with the election timeout. The faults of a stress
+/// run may cost more.
 fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
     let group = failover::usual(context)?[0];
     if !Claim::FailoverTime.is_allowed(context, group) {
         return None;
     }
     let ms = failover::outage_ms(group)?.value;
-    let is_long = failover::election_ms(group.config()).map(|[_, most]| ms > most.value * MUCH);
+    let is_long =
+        failover::election_ms(group.config()).map(|[_, most]| ms > most.value * MUCH_LONGER);
     let effect = match is_long {
         _ if failover::unended(group) > 0 => "did not always resume within the trial",
         _ if !failover::is_outage(group) => "continue without an outage",
@@ -363,12 +386,13 @@ fn on_outage(context: &Context<'_>) -> Option<Conclusion> {
 
 /// Returns the words for the step from the smallest cluster to the largest, and its effect.
 fn more_replicas(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Difference)> {
-    let (small, large) = (sizes.first()?, sizes.last()?);
+    let small = sizes.first()?;
+    let large = sizes.last()?;
     if !Claim::ReplicationCost.is_allowed(context, large) {
         return None;
     }
     let found = difference(large, small, main_op(large), Metric::OkPerS)?;
-    let [from, to] = [small, large].map(|it| it.config().replicas);
+    let [from, to] = [small, large].map(|group| group.config().replicas);
     Some((format!("going from {from} to {to} replicas"), found))
 }
 
@@ -378,28 +402,29 @@ pub(super) fn on_replicas(context: &Context<'_>) -> Option<Conclusion> {
         return None;
     };
     let (change, found) = more_replicas(context, &[small, large])?;
-    let more = large.config().replicas;
-    let is_work = found.is_significant()
+    let size = large.config().replicas;
+    let is_cpu_cost = found.is_significant()
         && found.ratio.value < 1.0
         && Claim::CpuCost.is_allowed(context, large);
     let why = match [small, large].map(sharing::leader_us) {
-        _ if !is_work || phrases::share_of_sends(context, large) == 0.0 => None,
+        _ if !is_cpu_cost || phrases::share_of_sends(context, large) == 0.0 => None,
         [Some(from), Some(to)] => (to > from).then(|| {
             let [from, to] = [from, to].map(sig3);
             format!("The leader's CPU time per operation grows from {from} to {to} µs.")
         }),
         _ => None,
     };
-    let spare = Some((more - 1) / 2).filter(|it| *it > 0);
-    let spare = spare
-        .map(|it| format!("A cluster of {more} replicas tolerates the failure of {it} of them."));
+    let tolerated = (size - 1) / 2;
+    let fault_tolerance = (tolerated > 0).then(|| {
+        format!("A cluster of {size} replicas tolerates the failure of {tolerated} of them.")
+    });
     let lesson = effect(context, large, &change, found);
     let reasons = [
         replicas::by_other_loads(context, &[small, large]),
         why,
         insignificant_steps(context),
         replicas::on_sharing(context),
-        spare,
+        fault_tolerance,
     ];
     Conclusion::new(context, &[small, large], lesson, reasons)
 }

@@ -22,14 +22,15 @@ const COLUMNS: [Column; 5] = [
     Column::number("ops_per_s", "rate", "ops/s"),
 ];
 
-/// Returns the usual open loops without faults, or else the first usual configuration. The first is most like a chat.
+/// Returns the usual open loops without faults, or else the first usual configuration. The first is
+/// most like a chat.
 pub(super) fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
     let mut usual = context.usual_groups();
-    usual.retain(|it| !it.valid_runs.is_empty());
-    let mut usual = of_first_directory(usual, |it| it.directory());
-    let is_calm = |it: &&Group<'_>| it.is_open() && !it.has_faults();
-    if usual.iter().any(is_calm) {
-        usual.retain(is_calm);
+    usual.retain(|group| !group.valid_runs.is_empty());
+    let mut usual = of_first_directory(usual, |group| group.directory());
+    let is_open_without_faults = |group: &&Group<'_>| group.is_open() && !group.has_faults();
+    if usual.iter().any(is_open_without_faults) {
+        usual.retain(is_open_without_faults);
     } else {
         usual.truncate(1);
     }
@@ -46,7 +47,8 @@ pub(super) fn sentence(context: &Context<'_>, group: &Group<'_>) -> Option<Strin
 /// Has a row for each operation of each load. A user's program has no table of lower bounds, so
 /// its runs with an added RTT follow here.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let (mut groups, delayed) = (loads(context), floor::by_round_trip(context));
+    let mut groups = loads(context);
+    let delayed = floor::by_round_trip(context);
     groups.retain(|group| !delayed.contains(group));
     groups.extend(&delayed);
     let shown = context.data.percentiles_or(&[P50, P90, P99]);

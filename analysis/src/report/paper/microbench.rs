@@ -1,4 +1,4 @@
-//! The paper's section on single parts, from criterion's directory.
+//! The paper's section on microbenchmarks, from criterion's directory.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -15,34 +15,36 @@ pub(super) const SWITCH: &str = "HasParts";
 
 /// Separates criterion's directory from the results.
 pub(super) fn split_off(paths: &[PathBuf]) -> Result<(Option<&Path>, Vec<PathBuf>), AnalysisError> {
-    let (criterion, results): (Vec<_>, Vec<_>) = paths.iter().partition(|it| is_criterion(it));
+    let (criterion, results): (Vec<_>, Vec<_>) = paths.iter().partition(|path| is_criterion(path));
     match criterion[..] {
         [.., last] if results.is_empty() || criterion.len() > 1 => {
             let reason = "a paper needs results, plus at most one criterion directory";
             Err(unreadable(last, reason.to_owned()).into())
         }
         _ => Ok((
-            criterion.first().map(|it| it.as_path()),
+            criterion.first().map(|path| path.as_path()),
             results.into_iter().cloned().collect(),
         )),
     }
 }
 
-/// Tells the author how to show more, or how to show the section at all in a `main` from an earlier version.
+/// Tells the author how to show more, or how to show the section at all in a `main` from an earlier
+/// version.
 pub(super) fn advice(main: &Path) -> String {
-    if fs::read_to_string(main).is_ok_and(|it| !it.contains("generated/parts")) {
+    if fs::read_to_string(main).is_ok_and(|text| !text.contains("generated/parts")) {
         return "main.tex has no section on microbenchmarks. Add \\input{generated/parts} to it."
             .to_owned();
     }
     "\\input{generated/part-GROUP} adds the plot and the table of a group of benchmarks.".to_owned()
 }
 
-/// Returns the names and contents of the files. The section has only the overview; the author can add any group.
+/// Returns the names and contents of the files. The section has only the overview; the author can
+/// add any group.
 pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, AnalysisError> {
     let (document, _) = compose(&criterion::read(directory, None)?, None);
     let tex =
         |name: &str, text: String| (format!("{name}.tex"), format!("{MARK}{text}").into_bytes());
-    let sentences = Vec::from_iter(document.summary().sentences().map(Text::terminal));
+    let sentences: Vec<_> = document.summary().sentences().map(Text::terminal).collect();
     let section = format!(
         "{} Table~\\ref{{tab:parts}} lists the fastest and the slowest benchmark of each group.\n\n{}",
         paragraph(&Text::plain(sentences.join(" "))).trim_end(),
@@ -54,18 +56,22 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
     let mut files = vec![tex("parts", section)];
     for group in &document.sections {
         let is_own = |name: &str| name.split('_').next() == Some(group.anchor);
-        let figures = Vec::from_iter(document.figures().into_iter().filter(|it| is_own(&it.name)));
-        let floats = String::from_iter(figures.iter().map(|it| float(&it.name, it)));
+        let mut figures = document.figures();
+        figures.retain(|figure| is_own(&figure.name));
+        let floats: String = figures
+            .iter()
+            .map(|figure| float(&figure.name, figure))
+            .collect();
         let table = document
             .tables()
             .into_iter()
             .find(|table| table.name == group.anchor)
-            .map(|it| it.brief().latex_on_wide_page());
+            .map(|table| table.brief().latex_on_wide_page());
         files.push(tex(group.anchor, floats + &table.unwrap_or_default()));
         files.extend(
             figures
                 .iter()
-                .map(|it| (format!("{}.pdf", it.name), it.pdf.clone())),
+                .map(|figure| (format!("{}.pdf", figure.name), figure.pdf.clone())),
         );
     }
     Ok(files)

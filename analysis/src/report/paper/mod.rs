@@ -1,4 +1,5 @@
-//! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below `generated/`.
+//! Writes a LaTeX project: `main.tex`, which belongs to the author, and the results below
+//! `generated/`.
 
 mod abstract_text;
 mod conclusions;
@@ -62,7 +63,8 @@ pub struct Paper {
 /// Writes the paper on the result directories `paths` into `out`, which is created if necessary.
 ///
 /// # Errors
-/// If the results cannot be read, a file cannot be written, or a file below `generated/` is not from this function.
+/// If the results cannot be read, a file cannot be written, or a file below `generated/` is not
+/// from this function.
 pub fn write_paper(paths: &[PathBuf], out: &Path) -> Result<Paper, AnalysisError> {
     write_paper_with(paths, &[], out)
 }
@@ -80,38 +82,45 @@ pub fn write_paper_with(
     // These notes are for the author, so the command prints them.
     data.unused.clear();
     // Only the comparison of systems and the macros see all results.
-    let (context, all) = (Context::new(&data), Context::new(&read));
+    let context = Context::new(&data);
+    let all = Context::new(&read);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
     let versions = Versions::of(&all);
     let versions = versions.as_ref();
     let parts = questions::parts(&context, &summary, &document, &all, versions);
-    let mut others = Vec::from_iter(
-        read.of_others()
-            .map(|it| format!("The paper uses {} only in comparisons.", it.subject.name())),
-    );
-    let values = if others.is_empty() {
+    let mut notes: Vec<String> = read
+        .of_others()
+        .map(|other| {
+            format!(
+                "The paper uses {} only in comparisons.",
+                other.subject.name()
+            )
+        })
+        .collect();
+    let values = if notes.is_empty() {
         values::values(&context, &summary)
     } else {
-        let (own, summary) = (&summary.verdict, Summary::new(&all));
-        if summary.consistent == Some(false) && summary.verdict != *own {
-            others.push(format!("The verdict on all systems: {}", summary.verdict));
+        let overall = Summary::new(&all);
+        if overall.consistent == Some(false) && overall.verdict != summary.verdict {
+            notes.push(format!("The verdict on all systems: {}", overall.verdict));
         }
-        values::values(&all, &summary)
+        values::values(&all, &overall)
     };
     let answered = parts.iter().filter(|part| !part.answer.is_empty());
     let switches = answered.filter_map(|part| Some(define(part.switch?, "")));
+    let mut macros = values + &subject_macros(&context) + &switches.collect::<String>();
+    if criterion.is_some() {
+        macros += &define(microbench::SWITCH, "");
+    }
     let mut texts = vec![
-        (
-            "values".to_owned(),
-            values + &credit(&context) + &switches.collect::<String>(),
-        ),
+        ("values".to_owned(), macros),
         (
             "abstract".to_owned(),
             latex_abstract(&context, &summary, versions),
         ),
         ("method".to_owned(), method(&context, &document, versions)),
-        ("threats".to_owned(), limits(&context)),
+        ("threats".to_owned(), threats_section(&context)),
         (
             "conclusions".to_owned(),
             lessons(&conclusions::conclusions(&context, &summary, versions)),
@@ -120,8 +129,7 @@ pub fn write_paper_with(
     let mut files = Vec::new();
     if let Some(directory) = criterion {
         files = microbench::files(directory)?;
-        texts[0].1 += &define(microbench::SWITCH, "");
-        others.push(microbench::advice(&out.join("main.tex")));
+        notes.push(microbench::advice(&out.join("main.tex")));
     } else {
         // The figures of an earlier call must not stay in the paper.
         texts.push(("parts".to_owned(), String::new()));
@@ -134,7 +142,9 @@ pub fn write_paper_with(
             (format!("{}-figure", part.name), floats.collect()),
             (format!("{}-table", part.name), tables.collect()),
         ]);
-        files.extend(figures(part).map(|(name, it)| (format!("{name}.pdf"), it.pdf.clone())));
+        files.extend(
+            figures(part).map(|(name, figure)| (format!("{name}.pdf"), figure.pdf.clone())),
+        );
     }
     let texts = texts.into_iter();
     files.extend(
@@ -142,32 +152,29 @@ pub fn write_paper_with(
     );
     replace(&out.join(GENERATED), &files)?;
     let unanswered = parts.iter().filter(|part| {
-        let is_open = part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
-        is_open && part.switch.is_none() && part.command(&data.subject).is_some()
+        let is_unanswered =
+            part.answer.is_empty() || part.name == "consistency" && part.lack.is_some();
+        is_unanswered && part.switch.is_none() && part.command(&data.subject).is_some()
     });
     // A configuration of a later directory may fit into no table.
-    let hidden = Hidden::of(&context).filter(|_| data.sources.len() > 1);
-    let unshown = Vec::from_iter(hidden.map(|it| {
-        format!("The paper may leave out {it}. The report, without --paper, has them all.")
-    }));
+    if data.sources.len() > 1
+        && let Some(hidden) = Hidden::of(&context)
+    {
+        notes.push(format!(
+            "The paper may leave out {hidden}. The report, without --paper, has them all."
+        ));
+    }
     let main = out.join("main.tex");
     let is_new = create_main(&main)?;
     // The author's file may be older than this section.
-    let has_section = fs::read_to_string(&main).is_ok_and(|it| it.contains("versions-"));
-    let outdated =
-        Vec::from_iter((versions.is_some() && !has_section).then(|| OUTDATED.to_owned()));
+    let has_section = fs::read_to_string(&main).is_ok_and(|text| text.contains("versions-"));
+    if versions.is_some() && !has_section {
+        notes.push(OUTDATED.to_owned());
+    }
     Ok(Paper {
         is_new,
         origin: origin(&data),
-        left_out: [
-            read.failures(),
-            read.unread(),
-            read.unused.clone(),
-            others,
-            unshown,
-            outdated,
-        ]
-        .concat(),
+        left_out: [read.failures(), read.unread(), read.unused.clone(), notes].concat(),
         unanswered: unanswered.map(|part| part.name).collect(),
     })
 }
@@ -182,7 +189,8 @@ fn replace(directory: &Path, files: &[(String, Vec<u8>)]) -> Result<(), Analysis
     }
     fs::create_dir_all(directory).map_err(io_failure("make", directory))?;
     for (name, content) in files {
-        let (path, new) = (directory.join(name), directory.join(format!(".{name}.new")));
+        let path = directory.join(name);
+        let new = directory.join(format!(".{name}.new"));
         let written = fs::write(&new, content).and_then(|()| fs::rename(&new, &path));
         written.map_err(io_failure("write", &path))?;
     }
@@ -195,7 +203,7 @@ fn create_main(path: &Path) -> Result<bool, AnalysisError> {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(false),
         created => {
             let written = created.and_then(|mut file| {
-                // Half a file would stay for ever.
+                // Later calls never overwrite this file, so a partial one must not stay.
                 file.write_all(MAIN.as_bytes())
                     .inspect_err(|_| drop(fs::remove_file(path)))
             });
@@ -220,21 +228,24 @@ fn list(items: &[Text]) -> String {
 }
 
 fn itemize(items: impl Iterator<Item = String>) -> String {
-    let items = String::from_iter(items.map(|it| format!("\\item {it}\n")));
+    let items: String = items.map(|item| format!("\\item {item}\n")).collect();
     format!("\\begin{{itemize}}\n{items}\\end{{itemize}}\n")
 }
 
 fn lessons(conclusions: &[Conclusion]) -> String {
-    let item = |it: &Conclusion| {
-        let evidence = [&it.reasons[..], &it.caveats].concat().join(" ");
-        let [lesson, evidence] = [&it.lesson, &evidence].map(|it| prose(&Text::plain(it)));
+    let item = |conclusion: &Conclusion| {
+        let evidence = [&conclusion.reasons[..], &conclusion.caveats]
+            .concat()
+            .join(" ");
+        let lesson = prose(&Text::plain(&conclusion.lesson));
+        let evidence = prose(&Text::plain(evidence));
         format!("\\textbf{{{lesson}}} {evidence}")
     };
     itemize(conclusions.iter().map(item))
 }
 
 /// Returns the threats to validity, and then the warnings without their references to a report.
-fn limits(context: &Context<'_>) -> String {
+fn threats_section(context: &Context<'_>) -> String {
     let warnings = warnings::sentences(context, Audience::Examiner);
     list(&threats::threats(context)) + &paragraph(&Text::plain(warnings.join(" ")))
 }
@@ -242,10 +253,14 @@ fn limits(context: &Context<'_>) -> String {
 /// Names the result directories, so that nobody takes another's measurements for their own.
 fn origin(data: &Data) -> String {
     let named = |source: &Source| match &source.environment {
-        Some(it) => format!("{} (host “{}”, {})", source.name, it.host, it.started_at),
+        Some(environment) => format!(
+            "{} (host “{}”, {})",
+            source.name, environment.host, environment.started_at
+        ),
         None => source.name.clone(),
     };
-    match &Vec::from_iter(data.sources.iter().map(named))[..] {
+    let names: Vec<String> = data.sources.iter().map(named).collect();
+    match &names[..] {
         [first, others @ ..] if !others.is_empty() => format!(
             "The numbers come from the directory {first} and, for experiments that it lacks, from {}.",
             listed(others, "and")
@@ -255,11 +270,11 @@ fn origin(data: &Data) -> String {
 }
 
 /// Returns the macros that tell `main.tex` its subject, and the version of Telegraft.
-fn credit(context: &Context<'_>) -> String {
+fn subject_macros(context: &Context<'_>) -> String {
     let built = context.data.environments().next();
-    let version = built.map_or("unknown".to_owned(), |it| {
-        let revision = it.git_revision.as_deref().unwrap_or("unknown");
-        format!("{}, revision {revision:.12}", it.version)
+    let version = built.map_or("unknown".to_owned(), |environment| {
+        let revision = environment.git_revision.as_deref().unwrap_or("unknown");
+        format!("{}, revision {revision:.12}", environment.version)
     });
     let switch = match context.data.subject {
         Subject::Telegraft => "IsTelegraft",
@@ -280,7 +295,7 @@ fn latex_abstract(
     summary: &Summary,
     versions: Option<&Versions<'_, '_>>,
 ) -> String {
-    let texts = abstract_text::paragraphs(context, summary, versions).map(|it| paragraph(&it));
+    let texts = abstract_text::paragraphs(context, summary, versions).map(|text| paragraph(&text));
     format!(
         "\\begin{{abstract}}\n\\noindent {}\n\\end{{abstract}}\n",
         texts.concat().trim_end()
@@ -293,9 +308,12 @@ fn method(
     document: &Document,
     versions: Option<&Versions<'_, '_>>,
 ) -> String {
-    let design = document.sections.iter().filter(|it| it.anchor == "design");
+    let design = document
+        .sections
+        .iter()
+        .filter(|section| section.anchor == "design");
     let paragraphs = design
-        .flat_map(|it| &it.blocks)
+        .flat_map(|section| &section.blocks)
         .filter_map(|block| match block {
             Block::Paragraph(text) => Some(paragraph(text)),
             _ => None,
@@ -324,14 +342,15 @@ fn method(
         let name: &str = id.into();
         let table = document
             .table(id)
-            .map(|it| it.for_readers().latex_on_wide_page());
-        paragraphs
-            .extend(table.map(|it| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{it}")));
+            .map(|table| table.for_readers().latex_on_wide_page());
+        paragraphs.extend(
+            table.map(|table| format!("Table~\\ref{{tab:{name}}} describes {what}.\n\n{table}")),
+        );
     }
-    let versions = versions.map_or(String::new(), |it| {
+    let versions = versions.map_or(String::new(), |versions| {
         format!(
             " The comparison of two versions takes all its runs from the directory {}, whose report describes their machine and noise.",
-            it.directory()
+            versions.directory()
         )
     });
     paragraphs.concat() + &paragraph(&Text::plain(origin(context.data) + &versions))
@@ -354,7 +373,7 @@ fn answer(part: &PaperSection, data: &Data) -> String {
     let tables = part
         .tables
         .iter()
-        .map(|it| format!("\\ref{{tab:{}}}", it.name));
+        .map(|table| format!("\\ref{{tab:{}}}", table.name));
     let named = |noun: &str, labels: Vec<String>| match labels.as_slice() {
         [] => None,
         [one] => Some(format!("{noun}~{one}")),
@@ -369,7 +388,7 @@ fn answer(part: &PaperSection, data: &Data) -> String {
     };
     let text: String = part.answer.iter().map(paragraph).collect();
     let lack = part.lack.map_or(String::new(), advised);
-    let caveats = distinct(part.tables.iter().flat_map(|it| it.caveats.clone()));
+    let caveats = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
     let caveats = match caveats.join(" ").as_str() {
         "" => String::new(),
         all => "\n".to_owned() + &paragraph(&Text::parse("*Caveats.* ").then(Text::plain(all))),

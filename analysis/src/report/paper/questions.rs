@@ -38,12 +38,14 @@ pub(super) struct PaperSection {
     pub(super) details: Vec<Text>,
     pub(super) figures: Vec<Figure>,
     pub(super) tables: Vec<Table>,
-    /// The macro that tells `main.tex` that there is an answer. The five main questions are there in any case.
+    /// The macro that tells `main.tex` that there is an answer. The five main questions are there
+    /// in any case.
     pub(super) switch: Option<&'static str>,
 }
 
 impl PaperSection {
-    /// Returns the command that measures the answer. None measures the actors of another system than Telegraft.
+    /// Returns the command that measures the answer. None measures the actors of another system
+    /// than Telegraft.
     pub(super) fn command(&self, subject: &Subject) -> Option<&'static str> {
         match subject {
             Subject::Telegraft => Some("telegraft bench exam"),
@@ -148,13 +150,13 @@ fn on_consistency(context: &Context<'_>, summary: &Summary, document: &Document)
     let [situations, stressed] = [situations, stressed].map(|table| table.map(without_only_name));
     let lags = table(document, TableId::Consistency)
         .filter(|table| table.position("lag_max_entries").is_some());
-    let is_open = !conclusions::has_faults(context) && summary.consistent != Some(false);
+    let is_unanswered = !conclusions::has_faults(context) && summary.consistent != Some(false);
     let verdict = paragraph(present([Some(summary.verdict.clone()), order]));
     let gaps = paragraph(stress::gaps_in_sentences(context));
     PaperSection {
         name: "consistency",
         answer: [verdict, joined(evidence), joined(further), gaps].concat(),
-        lack: is_open.then_some(NO_STRESS),
+        lack: is_unanswered.then_some(NO_STRESS),
         details: results::situations::findings(context),
         figures: present([figure(document, "stress-")]),
         tables: present([situations, stressed.or(lags)]),
@@ -175,7 +177,9 @@ fn on_speed(context: &Context<'_>, summary: &Summary, document: &Document) -> Pa
         }
     };
     let mut throughput = speed::table(context, &in_overview);
-    if let (Some(repeated), Some(next)) = (throughput.take_if(|it| it.is_empty()), &mut overview) {
+    if let (Some(repeated), Some(next)) =
+        (throughput.take_if(|table| table.is_empty()), &mut overview)
+    {
         next.caveats.extend(repeated.caveats);
     }
     let mut further = transports::ceilings(context);
@@ -219,8 +223,11 @@ fn on_latency(context: &Context<'_>, document: &Document, all: &Context<'_>) -> 
     let workload = loads.first().map_or("", |group| &group.config().workload);
     let plot = figure(document, "floor").or(figure(document, &format!("percentiles-{workload}")));
     let floors = Some(floor::short_table(context)).filter(|table| !table.is_empty());
-    let intervals = table(document, TableId::LatencyTypical)
-        .filter(|_| floor::by_round_trip(context).is_empty());
+    let intervals = if floor::by_round_trip(context).is_empty() {
+        table(document, TableId::LatencyTypical)
+    } else {
+        None
+    };
     let is_slowed = |group: &Group<'_>| !group.has_elections() && site::is_simulated(group.runs[0]);
     let outages = table(document, TableId::Failover);
     PaperSection {
@@ -294,7 +301,11 @@ fn on_systems(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> PaperSe
         let is_version = versions.is_some_and(|both| both.names().contains(&name));
         !all.is_subject(group) && !group.is_null_system() && !is_version
     };
-    let rates = systems::answer(all).filter(|_| all.groups.iter().any(is_other));
+    let rates = if all.groups.iter().any(is_other) {
+        systems::answer(all)
+    } else {
+        None
+    };
     let mut sentences = present([rates, failover::comparison(all)]);
     if versions.is_none() {
         sentences.extend(checks(all, None));
@@ -315,21 +326,27 @@ fn with_ack_caveat(context: &Context<'_>, mut tables: Vec<Table>) -> Vec<Table> 
     tables
 }
 
-/// Gives the verdict on each version but the subject, because a faster version may be a wrong one. A program that fails in every
-/// trial has no comparison, so without `versions` this names the other programs that failed.
+/// Gives the verdict on each version but the subject, because a faster version may be a wrong one.
+/// A program that fails in every trial has no comparison, so without `versions` this names the
+/// other programs that failed.
 fn checks(all: &Context<'_>, versions: Option<&Versions<'_, '_>>) -> Vec<String> {
     let check = |data: Data| {
         let context = Context::new(&data);
-        let (name, summary) = (data.subject.name(), Summary::new(&context));
-        let is_wanted = versions.map_or(summary.consistent == Some(false), |it| {
-            it.names().contains(&name)
-        });
+        let name = data.subject.name();
+        let summary = Summary::new(&context);
+        let is_wanted = match versions {
+            Some(versions) => versions.names().contains(&name),
+            None => summary.consistent == Some(false),
+        };
         let is_tested = conclusions::has_faults(&context);
         let lack = text_if(!is_tested, " No stress run has tested it.");
         let verdict = summary.verdict;
         is_wanted.then(|| format!("The program {name} was checked separately. {verdict}{lack}"))
     };
-    let others = all.data.of_others().filter(|it| it.subject.is_program());
+    let others = all
+        .data
+        .of_others()
+        .filter(|other| other.subject.is_program());
     others.filter_map(check).collect()
 }
 
@@ -347,7 +364,10 @@ fn paragraph(sentences: impl IntoIterator<Item = String>) -> Vec<Text> {
 
 /// Names the transport of the overload.
 fn overload(context: &Context<'_>) -> Option<Text> {
-    let group = context.groups.iter().find(|it| context.is_overload(it))?;
+    let group = context
+        .groups
+        .iter()
+        .find(|group| context.is_overload(group))?;
     let rest = format!(", {}.", phrases::over_transport(group));
     let name = Text::code(&group.config().workload);
     Some(
@@ -368,6 +388,6 @@ fn without_p99_of_few(table: Table) -> Table {
 /// Drops the column with the names of the runs or systems if they are all the same.
 fn without_only_name(table: Table) -> Table {
     table.without_columns(|column, cells| {
-        ["run", "system"].contains(&column.key) && cells.iter().all(|it| *it == cells[0])
+        ["run", "system"].contains(&column.key) && cells.iter().all(|cell| *cell == cells[0])
     })
 }

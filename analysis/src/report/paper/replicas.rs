@@ -40,10 +40,11 @@ const COLUMNS: [Column; 13] = [
     Column::number("messages_per_op", "messages", ""),
 ];
 
-/// Names the steps between neighbouring sizes whose intervals include no change. The main answer compares at most three sizes.
+/// Names the steps between neighbouring sizes whose intervals include no change. The main answer
+/// compares at most three sizes.
 pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
     let curves = curves(context);
-    let sizes = curves.first().filter(|it| it.len() > 3)?;
+    let sizes = curves.first().filter(|curve| curve.len() > 3)?;
     let limited = text_if(sizes[0].config().cpus().is_some(), " under CPU limits");
     let steps = sizes.windows(2).filter_map(|pair| {
         let found = difference(pair[1], pair[0], main_op(pair[1]), Metric::OkPerS)?;
@@ -53,13 +54,15 @@ pub(super) fn insignificant_steps(context: &Context<'_>) -> Option<String> {
             Change::Small(range) => ("not significant", range),
             Change::Untested | Change::Significant(_) => return None,
         };
-        let [from, to] = [pair[0], pair[1]].map(|it| it.config().replicas);
-        let (percent, range) = (signed_percent(found.ratio.value), range.as_changes());
+        let [from, to] = [pair[0], pair[1]].map(|group| group.config().replicas);
+        let percent = signed_percent(found.ratio.value);
+        let range = range.as_changes();
         let step = format!("from {from} to {to} replicas ({percent} %, 95 % CI {range})");
         Some((outcome, step))
     });
     let sentences = grouped_by(steps, |step| step.0).into_iter().map(|same| {
-        let (outcome, steps) = (same[0].0, listed(same.iter().map(|step| &step.1), "and"));
+        let (outcome, _) = same[0];
+        let steps = listed(same.iter().map(|(_, step)| step), "and");
         format!("The change in throughput{limited} is {outcome} {steps}.")
     });
     Some(join_filled(sentences, " ")).filter(|text| !text.is_empty())
@@ -71,23 +74,28 @@ fn loads<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     curves.retain(|curve| !curve[0].is_open() && !context.has_own_section(curve[0]));
     curves.sort_by_key(|curve| curve[0].directory());
     let kinds = grouped_by(curves, |curve| share_of_sends(context, curve[0]) < 0.5);
-    kinds.into_iter().map(|mut it| it.remove(0)).collect()
+    kinds
+        .into_iter()
+        .map(|mut curves| curves.remove(0))
+        .collect()
 }
 
-/// Gives throughput and response time of the smallest and the largest cluster under each of these loads.
+/// Gives throughput and response time of the smallest and the largest cluster under each of these
+/// loads.
 pub(super) fn by_load(context: &Context<'_>) -> Vec<String> {
     let sentence = |curve: &Vec<&Group<'_>>| {
-        let mut counted = curve.iter().filter(|it| !it.valid_runs.is_empty());
+        let mut counted = curve.iter().filter(|group| !group.valid_runs.is_empty());
         let ends = [*counted.next()?, *counted.next_back()?];
         let load = phrases::with_clause(&phrases::load(context, ends[0], &[]));
-        speed::change(ends, load.trim(), |it| {
-            Setting::Replicas.phrase(it.config())
+        speed::change(ends, load.trim(), |group| {
+            Setting::Replicas.phrase(group.config())
         })
     };
     loads(context).iter().filter_map(sentence).collect()
 }
 
-/// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to compare.
+/// Compares each cluster of the answer with the next smaller one. An open loop has no throughput to
+/// compare.
 pub(super) fn table(context: &Context<'_>) -> Table {
     let mut sizes = curves(context).concat();
     let loads = loads(context).concat();
@@ -95,7 +103,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     sizes.extend(loads);
     // The answer quotes these loads too.
     let quoted = curves(context).into_iter();
-    for ([small, _], _) in quoted.flat_map(|it| further_evidence(context, &it)) {
+    for comparison in quoted.flat_map(|curve| further_evidence(context, &curve)) {
+        let small = comparison.small;
         if !sizes.contains(&small) {
             sizes.extend(sizes_of(context, small).unwrap_or_default());
         }
@@ -104,12 +113,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         sizes = context.curves_of(Setting::Replicas).concat();
         sizes.retain(|group| !group.is_open());
     }
-    let has_leader = sizes.iter().any(|it| leader_us(it).is_some());
+    let has_leader = sizes.iter().any(|group| leader_us(group).is_some());
     let caption = [CAPTION, if has_leader { LEADER } else { "" }].concat();
     let mut table = context.table(TableId::Replicas, &caption, &sizes, &COLUMNS);
-    let has_shares = sizes.iter().any(|it| it.config().cpus().is_some());
+    let has_cpu_limits = sizes.iter().any(|group| group.config().cpus().is_some());
     for (nth, group) in sizes.iter().enumerate() {
-        let (row, op) = (group.config(), main_op(group));
+        let row = group.config();
+        let op = main_op(group);
         let step = sizes[..nth]
             .last()
             .filter(|smaller| same_but_replicas(group, smaller))
@@ -125,7 +135,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(&row.workload),
             Cell::text(settings.join(", ")).only_if(context.is_sweep() && !settings.is_empty()),
-            Cell::text(Setting::Cpus.amount(row)).only_if(has_shares),
+            Cell::text(Setting::Cpus.amount(row)).only_if(has_cpu_limits),
             Cell::text(row.replicas.to_string()),
             Cell::count(row.clients as u64),
             rate,

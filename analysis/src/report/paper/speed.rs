@@ -1,4 +1,4 @@
-//! How fast the cluster is: one answer, in which each rate has its clients.
+//! The paper's sentences and table on throughput. Each rate is given with its number of clients.
 
 use telegraft_formats::settings::Setting;
 
@@ -68,9 +68,9 @@ fn fastest<'c, 'a>(context: &'c Context<'a>, usual: &'c Group<'a>) -> &'c Group<
         .unwrap_or(usual)
 }
 
-/// Gives the rate of the usual cluster under that load.
+/// Gives the throughput of the [`usual`] configuration.
 pub(super) fn answer(context: &Context<'_>) -> Option<String> {
-    handles(context, usual(context)?, "")
+    rate_with_interval(context, usual(context)?, "")
 }
 
 /// Gives the same rate with fewer numbers.
@@ -80,16 +80,19 @@ pub(super) fn rate_for_abstract(context: &Context<'_>) -> Option<String> {
     Some(sentence(context, group, &rate, mostly(context, group)))
 }
 
-/// Gives the highest rate of that cluster, if another load reached it. The highest of many rates tends to be a lucky one,
-/// so the abstract leaves it out.
+/// Gives the highest rate of that cluster, if another load reached it. The highest of many rates
+/// tends to be a lucky one, so the abstract leaves it out.
 pub(super) fn peak(context: &Context<'_>) -> Option<String> {
     let usual = usual(context)?;
-    let fastest = Some(fastest(context, usual)).filter(|it| *it != usual)?;
-    handles(context, fastest, "peak closed-loop ")
+    let fastest = fastest(context, usual);
+    if fastest == usual {
+        return None;
+    }
+    rate_with_interval(context, fastest, "peak closed-loop ")
 }
 
 /// Gives a rate with its interval, its load and its median response time.
-fn handles(context: &Context<'_>, group: &Group<'_>, prefix: &str) -> Option<String> {
+fn rate_with_interval(context: &Context<'_>, group: &Group<'_>, prefix: &str) -> Option<String> {
     let interval = match estimate(group.throughput(main_op(group))) {
         [_, Cell::Unknown] => String::new(),
         [_, interval] => format!(" (95 % CI {})", interval.shown()),
@@ -99,10 +102,10 @@ fn handles(context: &Context<'_>, group: &Group<'_>, prefix: &str) -> Option<Str
 }
 
 fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -> String {
-    let mut said = context.constant(group, &[Setting::MessageBytes]);
-    said.extend([Setting::Clients, Setting::Transport]);
-    let load = [vec![mix], phrases::settings(context, group, &said)].concat();
-    let median = median(group).map(|it| format!(", at a median latency of {it}"));
+    let mut already_named = context.constant(group, &[Setting::MessageBytes]);
+    already_named.extend([Setting::Clients, Setting::Transport]);
+    let load = [vec![mix], phrases::settings(context, group, &already_named)].concat();
+    let median = median(group).map(|time| format!(", at a median latency of {time}"));
     let text = format!(
         "with {} and {} {} ({}), {rate}{}",
         replicas(context, group),
@@ -117,8 +120,8 @@ fn sentence(context: &Context<'_>, group: &Group<'_>, rate: &str, mix: String) -
 /// Says how throughput and response time change from the fewest clients to the most.
 pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
     let ends = sweep_figures::fewest_and_most_clients(context)?;
-    let said = [Setting::Clients, Setting::Transport];
-    let with = phrases::with_clause(&phrases::settings(context, ends[0], &said));
+    let already_named = [Setting::Clients, Setting::Transport];
+    let with = phrases::with_clause(&phrases::settings(context, ends[0], &already_named));
     change(
         ends,
         &format!("on {}{with}", replicas(context, ends[0])),
@@ -126,7 +129,8 @@ pub(super) fn by_clients(context: &Context<'_>) -> Option<String> {
     )
 }
 
-/// Gives throughput and response time of two configurations. `name` tells them apart, and `shared` is true of both.
+/// Gives throughput and response time of two configurations. `name` tells them apart, and `shared`
+/// is true of both.
 pub(super) fn change(
     [few, many]: [&Group<'_>; 2],
     shared: &str,
@@ -145,8 +149,8 @@ pub(super) fn change(
     ))
 }
 
-/// Has the configurations of the answers above, and all others of the plot by clients. It has only its caveats if it would just
-/// repeat the configurations of the `next` table.
+/// Has the configurations of the answers above, and all others of the plot by clients. It has only
+/// its caveats if it would just repeat the configurations of the `next` table.
 pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table> {
     let usual = usual(context)?;
     let mut groups = sweep_figures::client_curves(context).concat();
@@ -156,11 +160,12 @@ pub(super) fn table(context: &Context<'_>, next: &[&Group<'_>]) -> Option<Table>
         }
     }
     let mut table = context.table(TableId::Throughput, CAPTION, &groups, &COLUMNS);
-    if groups.iter().all(|it| next.contains(it)) {
+    if groups.iter().all(|group| next.contains(group)) {
         return Some(table);
     }
     for group in groups {
-        let (row, op) = (group.config(), main_op(group));
+        let row = group.config();
+        let op = main_op(group);
         let [rate, interval] = estimate(group.throughput(op));
         let pooled = group.latencies(op, "");
         let settings = phrases::settings(context, group, &[Setting::Clients, Setting::Transport]);

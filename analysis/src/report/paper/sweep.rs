@@ -19,7 +19,9 @@ const KEPT: [&str; 3] = ["consistency", "versions", "systems"];
 
 /// Says what was varied and what was measured. Returns `None` if nothing was varied.
 pub(super) fn set_up(context: &Context<'_>) -> Option<String> {
-    context.varied.first()?;
+    if context.varied.is_empty() {
+        return None;
+    }
     let groups = context.select(|group| !group.is_stress() && context.is_subject(group));
     let settings = context
         .varied
@@ -81,7 +83,7 @@ pub(super) fn show_only_results(
     document: &Document,
     sections: &mut [PaperSection],
 ) {
-    let home = match context.groups.first().map(Group::leading_metric) {
+    let leading_section = match context.groups.first().map(Group::leading_metric) {
         Some(Metric::OkPerS | Metric::AchievedPerS) => "speed",
         Some(Metric::ElectionTime) => "elections",
         _ => "latency",
@@ -107,7 +109,7 @@ pub(super) fn show_only_results(
                 table.clone_from(&whole.brief());
             }
         }
-        if section.name == home {
+        if section.name == leading_section {
             section.answer.extend(set_up(context).map(Text::plain));
             let ids = [TableId::Results, TableId::Saturation, TableId::Effects];
             let tables = ids.into_iter().filter_map(|id| document.table(id));

@@ -1,4 +1,4 @@
-//! Describes each workload by its figures.
+//! The table of workloads in the paper's method section.
 
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::Sizes;
@@ -36,8 +36,8 @@ pub(super) fn chat_first<'c, 'a>(
     context: &Context<'_>,
     mut groups: Vec<&'c Group<'a>>,
 ) -> Vec<&'c Group<'a>> {
-    groups.sort_by_key(|it| {
-        !(f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, it))
+    groups.sort_by_key(|group| {
+        !(f64::MIN_POSITIVE..MOSTLY_READS).contains(&share_of_sends(context, group))
     });
     groups
 }
@@ -48,29 +48,31 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut table = Table::new("workloads", Text::parse(CAPTION), &COLUMNS);
     for same in groups.chunk_by(|one, other| one.config().workload == other.config().workload) {
         let workload = context.workload(same[0]);
-        let count = |it: Option<usize>| it.map_or(Cell::Unknown, |it| Cell::count(it as u64));
-        let transports = distinct(same.iter().map(|it| transport(it)));
-        let loops = grouped_by(same.iter().copied(), |it| it.is_open());
-        let has_several_mixes = Setting::Reads.varies(same.iter().map(|it| it.config()));
-        let about = match workload.map(|it| &it.message_bytes) {
+        let count = |number: Option<usize>| {
+            number.map_or(Cell::Unknown, |number| Cell::count(number as u64))
+        };
+        let transports = distinct(same.iter().map(|group| transport(group)));
+        let loops = grouped_by(same.iter().copied(), |group| group.is_open());
+        let has_several_mixes = Setting::Reads.varies(same.iter().map(|group| group.config()));
+        let about = match workload.map(|workload| &workload.message_bytes) {
             Some(Sizes::Fixed(_)) | None if !same[0].is_stress() => "",
             _ => "about ",
         };
         table.row(vec![
             Cell::text(&same[0].config().workload),
-            Cell::text(listed(loops.iter().map(|it| load(it)), "or")),
+            Cell::text(listed(loops.iter().map(|groups| load(groups)), "or")),
             Cell::text(transports.join(", ")),
-            match same.iter().find_map(|it| mix(context, it)) {
+            match same.iter().find_map(|group| mix(context, group)) {
                 Some(_) if has_several_mixes => Cell::text("several read ratios"),
                 mix => mix.map_or(Cell::Unknown, Cell::Text),
             },
-            count(workload.map(|it| it.population.users)),
-            count(workload.map(|it| it.population.rooms)),
+            count(workload.map(|workload| workload.population.users)),
+            count(workload.map(|workload| workload.population.rooms)),
             Cell::text(format!(
                 "{about}{}",
                 Setting::MessageBytes.amount(same[0].config())
             )),
-            warmup_s(same).map_or(Cell::Unknown, |it| Cell::Text(it + " s")),
+            warmup_s(same).map_or(Cell::Unknown, |seconds| Cell::Text(seconds + " s")),
         ]);
     }
     table.without_empty_columns()
@@ -78,8 +80,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 
 /// For example `0.25 to 2`. A stress run has no warm-up.
 pub(super) fn warmup_s(groups: &[&Group<'_>]) -> Option<String> {
-    let loads = groups.iter().filter(|it| !it.is_stress());
-    span(loads.map(|it| it.config().warmup_s), all_digits)
+    let loads = groups.iter().filter(|group| !group.is_stress());
+    span(loads.map(|group| group.config().warmup_s), all_digits)
 }
 
 /// Describes a mix of operations, if possible without a number.
@@ -99,15 +101,18 @@ fn load(groups: &[&Group<'_>]) -> String {
     };
     let mut amounts = distinct(groups.iter().map(amount));
     amounts.sort_by(f64::total_cmp);
+    let is_one = amounts == [1.0];
     let amounts = match amounts[..] {
         [least, _, .., most] => format!("{} to {}", all_digits(least), all_digits(most)),
         _ => listed(amounts.into_iter().map(all_digits), "or"),
     };
-    match (groups[0].is_open(), amounts.as_str()) {
-        (true, _) if Setting::Rate.of(groups[0].config()).is_none() => "a variable rate".to_owned(),
-        (true, _) => format!("{amounts} ops/s"),
-        (false, "1") => "1 client".to_owned(),
-        (false, _) => format!("{amounts} clients"),
+    if !groups[0].is_open() {
+        let noun = if is_one { "client" } else { "clients" };
+        format!("{amounts} {noun}")
+    } else if Setting::Rate.of(groups[0].config()).is_none() {
+        "a variable rate".to_owned()
+    } else {
+        format!("{amounts} ops/s")
     }
 }
 
