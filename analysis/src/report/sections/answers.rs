@@ -47,6 +47,7 @@ pub enum Question {
     Conditions,
     /// How many operations do other systems handle per second?
     Systems,
-    /// What does a swept setting change? Each such setting has its own answer, and so have the settings of the actor.
+    /// What does a swept setting change? Each such setting has its own answer, and so have the
+    /// settings of the actor.
     Sweep,
 }

@@ -20,7 +20,9 @@ use crate::report::wording::hosts;
 fn title(data: &Data) -> String {
     let environment = data.environments().next();
     let of_first_run = data.runs.first().map(|run| &run.config().started_at);
-    let started_at = environment.map(|it| &it.started_at).or(of_first_run);
+    let started_at = environment
+        .map(|environment| &environment.started_at)
+        .or(of_first_run);
     let mut title = "Telegraft".to_owned();
     // A suite may end with a stress run.
     let is_named = |run: &&Run| !run.is_stress() || data.runs_in(run.source).all(Run::is_stress);
@@ -98,17 +100,18 @@ These tables aggregate all operations. The files in `tables/` also have a row pe
 Run the command below a table or plot in the result directory, or beside several.";
 
 /// Follows the name of the baseline.
-const BASELINE: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \
+const NULL_SYSTEM: &str = "is the same HTTP server without consensus or a log. It parses the same requests and sends responses \
      of the same size. Its throughput is the *ceiling*: the upper bound that the transport and the load generator set on this \
      machine, for the same clients and workload.";
 
 /// Composes the whole report: the summary, a section for each question, and how all was measured.
 pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     let data = context.data;
-    let mut questions = vec![consistent(context)];
+    let mut questions = vec![consistency_section(context)];
     questions.extend(topics::sections(context));
     let mut lead = lead::blocks(context, summary, &mut questions);
-    let conditions = Conditions::of(data, &Vec::from_iter(&data.runs)).common_to_all();
+    let all_runs: Vec<&Run> = data.runs.iter().collect();
+    let conditions = Conditions::of(data, &all_runs).common_to_all();
     lead.extend(lead::facts(context, summary, &conditions.machine));
     let settings = conditions.settings();
     if !settings.is_empty() {
@@ -123,14 +126,18 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     for section in questions {
         document.section(section);
     }
-    document.section(experiments(context));
+    document.section(method_section(context));
 
     let mut threats = Section::new("threats", "Threats to validity");
     threats.warnings(warnings::marked_sentences(context));
     threats.list(threats::threats(context));
     let mut missing = Section::new("missing", "What is missing");
     let problems = data.problems.iter();
-    missing.warnings(problems.map(|p| warning(p.to_string())).collect());
+    missing.warnings(
+        problems
+            .map(|problem| warning(problem.to_string()))
+            .collect(),
+    );
     threats.section(missing);
     let mut validity = Section::question("validity", "Valid and invalid runs");
     validity.table(not_counted::table(context));
@@ -143,8 +150,9 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     document
 }
 
-/// Returns the section on consistency. Stress runs answer the question if there are any, and the audits follow.
-fn consistent(context: &Context<'_>) -> Section {
+/// Returns the section on consistency. Stress runs answer the question if there are any, and the
+/// audits follow.
+fn consistency_section(context: &Context<'_>) -> Section {
     let mut stressed = stress::section(context);
     let title = if stressed.is_empty() {
         "Are all replicas consistent?"
@@ -164,14 +172,14 @@ fn consistent(context: &Context<'_>) -> Section {
 }
 
 /// Describes what was measured, where and how.
-fn experiments(context: &Context<'_>) -> Section {
+fn method_section(context: &Context<'_>) -> Section {
     let mut section = Section::question("design", "How was it measured?");
     section
         .blocks
         .extend(design::extent(context).map(Block::Paragraph));
     let runs = &context.data.runs;
     if !runs.iter().all(|run| run.is_external() || run.is_stress()) {
-        let reused = own_program::preheat_s(context).map(|it| reused(&it));
+        let reused = own_program::preheat_s(context).map(|seconds| reused(&seconds));
         section.paragraph(Text::parse(reused.as_deref().unwrap_or(FRESH)));
     }
     if runs.iter().any(|run| run.is_external()) {
@@ -181,12 +189,14 @@ fn experiments(context: &Context<'_>) -> Section {
     if stressed || !context.data.stress.is_empty() {
         section.paragraph(Text::parse(STRESSED));
     }
-    for text in METHOD.into_iter().filter(|_| !runs.is_empty()) {
-        section.paragraph(Text::parse(text));
+    if !runs.is_empty() {
+        for text in METHOD {
+            section.paragraph(Text::parse(text));
+        }
     }
-    if let Some(baseline) = context.groups.iter().find(|group| group.is_null_system()) {
-        let name = &baseline.config().system;
-        section.paragraph(Text::parse(&format!("The system `{name}` {BASELINE}")));
+    if let Some(null) = context.groups.iter().find(|group| group.is_null_system()) {
+        let name = &null.config().system;
+        section.paragraph(Text::parse(&format!("The system `{name}` {NULL_SYSTEM}")));
     }
     if runs.iter().any(|run| has_proxies(run.config())) {
         section.paragraph(Text::plain(PROXIES));

@@ -19,15 +19,15 @@ use crate::report::wording::phrases::pluralize;
 
 /// The properties of a directory's environment.
 const ENVIRONMENT: [(&str, OfEnvironment); 9] = [
-    ("host", |e| e.host.clone()),
+    ("host", |environment| environment.host.clone()),
     ("processor", processor),
     ("memory", memory),
-    ("kernel", |e| e.kernel.clone()),
-    ("file system", |e| e.file_system.clone()),
+    ("kernel", |environment| environment.kernel.clone()),
+    ("file system", |environment| environment.file_system.clone()),
     ("fdatasync of 4 KiB, alone", fdatasync),
-    ("started", |e| e.started_at.clone()),
+    ("started", |environment| environment.started_at.clone()),
     ("telegraft", version),
-    ("compiler", |e| e.rustc.clone()),
+    ("compiler", |environment| environment.rustc.clone()),
 ];
 
 /// A row for each configuration.
@@ -36,7 +36,7 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
         Column::text("workload", "workload"),
         Column::text("system", "system"),
     ];
-    columns.extend(Aspect::all().map(|it| Column::text(it.key(), it.title())));
+    columns.extend(Aspect::all().map(|aspect| Column::text(aspect.key(), aspect.title())));
     columns.extend([
         Column::text("duration_s", "measured (s)"),
         Column::text("trials", "trials"),
@@ -69,23 +69,24 @@ pub(super) fn configurations(context: &Context<'_>) -> Table {
     table
 }
 
-/// Describes the order of the runs, if the configurations of one directory took turns.
+/// Describes the order of the runs, if the trials of one directory were interleaved.
 pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
     let runs = &context.data.runs;
-    let of_trial = |trial| -> Vec<_> {
-        let runs = runs.iter().filter(|run| run.config().trial == trial);
-        distinct(runs.map(Run::configuration))
-    };
-    let first = of_trial(1);
+    let first_trials = runs.iter().filter(|run| run.config().trial == 1);
+    let first = distinct(first_trials.map(Run::configuration));
     let last_trial = runs.iter().map(|run| run.config().trial).max()?;
     if context.data.sources.len() > 1 || first.len() < 2 || last_trial < 2 {
         return None;
     }
-    let place = |run: &Run| first.iter().position(|it| *it == run.configuration());
+    let position = |run: &Run| {
+        first
+            .iter()
+            .position(|configuration| *configuration == run.configuration())
+    };
     let keeps_order = |pair: &[Run]| {
-        let places = place(&pair[0]).zip(place(&pair[1]));
+        let positions = position(&pair[0]).zip(position(&pair[1]));
         pair[0].config().trial != pair[1].config().trial
-            || places.is_none_or(|(one, next)| one <= next)
+            || positions.is_none_or(|(one, next)| one <= next)
     };
     Some(if runs.windows(2).all(keeps_order) {
         "Trials are interleaved: trial 1 of each configuration, then trial 2 of each."
@@ -98,20 +99,22 @@ pub(super) fn turns(context: &Context<'_>) -> Option<&'static str> {
 /// the connections if each client has its own.
 fn take_common(table: &mut Table) -> Vec<String> {
     let mut common = Vec::new();
+    // The workload and the system always stay.
     let mut at = 2;
     while at < table.columns.len() {
         let column = table.columns[at];
         let mut values = distinct(table.rows.iter().map(|row| row[at].shown()));
         values.retain(|value| value != NOTHING);
         let clients = table.position("clients");
-        let own = column.key == "connections"
+        let repeats_clients = column.key == "connections"
             && clients.is_some_and(|other| table.rows.iter().all(|row| row[at] == row[other]));
-        let optional = Aspect::all().find(|it| it.is_optional() && it.key() == column.key);
+        let optional =
+            Aspect::all().find(|aspect| aspect.is_optional() && aspect.key() == column.key);
         match values.as_slice() {
-            [value] if optional.is_some_and(|it| it.is_assumed(value)) => {}
+            [value] if optional.is_some_and(|aspect| aspect.is_assumed(value)) => {}
             [] if optional.is_some() => {}
-            [value] if !own => common.push(format!("{} {value}", column.head)),
-            _ if own => {}
+            [value] if !repeats_clients => common.push(format!("{} {value}", column.head)),
+            _ if repeats_clients => {}
             _ => {
                 at += 1;
                 continue;
@@ -162,7 +165,8 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
     let counts = runs.iter().map(|run| run.config().replicas);
     let counts: BTreeSet<usize> = counts.filter(|replicas| *replicas > 0).collect();
     let seconds: f64 = runs.iter().map(|run| run.config().duration_s).sum();
-    let replicas = match &Vec::from_iter(counts)[..] {
+    let counts: Vec<usize> = counts.into_iter().collect();
+    let replicas = match &counts[..] {
         [] => String::new(),
         [1] => " on 1 replica".to_owned(),
         counts => format!(" on {} replicas", listed(counts, "and")),
@@ -182,28 +186,34 @@ pub(super) fn extent(context: &Context<'_>) -> Option<Text> {
 /// Returns a value that all directories have in common, or each value with its directories.
 fn by_directory(data: &Data, value: impl Fn(&Environment) -> String) -> String {
     let sources = data.sources.iter();
-    each_once(sources.filter_map(|s| Some((value(s.environment.as_ref()?), &*s.name))))
-}
-
-fn fdatasync(e: &Environment) -> String {
-    let ms = |us: f64| sig3(us / 1000.0);
-    let f = &e.fdatasync;
-    let overwrite = e.fdatasync_overwrite.map_or(String::new(), |it| {
-        format!("; p50 {} ms for overwrites", ms(it.p50_us))
-    });
-    format!(
-        "p50 {} ms, p90 {} ms, p99 {} ms, max {} ms ({} samples){overwrite}",
-        ms(f.p50_us),
-        ms(f.p90_us),
-        ms(f.p99_us),
-        ms(f.max_us),
-        f.samples
+    each_once(
+        sources.filter_map(|source| Some((value(source.environment.as_ref()?), &*source.name))),
     )
 }
 
-fn version(e: &Environment) -> String {
-    let revision = e.git_revision.as_deref().unwrap_or("unknown");
-    let (version, profile) = (&e.version, &e.profile);
+fn fdatasync(environment: &Environment) -> String {
+    let ms = |us: f64| sig3(us / 1000.0);
+    let append = &environment.fdatasync;
+    let overwrite = environment
+        .fdatasync_overwrite
+        .map_or(String::new(), |overwrite| {
+            format!("; p50 {} ms for overwrites", ms(overwrite.p50_us))
+        });
+    format!(
+        "p50 {} ms, p90 {} ms, p99 {} ms, max {} ms ({} samples){overwrite}",
+        ms(append.p50_us),
+        ms(append.p90_us),
+        ms(append.p99_us),
+        ms(append.max_us),
+        append.samples
+    )
+}
+
+fn version(environment: &Environment) -> String {
+    let revision = environment.git_revision.as_deref().unwrap_or("unknown");
+    let Environment {
+        version, profile, ..
+    } = environment;
     let warning = if profile == "release" { "" } else { "⚠ " };
     format!("{version}, revision {revision}, {warning}{profile} build")
 }

@@ -1,6 +1,7 @@
 //! Trials that stalled, drifted or were disturbed from outside.
 //!
-//! All of these stay in the figures. They get a warning if they may have made a figure wrong, and a note otherwise.
+//! The results include these trials. They get a warning if they may have distorted a result, and a
+//! note otherwise.
 
 use telegraft_formats::results::ArrivalModel;
 use telegraft_formats::results::cause::Cause;
@@ -20,7 +21,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{capitalised, main_op, pluralize, some_of};
 use crate::stats::MIN_TRIALS;
 
-/// A warning names up to so many configurations. It names only the workloads of more.
+/// A warning names up to this many configurations. Above that, it names only their workloads.
 const MOST_CONFIGURATIONS: usize = 2;
 
 /// A warning names up to so many workloads.
@@ -30,7 +31,7 @@ const MOST_WORKLOADS: usize = 4;
 struct Disturbance<'c, 'a> {
     kind: Kind<'a>,
     runs: Vec<&'a Run>,
-    /// The configurations of these runs whose figures may be wrong. Without any, the disturbance is harmless.
+    /// The configurations whose results may be wrong. Without any, the disturbance is harmless.
     distorted: Vec<&'c Group<'a>>,
 }
 
@@ -41,29 +42,42 @@ enum Kind<'a> {
     Unsteady { first: &'a Run },
 }
 
-/// Returns a warning for each kind of disturbance that may have made a figure wrong.
-pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
-    let mut all = disturbances(context);
-    all.retain(|it| !it.distorted.is_empty());
-    all.iter().map(|it| it.text(context, audience)).collect()
+/// A trial in which an operation waited very long.
+struct Stall<'a> {
+    run: &'a Run,
+    wait_ms: f64,
 }
 
-/// Describes the other kinds in sentences, without advice.
+/// Returns a warning for each kind of disturbance that may have distorted a result.
+pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
+    let mut all = disturbances(context);
+    all.retain(|disturbance| !disturbance.distorted.is_empty());
+    all.iter()
+        .map(|disturbance| disturbance.text(context, audience))
+        .collect()
+}
+
+/// Describes the harmless disturbances in sentences, without advice.
 pub(crate) fn harmless(context: &Context<'_>) -> Option<String> {
     let mut all = disturbances(context);
-    all.retain(|it| it.distorted.is_empty());
-    let sentences = all.iter().map(|it| it.text(context, Audience::Examiner));
+    all.retain(|disturbance| disturbance.distorted.is_empty());
+    let sentences = all
+        .iter()
+        .map(|disturbance| disturbance.text(context, Audience::Examiner));
     let text = sentences.reduce(|all, next| all + " " + &next)?;
     Some(text + " The results include these runs, and agree with the undisturbed trials.")
 }
 
-/// Only names these kinds, and counts their runs.
+/// Names the harmless disturbances, and counts their runs.
 pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
     let mut all = disturbances(context);
-    all.retain(|it| it.distorted.is_empty());
-    let runs = all.iter().flat_map(|it| &it.runs);
+    all.retain(|disturbance| disturbance.distorted.is_empty());
+    let runs = all.iter().flat_map(|disturbance| &disturbance.runs);
     let runs = distinct(runs.map(|run| std::ptr::from_ref(*run))).len();
-    let kinds = listed(distinct(all.iter().map(|it| it.kind.name())), "or");
+    let kinds = listed(
+        distinct(all.iter().map(|disturbance| disturbance.kind.name())),
+        "or",
+    );
     let total = context.data.runs.len();
     (runs > 0)
         .then(|| format!("{runs} of {total} runs had {kinds}; results agree with undisturbed runs"))
@@ -71,28 +85,40 @@ pub(super) fn harmless_in_short(context: &Context<'_>) -> Option<String> {
 
 /// Returns one value for each kind that has occurred.
 fn disturbances<'c, 'a>(context: &'c Context<'a>) -> Vec<Disturbance<'c, 'a>> {
-    let runs = || context.groups.iter().flat_map(|it| it.runs.iter().copied());
+    let runs = || {
+        context
+            .groups
+            .iter()
+            .flat_map(|group| group.runs.iter().copied())
+    };
     let mut found: Vec<(Kind<'a>, Vec<&'a Run>)> = Vec::new();
     for Occurrence { worst, arrival, .. } in summarise(runs()) {
         // An overload has its own warning, above the table.
         if !matches!(worst, Cause::Overload(_)) {
-            let hit = runs().filter(|run| run.causes().iter().any(|it| it.is_like(worst)));
+            let hit = runs().filter(|run| run.causes().iter().any(|cause| cause.is_like(worst)));
             found.push((Kind::Cause { worst, arrival }, hit.collect()));
         }
     }
-    let stalls = Vec::from_iter(context.groups.iter().flat_map(|it| stalls(context, it)));
-    if let Some(&(worst, wait_ms)) = stalls.iter().max_by(|a, b| a.1.total_cmp(&b.1)) {
-        let hit = stalls.iter().map(|it| it.0);
-        found.push((Kind::Stall { worst, wait_ms }, hit.collect()));
+    let stalls: Vec<_> = context
+        .groups
+        .iter()
+        .flat_map(|group| stalls(context, group))
+        .collect();
+    if let Some(longest) = stalls.iter().max_by(|a, b| a.wait_ms.total_cmp(&b.wait_ms)) {
+        let kind = Kind::Stall {
+            worst: longest.run,
+            wait_ms: longest.wait_ms,
+        };
+        found.push((kind, stalls.iter().map(|stall| stall.run).collect()));
     }
-    let unsteady = Vec::from_iter(context.groups.iter().flat_map(unsteady));
+    let unsteady: Vec<_> = context.groups.iter().flat_map(unsteady).collect();
     if let Some(&first) = unsteady.first() {
         found.push((Kind::Unsteady { first }, unsteady));
     }
 
     let harmed = context.select(|group| !is_unharmed(context, group));
     let disturbance = |(kind, runs): (Kind<'a>, Vec<&'a Run>)| {
-        let is_hit = |run: &&Run| runs.iter().any(|it| std::ptr::eq(*it, *run));
+        let is_hit = |run: &&Run| runs.iter().any(|hit| std::ptr::eq(*hit, *run));
         let mut distorted = harmed.clone();
         distorted.retain(|group| group.runs.iter().any(is_hit));
         Disturbance {
@@ -126,12 +152,12 @@ impl Kind<'_> {
 }
 
 impl Disturbance<'_, '_> {
-    /// Says what happened in how many runs, which figures it may distort, and what a user can do about it.
+    /// Says what happened in how many runs, which results it may distort, and what a user can do.
     fn text(&self, context: &Context<'_>, audience: Audience) -> String {
         let total = context.data.runs.len();
         let runs = some_of(self.runs.len(), total, "run");
         let distorts = self.distorted_rows(context);
-        let distorts = distorts.map_or(String::new(), |it| format!(" This may distort {it}."));
+        let distorts = distorts.map_or(String::new(), |rows| format!(" This may distort {rows}."));
         match &self.kind {
             Kind::Cause { worst, arrival } => {
                 let advice = advice(context, *worst, *arrival, audience);
@@ -161,15 +187,16 @@ impl Disturbance<'_, '_> {
         }
     }
 
-    /// Names the distorted configurations. Returns `None` if there are none, or if the report has only one.
+    /// Names the distorted configurations. Returns `None` if there are none, or if the report has
+    /// only one.
     fn distorted_rows(&self, context: &Context<'_>) -> Option<String> {
         let groups = self.distorted.iter();
-        let workloads = distinct(groups.clone().map(|it| it.config().workload.clone()));
+        let workloads = distinct(groups.clone().map(|group| group.config().workload.clone()));
         Some(match self.distorted.len() {
             count if count == 0 || context.groups.len() == 1 => return None,
             count if count == context.groups.len() => "every configuration".to_owned(),
             ..=MOST_CONFIGURATIONS => {
-                let names = distinct(groups.map(|it| workload_and_load(context, it)));
+                let names = distinct(groups.map(|group| workload_and_load(context, group)));
                 listed(&names, "and")
             }
             count if workloads.len() > MOST_WORKLOADS => pluralize(count, "configuration"),
@@ -178,39 +205,44 @@ impl Disturbance<'_, '_> {
     }
 }
 
-/// Whether enough trials are undisturbed, and each figure of the group lies within the interval of those.
+/// Whether enough trials are undisturbed, and each result of the group lies within the confidence
+/// interval of those trials.
 fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
     let stalls = stalls(context, group);
     let drifts = !unsteady(group).is_empty();
-    let mut calm = group.valid_runs.clone();
-    calm.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
-    calm.retain(|run| !stalls.iter().any(|it| std::ptr::eq(it.0, *run)));
-    if calm.len() == group.runs.len() {
+    let mut undisturbed = group.valid_runs.clone();
+    undisturbed.retain(|run| run.causes().is_empty() && !(drifts && run.is_unsteady()));
+    undisturbed.retain(|run| !stalls.iter().any(|stall| std::ptr::eq(stall.run, *run)));
+    if undisturbed.len() == group.runs.len() {
         return true;
     }
-    if calm.len() < MIN_TRIALS || calm.len() * 2 <= group.runs.len() {
+    if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= group.runs.len() {
         return false;
     }
-    let calm = Group::of(calm);
+    let undisturbed = Group::of(undisturbed);
     let chosen = context
         .data
         .percentiles
         .iter()
         .map(|at| Metric::Response(*at));
     chosen.chain(Metric::EACH).all(|metric| {
-        let [all, calm] = [group, &calm].map(|it| it.figure(main_op(group), metric));
+        let [all, undisturbed] =
+            [group, &undisturbed].map(|side| side.figure(main_op(group), metric));
         let shown = |value| Number::sig3(value).rounded();
-        match (all.known(), calm.known().and_then(|it| it.interval)) {
-            (Some(all), Some(ends)) => {
-                (shown(ends.low)..=shown(ends.high)).contains(&shown(all.value))
+        match (
+            all.known(),
+            undisturbed.known().and_then(|estimate| estimate.interval),
+        ) {
+            (Some(all), Some(interval)) => {
+                (shown(interval.low)..=shown(interval.high)).contains(&shown(all.value))
             }
-            _ => all == calm,
+            _ => all == undisturbed,
         }
     })
 }
 
-/// Returns the trials of a group that were not steady. A short trial may have met a slow moment of the machine, so short trials
-/// count only if they are the majority.
+/// Returns the trials of a group that were not steady. A short trial may have met a slow moment of
+/// the machine, so short trials count only if they are the majority.
 fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     let mut runs = group.valid_runs.clone();
     runs.retain(|run| run.is_unsteady() && !run.is_stress());
@@ -219,15 +251,19 @@ fn unsteady<'a>(group: &Group<'a>) -> Vec<&'a Run> {
     runs
 }
 
-/// Returns the trials of a group in which an operation waited very long, with that time in milliseconds.
-fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<(&'a Run, f64)> {
-    let waits = |run: &&'a Run| Some((*run, Waits::of(run, context.data)?));
-    let trials: Vec<(&Run, Waits)> = group.valid_runs.iter().filter_map(waits).collect();
-    let stall_us = Waits::stall_us(trials.iter().map(|it| it.1));
-    let stalled = trials.into_iter().filter(|it| it.1.reach(stall_us));
-    let wait_ms =
-        |run: &Run, waits: Waits| waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
-    stalled
-        .map(|(run, waits)| (run, wait_ms(run, waits)))
-        .collect()
+fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
+    let trials: Vec<(&'a Run, Waits)> = group
+        .valid_runs
+        .iter()
+        .filter_map(|&run| Some((run, Waits::of(run, context.data)?)))
+        .collect();
+    let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
+    let mut stalls = Vec::new();
+    for (run, waits) in trials {
+        if waits.reach(stall_us) {
+            let wait_ms = waits.longest_us.map_or(run.config().duration_s * 1e3, ms);
+            stalls.push(Stall { run, wait_ms });
+        }
+    }
+    stalls
 }

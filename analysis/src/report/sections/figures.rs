@@ -27,10 +27,11 @@ const MIN_OFFERED: usize = 3;
 /// The most series in a plot by offered load. Each has two lines.
 const MOST_OFFERED: usize = MOST_LINES / 2;
 
-/// A plot of the stages of more configurations is too tall to stand open.
+/// With more configurations, the plot of stages is so tall that the page collapses it.
 const MOST_STAGES: usize = 5;
 
-/// Adds the plots of response times. The first ones belong to the answer: its load by percentile, and the stages of its writes.
+/// Adds the plots of response times. The percentiles and write stages of the configuration that the
+/// section's answer describes precede those of the others.
 pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     let usual = latency::usual(context);
     let mut percentiles = percentiles(context, usual).into_iter();
@@ -38,46 +39,26 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     let mut staged = stages::with_stages(context);
     let mut all = stage_means("stages", &staged);
     if staged.len() > MOST_STAGES {
-        let tall = Vec::from_iter(all.take().map(Block::Figure));
+        let tall: Vec<_> = all.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
-        staged.retain(|it| usual.is_some_and(|usual| same_but_replicas(it, usual)));
+        staged.retain(|group| usual.is_some_and(|usual| same_but_replicas(group, usual)));
         section.figures(stage_means("stages-usual", &staged));
     }
     section.figures(all.into_iter().chain(percentiles));
 }
 
-/// Plots latency by percentile, with one plot per workload. That of `first` leads.
+/// Plots latency by percentile, with one plot per workload, beginning with the workload of `first`.
 fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> {
     let mut figures = Vec::new();
-    let mut workloads = Vec::from_iter(by_workload(&context.groups).take(MAX_PERCENTILES));
+    let mut workloads: Vec<_> = by_workload(&context.groups).take(MAX_PERCENTILES).collect();
     workloads.sort_by_key(|groups| {
-        first.is_none_or(|it| it.config().workload != groups[0].config().workload)
+        first.is_none_or(|first| first.config().workload != groups[0].config().workload)
     });
     for groups in workloads {
         let workload = &groups[0].config().workload;
-        let series = groups.iter().filter_map(|group| {
-            let pooled = group.latencies(main_op(group), "")?;
-            let points = pooled.latencies.steps(pooled.missed);
-            // The axis cannot show 100 %, so the slowest operation is drawn halfway between the previous quantile and 100 %.
-            let due = pooled.latencies.count().saturating_add(pooled.missed) as f64;
-            let last = 1.0 - 0.5 / due.max(1.0);
-            let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
-            let valid = group.valid_runs.len();
-            let label = match pooled.left_out {
-                0 => group.system(),
-                out => format!(
-                    "{} ({} of {valid} trials)",
-                    group.system(),
-                    valid - out.min(valid)
-                ),
-            };
-            Some(plots::percentiles::Series {
-                label,
-                colour: colours::of_system(context, group),
-                points: points.collect(),
-                beyond_timeout: pooled.missed > 0,
-            })
-        });
+        let series = groups
+            .iter()
+            .filter_map(|group| percentile_series(context, group));
         let series: Vec<_> = series.filter(|series| !series.points.is_empty()).collect();
         let is_split = series.len() > MOST_LINES;
         let panel = |series: &[plots::percentiles::Series]| {
@@ -95,19 +76,45 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
         if input.panels.is_empty() {
             continue;
         }
-        let what = "Response times of all operations, pooled over trials.";
-        figures.push(Figure::from_plot(plots::percentiles::draw(&input), what));
+        let caption = "Response times of all operations, pooled over trials.";
+        figures.push(Figure::from_plot(plots::percentiles::draw(&input), caption));
     }
     figures
 }
 
-/// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the rate.
-fn system(context: &Context<'_>, group: &Group<'_>) -> String {
+fn percentile_series(
+    context: &Context<'_>,
+    group: &Group<'_>,
+) -> Option<plots::percentiles::Series> {
+    let pooled = group.latencies(main_op(group), "")?;
+    let points = pooled.latencies.steps(pooled.missed);
+    // The axis cannot show 100 %, so the slowest operation is drawn halfway between the previous
+    // quantile and 100 %.
+    let scheduled = pooled.latencies.count().saturating_add(pooled.missed) as f64;
+    let last = 1.0 - 0.5 / scheduled.max(1.0);
+    let points = points.map(|(quantile, us)| (quantile.min(last), ms(us)));
+    let mut label = group.system();
+    if pooled.left_out > 0 {
+        let valid = group.valid_runs.len();
+        let drawn = valid.saturating_sub(pooled.left_out);
+        label += &format!(" ({drawn} of {valid} trials)");
+    }
+    Some(plots::percentiles::Series {
+        label,
+        colour: colours::of_system(context, group),
+        points: points.collect(),
+        beyond_timeout: pooled.missed > 0,
+    })
+}
+
+/// For example `telegraft ×3, least sync time 2 ms`: all settings that need a name, except the
+/// rate.
+fn system_label(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.config();
     let named = context.named_in_label(group).into_iter();
     let named = named.filter(|setting| *setting != Setting::Rate);
-    named.fold(with_replicas(row), |text, it| {
-        text + ", " + &id::in_row(it, row)
+    named.fold(with_replicas(row), |text, setting| {
+        text + ", " + &id::in_row(setting, row)
     })
 }
 
@@ -121,7 +128,10 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         same_but(group, curve[0], &[Setting::Rate])
     });
     curves.retain(|curve| curve.len() >= MIN_OFFERED);
-    let workloads = BTreeSet::from_iter(curves.iter().map(|curve| &curve[0].config().workload));
+    let workloads: BTreeSet<_> = curves
+        .iter()
+        .map(|curve| &curve[0].config().workload)
+        .collect();
     // Curves of one workload differ in the system.
     let colour = |group: &Group<'_>| match workloads.len() {
         0 | 1 => colours::of_system(context, group),
@@ -131,23 +141,23 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         label: format!(
             "{}, {}",
             curve[0].config().workload,
-            system(context, curve[0])
+            system_label(context, curve[0])
         ),
         colour: colour(curve[0]),
         points: curve.iter().copied().filter_map(offered_point).collect(),
     });
     let series: Vec<_> = series.collect();
-    let what = "Response times of all operations, pooled over the trials of each rate.";
+    let caption = "Response times of all operations, pooled over the trials of each rate.";
     let is_split = series.len() > MOST_OFFERED;
-    // The plots of searches have the first names.
+    // The plots of searches share this file name, and take the first numbers.
     let sources = context.data.sources.iter();
-    let searches = sources.filter(|it| it.is_search()).count();
+    let searches = sources.filter(|source| source.is_search()).count();
     let figure = |(nth, series): (usize, &[plots::offered::Series])| {
         let mut series = series.to_vec();
         colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
         let name = numbered("offered-load", searches + nth);
         let heading = heading(name, "Response time vs offered load");
-        Figure::from_plot(plots::offered::draw(&heading, &series), what)
+        Figure::from_plot(plots::offered::draw(&heading, &series), caption)
     };
     evenly(&series, MOST_OFFERED)
         .enumerate()
@@ -168,11 +178,14 @@ fn offered_point(group: &Group<'_>) -> Option<plots::offered::Point> {
 
 /// Plots the stages of a write in the leader.
 fn stage_means(name: &str, groups: &[&Group<'_>]) -> Option<Figure> {
+    if groups.is_empty() {
+        return None;
+    }
     let heading = heading(name, "Write latency breakdown in the leader");
-    let means = Vec::from_iter(groups.iter().map(|it| stages::means(it)));
-    let what = "Mean times over all writes of the trials.";
+    let means: Vec<_> = groups.iter().map(|group| stages::means(group)).collect();
+    let caption = "Mean times over all writes of the trials.";
     let note =
         " The leader's log write is a mean over appends, each of which may carry many writes.";
-    let figure = || Figure::from_plot(plots::stages::draw(&heading, &means), what);
-    (!groups.is_empty()).then(|| figure().noting(Text::plain(note)))
+    let figure = Figure::from_plot(plots::stages::draw(&heading, &means), caption);
+    Some(figure.noting(Text::plain(note)))
 }

@@ -24,22 +24,29 @@ const COLUMNS: [Column; 7] = [
 
 /// A row for each generator of each configuration.
 pub(super) fn table(context: &Context<'_>) -> Table {
-    let groups =
-        context.select(|group| group.valid_runs.iter().any(|it| !it.generators.is_empty()));
+    let groups = context.select(|group| {
+        group
+            .valid_runs
+            .iter()
+            .any(|run| !run.generators.is_empty())
+    });
     let mut table = context.table(TableId::Generators, CAPTION, &groups, &COLUMNS);
     for group in groups {
         let rows = group.valid_runs.iter().flat_map(|run| &run.generators);
         for trials in grouped_by(rows, |row| &row.generator) {
-            let seconds: f64 = trials.iter().map(|it| it.duration_s).sum();
-            let completed: f64 = trials.iter().map(|it| it.ok_per_s * it.duration_s).sum();
-            let uncertainty_us = trials.iter().map(|it| it.start_uncertainty_us).max();
+            let seconds: f64 = trials.iter().map(|trial| trial.duration_s).sum();
+            let completed: f64 = trials
+                .iter()
+                .map(|trial| trial.ok_per_s * trial.duration_s)
+                .sum();
+            let uncertainty_us = trials.iter().map(|trial| trial.start_uncertainty_us).max();
             table.row(vec![
                 Cell::text(&group.config().workload),
                 cells::system(group),
                 Cell::text(&trials[0].generator),
                 Cell::number((seconds > 0.0).then(|| completed / seconds)),
-                median(&trials, |it| it.response_p50_us),
-                median(&trials, |it| it.response_p99_us),
+                median(&trials, |trial| trial.response_p50_us),
+                median(&trials, |trial| trial.response_p99_us),
                 Cell::number(uncertainty_us.filter(|us| *us > 0).map(ms)),
             ]);
         }
@@ -49,6 +56,6 @@ pub(super) fn table(context: &Context<'_>) -> Table {
 
 /// Of an even number of trials, takes the slower of the middle two.
 fn median(trials: &[&GeneratorRow], percentile: fn(&GeneratorRow) -> LatencyUs) -> Cell {
-    let all = ascending(trials.iter().map(|it| percentile(it)));
+    let all = ascending(trials.iter().map(|trial| percentile(trial)));
     latency(all.get(all.len() / 2).copied().unwrap_or_default())
 }

@@ -1,4 +1,5 @@
-//! The first screen of a page: what was measured, the verdict, the warnings, two plots and the main table.
+//! The first screen of a page: what was measured, the verdict, the warnings, two plots and the main
+//! table.
 
 use telegraft_formats::settings::Setting;
 
@@ -19,29 +20,24 @@ const MOST_NAMES: usize = 3;
 
 /// Says what was measured: `1, 3 and 5 replicas under chat`.
 pub(super) fn headline(context: &Context<'_>) -> Option<String> {
-    let mut groups = context.select(|it| !it.is_null_system());
-    let is_stress = groups.iter().all(|it| it.is_stress());
-    groups.retain(|it| it.is_stress() == is_stress);
+    let mut groups = context.select(|group| !group.is_null_system());
+    let is_stress = groups.iter().all(|group| group.is_stress());
+    groups.retain(|group| group.is_stress() == is_stress);
     let first = groups.first()?.config();
-    let named = |name: fn(&Group<'_>) -> String, noun| {
-        let names = distinct(groups.iter().map(|it| name(it)));
-        match names.len() {
-            ..=MOST_NAMES => listed(&names, "and"),
-            many => pluralize(many, noun),
-        }
-    };
-    let mut sizes = distinct(groups.iter().map(|it| it.config().replicas));
+    let mut sizes = distinct(groups.iter().map(|group| group.config().replicas));
     sizes.sort_unstable();
     let mut text = match sizes[..] {
         [only] => pluralize(only, "replica"),
         [least, _, _, .., _, most] => format!("{least} to {most} replicas"),
         _ => listed(&sizes, "and") + " replicas",
     };
-    if !is_default(first) || groups.iter().any(|it| it.config().system != first.system) {
-        text += &format!(
-            " of {}",
-            named(|it| it.config().system.to_string(), "system")
-        );
+    if !is_default(first)
+        || groups
+            .iter()
+            .any(|group| group.config().system != first.system)
+    {
+        let systems = groups.iter().map(|group| group.config().system.to_string());
+        text += &format!(" of {}", list_or_count(systems, "system"));
     }
     if is_stress {
         return Some(text + " under faults");
@@ -52,27 +48,36 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
     if places::is_the_subject(context) {
         text += " at several sites";
     }
-    text += &format!(
-        " under {}",
-        named(|it| it.config().workload.clone(), "workload")
-    );
+    let workloads = groups.iter().map(|group| group.config().workload.clone());
+    text += &format!(" under {}", list_or_count(workloads, "workload"));
     if has_search(context) {
         return Some(format!("Capacity of {text}"));
     }
-    let swept = context.swept().map(|it| it.setting);
-    let swept = swept.filter(|it| !matches!(it, Setting::Replicas | Setting::System));
-    let swept = Vec::from_iter(swept.map(|it| it.names().title.to_owned()));
+    let swept: Vec<_> = context
+        .swept()
+        .filter(|varied| varied.is_further())
+        .map(|varied| varied.setting.names().title.to_owned())
+        .collect();
     if !swept.is_empty() {
         text += &format!(", by {}", listed(&swept, "and"));
     }
     Some(text)
 }
 
-fn has_search(context: &Context<'_>) -> bool {
-    context.data.sources.iter().any(|it| it.is_search())
+fn list_or_count(names: impl Iterator<Item = String>, noun: &str) -> String {
+    let names = distinct(names);
+    match names.len() {
+        ..=MOST_NAMES => listed(&names, "and"),
+        many => pluralize(many, noun),
+    }
 }
 
-/// Returns the blocks before the first section, but for the facts. Their plots move out of `sections`.
+fn has_search(context: &Context<'_>) -> bool {
+    context.data.sources.iter().any(|source| source.is_search())
+}
+
+/// Returns the blocks before the first section, except the facts. Moves their plots out of
+/// `sections`.
 pub(super) fn blocks(
     context: &Context<'_>,
     summary: &Summary,
@@ -81,7 +86,7 @@ pub(super) fn blocks(
     let mut lead = Section::new("", "");
     lead.blocks
         .push(Block::Answer(Text::plain(&summary.verdict)));
-    // The verdict is not an answer to a search.
+    // The result of a search is its highest rate, so that follows the verdict directly.
     let limits = summary.answers_to(Question::Limit).map(Text::plain);
     lead.blocks.extend(limits.map(Block::Answer));
     lead.warnings(summary.warnings.iter().map(Text::plain).collect());
@@ -97,62 +102,85 @@ pub(super) fn blocks(
     }
     // Stress runs have no rows in the summary.
     if summary.rows.is_empty() {
-        let is_it =
-            |it: &Block| matches!(it, Block::Table(it) if it.id() == Some(TableId::StressRuns));
-        let tables = sections
-            .iter_mut()
-            .flat_map(|it| it.blocks.extract_if(.., |it| is_it(it)));
-        lead.blocks.extend(tables);
-    }
-    let link = |headline: Headline| {
-        let source = sections.iter().find(|it| it.anchor == headline.anchor);
-        let source = source.expect("each answer is that of a topic");
-        Link {
-            section: (source.anchor, source.title.clone()),
-            text: Text::plain(headline.answer.text),
+        for section in sections.iter_mut() {
+            let tables = section
+                .blocks
+                .extract_if(.., |block| is_stress_table(block));
+            lead.blocks.extend(tables);
         }
-    };
-    let mut headlines = topics::headlines(context);
-    headlines.retain(|it| it.answer.question != Question::Limit);
-    let links = Vec::from_iter(headlines.into_iter().map(link));
+    }
+    let links: Vec<Link> = topics::headlines(context)
+        .into_iter()
+        .filter(|headline| headline.answer.question != Question::Limit)
+        .map(|headline| link_to_section(headline, sections))
+        .collect();
+    if !links.is_empty() {
+        lead.blocks.push(Block::Links(links));
+    }
     lead.blocks
-        .extend((!links.is_empty()).then_some(Block::Links(links)));
-    lead.blocks
+}
+
+fn is_stress_table(block: &Block) -> bool {
+    matches!(block, Block::Table(table) if table.id() == Some(TableId::StressRuns))
+}
+
+fn link_to_section(headline: Headline, sections: &[Section]) -> Link {
+    let section = sections
+        .iter()
+        .find(|section| section.anchor == headline.anchor)
+        .expect("each answer is that of a topic");
+    Link {
+        section: (section.anchor, section.title.clone()),
+        text: Text::plain(headline.answer.text),
+    }
 }
 
 /// Returns the facts of the summary, and the machine.
 pub(super) fn facts(context: &Context<'_>, summary: &Summary, machine: &str) -> Option<Block> {
     let facts = summary::facts(context, &summary.rows).into_iter();
-    let mut all = Vec::from_iter(facts.map(|it| (it.label.to_string(), Text::plain(it.text))));
-    all.extend((!machine.is_empty()).then(|| ("Machine".to_owned(), Text::plain(machine))));
+    let mut all: Vec<_> = facts
+        .map(|fact| (fact.label.to_string(), Text::plain(fact.text)))
+        .collect();
+    if !machine.is_empty() {
+        all.push(("Machine".to_owned(), Text::plain(machine)));
+    }
     (!all.is_empty()).then_some(Block::Facts(all))
 }
 
-/// Returns the beginnings of the names of plots that suit the top of the page, the best first. They show what the suite varied, or
-/// else a run over time and its response times.
+/// Returns name prefixes of the plots for the top of the page, the best first. Each selects one
+/// plot. They show what the suite varied, or else a run over time and its response times.
 fn plot_names(context: &Context<'_>) -> Vec<String> {
     let mut stress = context.data.stress.iter();
-    let is_violated = stress.any(|it| it.answer() == StressAnswer::Violated);
+    let is_violated = stress.any(|run| run.answer() == StressAnswer::Violated);
     let is_stress = context.groups.iter().all(Group::is_stress);
-    let subjects = [
-        (is_stress || is_violated, "stress-"),
-        (is_stress, "stress-"),
-        (has_search(context), "capacity"),
-        (has_search(context), "offered-load"),
-        (elections::is_the_subject(context), "elections"),
-        (
-            context.groups.iter().all(|it| context.is_overload(it)),
-            "actors",
-        ),
-    ];
-    let mut names = Vec::from_iter(subjects.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+    let mut names: Vec<String> = Vec::new();
     if context.is_sweep() {
-        names.splice(..0, sweep::figure_name(context));
+        names.extend(sweep::figure_name(context));
+    }
+    if is_stress {
+        names.extend(["stress-", "stress-"].map(String::from));
+    } else if is_violated {
+        names.push("stress-".to_owned());
+    }
+    if has_search(context) {
+        names.extend(["capacity", "offered-load"].map(String::from));
+    }
+    if elections::is_the_subject(context) {
+        names.push("elections".to_owned());
+    }
+    if context
+        .groups
+        .iter()
+        .all(|group| context.is_overload(group))
+    {
+        names.push("actors".to_owned());
     }
     for varied in context.swept() {
-        names.extend(["throughput", "latency"].map(|it| format!("{it}-{}", varied.setting.name())));
+        names.push(format!("throughput-{}", varied.setting.name()));
         // The section on systems has no other plots, so it keeps one.
-        names.pop_if(|_| varied.setting == Setting::System);
+        if varied.setting != Setting::System {
+            names.push(format!("latency-{}", varied.setting.name()));
+        }
     }
     if context.is_sweep() {
         names = distinct(names);
@@ -165,14 +193,18 @@ fn plot_names(context: &Context<'_>) -> Vec<String> {
     names
 }
 
-/// Removes the first plot whose name begins with `name`. An answer that loses its last plot says where to look.
+/// Removes the first plot whose name begins with `name`. An answer that loses its last plot says
+/// where to look.
 fn take_plot(sections: &mut [Section], name: &str) -> Option<Figure> {
     sections.iter_mut().find_map(|section| {
-        let is_it = |it: &mut Block| matches!(it, Block::Figure(it) if it.name.starts_with(name));
-        let Block::Figure(figure) = section.blocks.extract_if(.., is_it).next()? else {
+        let is_wanted = |block: &mut Block| match block {
+            Block::Figure(figure) => figure.name.starts_with(name),
+            _ => false,
+        };
+        let Block::Figure(figure) = section.blocks.extract_if(.., is_wanted).next()? else {
             return None;
         };
-        let is_plot = |it: &Block| matches!(it, Block::Figure(_));
+        let is_plot = |block: &Block| matches!(block, Block::Figure(_));
         if !section.blocks.iter().any(is_plot) && section.sentences().next().is_some() {
             let place = Text::plain("at the top of the page");
             section.facts(vec![("Plots".to_owned(), place)]);

@@ -1,8 +1,10 @@
-//! Says which sound results the table of a summary does not show. `Data::warnings` tells of those that cannot be read.
+//! Names the configurations that the summary's table omits. `Data::warnings` reports unreadable
+//! results.
 
 use std::fmt;
 
 use super::summary;
+use crate::groups::differences::changed;
 use crate::groups::group::Group;
 use crate::lists::{distinct, listed};
 use crate::report::wording::context::Context;
@@ -14,22 +16,25 @@ const MOST_NAMED: usize = 3;
 /// The configurations that have no row in the summary's table.
 pub(crate) struct Hidden {
     names: Vec<String>,
-    /// What tells them from the rows.
+    /// The names of the properties in which they differ from the table's rows.
     differences: Vec<String>,
 }
 
 impl Hidden {
     /// Returns `None` if the summary uses every configuration.
     pub(crate) fn of(context: &Context<'_>) -> Option<Self> {
-        let (shown, mut hidden) = (summary::groups(context), context.all());
-        // The verdict, the ceiling and the answers use the others.
-        hidden.retain(|it| !it.is_stress() && !it.is_null_system());
-        hidden.retain(|it| it.directory() > 0 || !context.has_own_section(it));
-        hidden.retain(|it| !shown.contains(it));
-        let name = |it: &&Group<'_>| format!("{} on {}", it.config().workload, it.system());
+        let shown = summary::groups(context);
+        let mut hidden = context.all();
+        // Stress runs appear in the verdict, `null` as the ceiling, and the experiments with their
+        // own sections in the answers.
+        hidden.retain(|group| !group.is_stress() && !group.is_null_system());
+        hidden.retain(|group| group.directory() > 0 || !context.has_own_section(group));
+        hidden.retain(|group| !shown.contains(group));
+        let name =
+            |group: &&Group<'_>| format!("{} on {}", group.config().workload, group.system());
         (!hidden.is_empty()).then(|| Hidden {
             names: hidden.iter().map(name).collect(),
-            differences: distinct(hidden.iter().flat_map(|it| differences(it, &shown))),
+            differences: distinct(hidden.iter().flat_map(|group| differences(group, &shown))),
         })
     }
 }
@@ -46,26 +51,34 @@ impl fmt::Display for Hidden {
     }
 }
 
-/// Names what tells a group from the most similar row, besides the number of replicas.
+/// Names how a group differs from the most similar row, besides the number of replicas.
 fn differences(group: &Group<'_>, shown: &[&Group<'_>]) -> Vec<String> {
-    let from = |row: &&Group<'_>| {
-        let settings = group.settings.iter().zip(&row.settings);
-        let changed =
-            settings.filter(|(own, other)| own != other && !own.0.is_implied(group.config()));
-        let mut names = Vec::from_iter(changed.map(|(own, _)| own.0.title().to_owned()));
-        if group.config().system != row.config().system {
-            names = vec!["system".to_owned()];
-        } else if group.runs[0].pool() != row.runs[0].pool() {
-            names.push("directory (the machine or the code may differ)".to_owned());
-        }
-        names
-    };
-    let similar = shown
+    let (same_system, other_systems): (Vec<&Group<'_>>, Vec<&Group<'_>>) = shown
         .iter()
-        .filter(|it| it.config().workload == group.config().workload);
-    let fewest = similar
-        .map(from)
-        .filter(|it| !it.is_empty())
-        .min_by_key(|it| (it[0] == "system", it.len()));
-    fewest.unwrap_or_else(|| vec!["workload".to_owned()])
+        .copied()
+        .filter(|row| row.config().workload == group.config().workload)
+        .partition(|row| row.config().system == group.config().system);
+    let fewest = same_system
+        .iter()
+        .map(|row| differences_within_system(group, row))
+        .filter(|names| !names.is_empty())
+        .min_by_key(Vec::len);
+    match fewest {
+        Some(names) => names,
+        None if other_systems.is_empty() => vec!["workload".to_owned()],
+        None => vec!["system".to_owned()],
+    }
+}
+
+fn differences_within_system(group: &Group<'_>, row: &Group<'_>) -> Vec<String> {
+    let mut names = Vec::new();
+    for (aspect, ..) in changed(&group.settings, &row.settings) {
+        if !aspect.is_implied(group.config()) {
+            names.push(aspect.title().to_owned());
+        }
+    }
+    if group.runs[0].pool() != row.runs[0].pool() {
+        names.push("directory (the machine or the code may differ)".to_owned());
+    }
+    names
 }

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `compose.rs` | puts the parts together |
 //! | `lead.rs` | what a page shows before its first section |
-//! | `topics.rs`, `answers.rs` | the questions in their order, each with its answers and its section |
-//! | `summary/`, `results/`, `original.rs`, `design.rs`, `generators.rs`, `threats.rs`, `not_counted.rs`, `runs.rs`, `reproduce.rs` | the parts, in the order of the report |
-//! | `figures.rs`, `sweep_figures.rs`, `workload_figure.rs`, `over_time.rs` | their plots |
+//! | `topics.rs`, `answers.rs` | the questions, each with its answers and its section |
+//! | `summary/`, `results/`, `original.rs` | the results |
+//! | `design.rs`, `generators.rs`, `reproduce.rs` | the method, and how to repeat it |
+//! | `threats.rs`, `not_counted.rs`, `runs.rs` | the threats to validity, and the single runs |
+//! | `figures.rs`, `sweep_figures.rs`, `workload_figure.rs`, `over_time.rs` | the plots |
 //! | `left_out.rs` | results that the summary does not show |
-//! | `warnings.rs`, `disturbed.rs` | why a figure may be wrong, and which disturbances need only a note |
+//! | `warnings.rs`, `disturbed.rs` | why a result may be wrong, and notes on harmless noise |
 //! | `own_program.rs` | the warnings and hints on a user's program |
 //! | `precision.rs` | how wide the intervals still are, for `bench --precision` |
 //! | `preconditions.rs` | which runs may be interpreted |

@@ -56,11 +56,13 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
     let line = run.line();
     let arrival = line.arrival.known().unwrap_or(CLOSED);
     let verdict = line.verdict.known().unwrap_or(RunVerdict::Valid);
+    if run.audit_impossible() {
+        return "Repeat the run. For a suite: bench --resume DIR --repeat-unaudited.".to_owned();
+    }
+    if !run.audit_fine() {
+        return verdict_advice(RunVerdict::AuditFailed, arrival).to_owned();
+    }
     match why_invalid(line) {
-        _ if run.audit_impossible() => {
-            "Repeat the run. For a suite: bench --resume DIR --repeat-unaudited.".to_owned()
-        }
-        _ if !run.audit_fine() => verdict_advice(RunVerdict::AuditFailed, arrival).to_owned(),
         Some(cause) => {
             let advice = warnings::advice(context, cause, arrival, Audience::User);
             capitalised(&format!("{cause}.{advice}"))

@@ -68,7 +68,7 @@ fn published() -> Vec<Published> {
         .map(|line| {
             let cells: Vec<&'static str> = line.split(',').collect();
             let cell = |head: &str| {
-                let at = heads.iter().position(|h| *h == head);
+                let at = heads.iter().position(|name| *name == head);
                 let cell = at.and_then(|at| cells.get(at).copied());
                 cell.expect("each line has the columns that the head names")
             };
@@ -102,7 +102,8 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     let mut measured = Vec::new();
     for target in TARGETS {
         let name = format!("{PREFIX}{target}");
-        let of_target = |g: &&Group<'_>| g.config().workload == name && !g.is_null_system();
+        let of_target =
+            |group: &&Group<'_>| group.config().workload == name && !group.is_null_system();
         let mut shown_replicas: Option<usize> = None;
         for group in context.groups.iter().filter(of_target) {
             measured.push(group);
@@ -111,7 +112,7 @@ pub(super) fn table(context: &Context<'_>) -> Table {
                 .iter()
                 .find(|line| line.target == target && line.replicas == replicas);
             if shown_replicas != Some(replicas) {
-                table.row(row(&name, replicas, "original", theirs(line)));
+                table.row(row(&name, replicas, "original", published_cells(line)));
                 shown_replicas = Some(replicas);
                 if line.is_none() {
                     table.notes.push(Text::plain(format!(
@@ -122,12 +123,12 @@ pub(super) fn table(context: &Context<'_>) -> Table {
             }
             let runs = &group.valid_runs;
             let mark = if runs.is_empty() { "⚠ " } else { "" };
-            let who = if is_default(group.config()) {
+            let system = if is_default(group.config()) {
                 format!("{mark}here{}", group.label)
             } else {
                 format!("{mark}here, {}{}", group.config().system, group.label)
             };
-            table.row(row(&name, replicas, &who, ours(group, runs)));
+            table.row(row(&name, replicas, &system, measured_cells(group, runs)));
             let left_out = group.runs.iter().filter(|run| !run.valid());
             let notes =
                 left_out.map(|run| format!("{MARK} {}: {}", run.name, why_not_in_words(run)));
@@ -140,13 +141,13 @@ pub(super) fn table(context: &Context<'_>) -> Table {
     table
 }
 
-fn row(workload: &str, replicas: usize, who: &str, numbers: [Cell; NUMBERS + 1]) -> Vec<Cell> {
-    let names = [workload, &replicas.to_string(), who].map(Cell::text);
+fn row(workload: &str, replicas: usize, system: &str, numbers: [Cell; NUMBERS + 1]) -> Vec<Cell> {
+    let names = [workload, &replicas.to_string(), system].map(Cell::text);
     names.into_iter().chain(numbers).collect()
 }
 
 /// Returns the published values with their published digits.
-fn theirs(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
+fn published_cells(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
     let Some(line) = line else {
         return std::array::from_fn(|_| Cell::Unknown);
     };
@@ -163,7 +164,7 @@ fn theirs(line: Option<&Published>) -> [Cell; NUMBERS + 1] {
     })
 }
 
-fn ours(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
+fn measured_cells(group: &Group<'_>, runs: &[&Run]) -> [Cell; NUMBERS + 1] {
     let all: Vec<_> = runs.iter().filter_map(|run| row_of_all(run)).collect();
     let op = all.first().map_or(ALL, |row| &row.op);
     let latencies = pooled(runs, op, "");

@@ -1,4 +1,7 @@
-//! What was measured only of a user's program: its warm-up, its reused clusters, its status requests and its syncs.
+//! Warnings and hints on a user's own program: its warm-up, reused clusters, status requests and
+//! fsyncs.
+
+use std::cmp::Reverse;
 
 use telegraft_formats::results::Measurement;
 use telegraft_formats::results::cause::{Cause, DELAYED_ACK, DELAYED_ACK_ADVICE};
@@ -16,40 +19,48 @@ use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::{phrases, site};
 
-/// So many clients keep enough sends waiting for a batch.
+/// With this many clients, enough sends are pending for a group commit.
 const MANY_CLIENTS: usize = 8;
-/// Reads may need no sync, so only a load with this share of sends shows whether sends share one.
+/// Reads may need no fsync, so only a load with this fraction of sends can show group commit.
 const MOSTLY_SENDS: f64 = 0.85;
-/// Syncs are not shared if many clients cause this share of the flushes that a single client causes for each send.
+/// Group commit is missing if many clients still cause this fraction of a single client's flushes
+/// per send.
 const UNSHARED: f64 = 0.75;
 
-/// Warns of a warm-up that a pilot run has shown to be too short, and of answers that wait for a delayed ACK.
+/// Warns of a warm-up that a pilot run has shown to be too short, and of responses that wait for a
+/// delayed ACK.
 pub(super) fn warnings(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let mut found = Vec::new();
     for (at, source) in context.data.sources.iter().enumerate() {
-        let Some(needed_s) = source.options.needed_warmup.map(|it| it.as_secs_f64()) else {
+        let Some(needed_s) = source
+            .options
+            .needed_warmup
+            .map(|warmup| warmup.as_secs_f64())
+        else {
             continue;
         };
-        let runs = context.data.runs_in(at).filter(|it| !it.is_stress());
-        let own = runs.map(Run::config).filter(|it| has_system_file(it));
-        let warmup = span(
-            own.map(|it| it.warmup_s).filter(|it| *it < needed_s),
-            all_digits,
-        );
-        found.extend(warmup.map(|warmup| {
-            format!(
+        let too_short = context
+            .data
+            .runs_in(at)
+            .filter(|run| !run.is_stress() && has_system_file(run.config()))
+            .map(|run| run.config().warmup_s)
+            .filter(|warmup_s| *warmup_s < needed_s);
+        if let Some(warmup) = span(too_short, all_digits) {
+            found.push(format!(
                 "The warm-up of {warmup} s was too short: in a pilot run, a cluster needed {} s to warm up. These are cold-start results.{}",
                 all_digits(needed_s),
                 audience.advice("Omit --warmup.")
-            )
-        }));
+            ));
+        }
     }
     // A paper says this with its response times.
-    found.extend(delayed_ack(context, audience).filter(|_| matches!(audience, Audience::User)));
+    if matches!(audience, Audience::User) {
+        found.extend(delayed_ack(context, audience));
+    }
     found
 }
 
-/// Explains why answers wait for a delayed ACK, if they do.
+/// Explains why responses wait for a delayed ACK, if they do.
 pub(crate) fn delayed_ack(context: &Context<'_>, audience: Audience) -> Option<String> {
     let systems = waiting_systems(&context.all());
     let each = text_if(systems.len() > 1, "each of ");
@@ -66,48 +77,56 @@ pub(crate) fn delayed_ack(context: &Context<'_>, audience: Audience) -> Option<S
 pub(super) fn preheat_s(context: &Context<'_>) -> Option<String> {
     let runs = context.data.runs.iter();
     span(
-        runs.filter_map(|it| it.config().measures.value(Measurement::PreheatS)),
+        runs.filter_map(|run| run.config().measures.value(Measurement::PreheatS)),
         all_digits,
     )
 }
 
-/// Returns the figures that show what to improve first.
+/// Returns sentences with the measurements that show what to improve first.
 pub(crate) fn hints(context: &Context<'_>) -> Vec<String> {
     let context = context.for_answers();
-    let is_plain = |it: &Group<'_>| {
-        has_system_file(it.config())
-            && context.is_subject(it)
-            && !it.is_stress()
-            && !it.has_faults()
-            && !site::is_simulated(it.runs[0])
+    let is_plain = |group: &Group<'_>| {
+        has_system_file(group.config())
+            && context.is_subject(group)
+            && !group.is_stress()
+            && !group.has_faults()
+            && !site::is_simulated(group.runs[0])
     };
-    let closed = context.select(|it| is_plain(it) && !it.is_open() && !it.valid_runs.is_empty());
-    let alone = closed.iter().filter(|it| it.config().clients == 1);
-    let many = closed.iter().filter(|it| {
-        it.config().clients >= MANY_CLIENTS && phrases::share_of_sends(context, it) >= MOSTLY_SENDS
+    let closed =
+        context.select(|group| is_plain(group) && !group.is_open() && !group.valid_runs.is_empty());
+    let single_client = closed.iter().filter(|group| group.config().clients == 1);
+    let many_clients = closed.iter().filter(|group| {
+        group.config().clients >= MANY_CLIENTS
+            && phrases::share_of_sends(context, group) >= MOSTLY_SENDS
     });
     // The disk may merge the flushes of several replicas, so the smallest cluster shows most.
-    let many = many.filter(|it| flushes_per_op(it).is_some());
-    let many = many.min_by_key(|it| (it.config().replicas, usize::MAX - it.config().clients));
-    let mut found = Vec::from_iter(alone.filter_map(|it| single_send(context, it)).take(1));
-    found.extend(many.and_then(|it| unshared_syncs(context, it)));
-    found
+    let many_clients = many_clients.filter(|group| flushes_per_op(group).is_some());
+    let smallest =
+        many_clients.min_by_key(|group| (group.config().replicas, Reverse(group.config().clients)));
+    let mut hints: Vec<_> = single_client
+        .filter_map(|group| single_send(context, group))
+        .take(1)
+        .collect();
+    hints.extend(smallest.and_then(|group| missing_group_commit(context, group)));
+    hints
 }
 
 fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
-    let (send_ms, status_us) = (
-        response_ms(group, SEND, P50)?,
-        median(group, Measurement::StatusUs)?,
-    );
-    let disk = context.source(group).environment.as_ref();
-    let disk = disk.filter(|_| site::is_local(group.runs[0]));
-    let sync_ms = disk.map(|it| sig3(it.fdatasync.p50_us / 1e3));
-    let sync = sync_ms.map(|ms| format!(", and one fsync {ms} ms"));
+    let send_ms = response_ms(group, SEND, P50)?;
+    let status_us = median(group, Measurement::StatusUs)?;
+    let fsync = match &context.source(group).environment {
+        Some(environment) if site::is_local(group.runs[0]) => {
+            let ms = sig3(environment.fdatasync.p50_us / 1e3);
+            format!(", and one fsync {ms} ms")
+        }
+        _ => String::new(),
+    };
     let cluster = (&group.config().system, group.config().replicas);
-    let alike = context.select(|it| (&it.config().system, it.config().replicas) == cluster);
-    let statuses = alike
-        .iter()
-        .flat_map(|it| it.per_trial(|run| run.config().measures.value(Measurement::StatusUs)));
+    let alike =
+        context.select(|other| (&other.config().system, other.config().replicas) == cluster);
+    let statuses = alike.iter().flat_map(|other| {
+        other.per_trial(|run| run.config().measures.value(Measurement::StatusUs))
+    });
     let range = span(statuses, |us| sig3(us / 1e3))?;
     let status = sig3(status_us / 1e3);
     let spread = (range != status)
@@ -117,21 +136,27 @@ fn single_send(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
         phrases::replicas(context, group),
         sig3(send_ms),
         spread.unwrap_or_default(),
-        sync.unwrap_or_default()
+        fsync
     ))
 }
 
-/// Returns the median of the trials beside which no other program was busy, because the disk counts the flushes of all.
+/// Returns the median over the trials without background load, because the disk counts the flushes
+/// of all programs.
 fn flushes_per_op(group: &Group<'_>) -> Option<f64> {
-    let is_other = |it: &Cause| matches!(it, Cause::OtherPrograms(_));
-    let each = group.per_trial(|run| {
-        let flushes = run.config().measures.value(Measurement::FlushesPerOp);
-        flushes.filter(|_| !run.causes().iter().any(is_other))
+    let flushes = group.per_trial(|run| {
+        if run
+            .causes()
+            .iter()
+            .any(|cause| matches!(cause, Cause::OtherPrograms(_)))
+        {
+            return None;
+        }
+        run.config().measures.value(Measurement::FlushesPerOp)
     });
-    Some(spread(each)?.median)
+    Some(spread(flushes)?.median)
 }
 
-fn unshared_syncs(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
+fn missing_group_commit(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let alone = spread(group.per_trial(|run| run.config().flushes_per_write))?.median;
     let loaded = flushes_per_op(group)?;
     (alone >= SYNCED && loaded >= UNSHARED * alone).then(|| {

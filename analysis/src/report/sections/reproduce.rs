@@ -31,38 +31,43 @@ pub(super) fn section(context: &Context<'_>) -> Section {
             continue;
         }
         let alike = data.sources.iter().filter(has_suite);
-        let names: Vec<&str> = alike.map(|it| &*it.name).collect();
+        let names: Vec<&str> = alike.map(|other| &*other.name).collect();
         let runs: Vec<&Run> = data.runs_in(at).collect();
-        let of = text_if(data.sources.len() > 1, format!("{}: ", names.join(", ")));
+        let prefix = text_if(data.sources.len() > 1, format!("{}: ", names.join(", ")));
         if let Some(commands) = stress_commands(context, at, &runs) {
             // The commands of all stress runs share one block.
-            let of = of.trim_end_matches([':', ' ']);
-            stressed.extend((!of.is_empty()).then(|| format!("# {}", one_line(of))));
+            let directories = prefix.trim_end_matches([':', ' ']);
+            if !directories.is_empty() {
+                stressed.push(format!("# {}", one_line(directories)));
+            }
             stressed.extend(commands);
             continue;
         }
         let Some(suite) = &source.suite else {
             section.paragraph(Text::plain(format!(
-                "{of}suite.toml is missing, so the exact configuration is unknown."
+                "{prefix}suite.toml is missing, so the exact configuration is unknown."
             )));
             continue;
         };
-        let built = source.environment.as_ref().map_or(String::new(), |e| {
-            let revision = e.git_revision.as_ref();
-            let revision = revision.map_or(String::new(), |r| format!(" (revision {r})"));
-            format!(
-                " (telegraft {}{revision}, built with {})",
-                e.version, e.rustc
-            )
-        });
+        let built = source
+            .environment
+            .as_ref()
+            .map_or(String::new(), |environment| {
+                let revision = environment.git_revision.as_ref();
+                let revision = revision.map_or(String::new(), |hash| format!(" (revision {hash})"));
+                format!(
+                    " (telegraft {}{revision}, built with {})",
+                    environment.version, environment.rustc
+                )
+            });
         let (preface, command) = command(source, &runs);
-        section.paragraph(Text::plain(format!("{of}Use the same build{built}.")));
+        section.paragraph(Text::plain(format!("{prefix}Use the same build{built}.")));
         let options = system_options(&runs);
         if !options.is_empty() {
             section.paragraph(Text::parse(SYSTEM_FILES));
         }
         section.paragraph(Text::parse(preface));
-        let hosts = source.testbed.as_ref().map_or("", |_| " --hosts HOSTS");
+        let hosts = text_if(source.testbed.is_some(), " --hosts HOSTS");
         section.code("sh", format!("{command}{options}{hosts}"));
         let suite = Block::Code {
             language: "toml",
@@ -92,7 +97,7 @@ in that program's directory.";
 fn system_options(runs: &[&Run]) -> String {
     let rows = runs.iter().map(|run| run.config());
     let (files, built_in): (Vec<_>, Vec<_>) = rows.partition(|row| has_system_file(row));
-    // A name from someone else's results must not add to the command.
+    // A name from someone else's results must not inject shell syntax.
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
     let [files, built_in] = [files, built_in].map(|rows| {
         let names = rows.iter().map(|row| row.system.as_str());
@@ -118,7 +123,7 @@ directory, checks the recorded history again.";
 fn stress_commands(context: &Context<'_>, directory: usize, runs: &[&Run]) -> Option<Vec<String>> {
     let mut lines = Vec::new();
     let all = context.data.stress.iter();
-    for stress in all.filter(|it| it.source == directory) {
+    for stress in all.filter(|stress| stress.source == directory) {
         lines.push(one_line(&stress.verdict.as_ref()?.command));
         lines.push(format!("telegraft check history/{}.jsonl", stress.run_id));
     }

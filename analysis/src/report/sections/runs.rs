@@ -93,18 +93,13 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         let [busy, stolen] = shares.map(|share| Cell::number(share.map(|share| share * 100.0)));
         cells.extend([
             busy,
-            stolen.marked_if(run.causes().iter().any(|it| matches!(it, Cause::Host(_)))),
+            stolen.marked_if(
+                run.causes()
+                    .iter()
+                    .any(|cause| matches!(cause, Cause::Host(_))),
+            ),
         ]);
-        cells.push(match limit(run) {
-            Some(Limit::By(resource, share)) => {
-                let host =
-                    limiting_host(run, resource).map_or(String::new(), |it| format!(" of {it}"));
-                Cell::text(format!("{resource}{host} ({:.0} %)", share * 100.0))
-            }
-            Some(Limit::Connections) => Cell::text("connections"),
-            Some(Limit::Nothing) => Cell::text("nothing"),
-            None => Cell::Unknown,
-        });
+        cells.push(bottleneck(run));
         let is_judged = row.steady.is_known() || run.is_unsteady();
         let is_shown = !steady.is_empty() && (is_judged || run.is_long());
         cells.push(Cell::text(&steady).only_if(is_shown));
@@ -114,6 +109,19 @@ pub(super) fn validity(context: &Context<'_>) -> Table {
         table.rows.clear();
     }
     table.without_empty_columns()
+}
+
+fn bottleneck(run: &Run) -> Cell {
+    match limit(run) {
+        Some(Limit::By(resource, utilization)) => {
+            let host =
+                limiting_host(run, resource).map_or(String::new(), |host| format!(" of {host}"));
+            Cell::text(format!("{resource}{host} ({:.0} %)", utilization * 100.0))
+        }
+        Some(Limit::Connections) => Cell::text("connections"),
+        Some(Limit::Nothing) => Cell::text("nothing"),
+        None => Cell::Unknown,
+    }
 }
 
 /// The runs whose load came from several generators.
@@ -129,19 +137,23 @@ pub(super) fn shards(data: &Data) -> Table {
         let Some(shares) = &run.shares else { continue };
         let from = shares.found.iter();
         let from = from.map(|(number, directory)| format!("{number}: {directory}"));
-        let apart = shares.apart;
-        let apart = apart.map(|apart| format!("they began {:.1} s apart", apart.seconds));
-        let wrong = (!shares.complete()).then(|| shares.wrong());
-        let wrong: Vec<String> = wrong.into_iter().chain(apart).collect();
-        let wrong = match wrong.as_slice() {
-            [] => UNKNOWN.to_owned(),
-            wrong => format!("{MARK} {}", wrong.join("; ")),
+        let mut problems = Vec::new();
+        if !shares.complete() {
+            problems.push(shares.wrong());
+        }
+        if let Some(apart) = shares.apart {
+            problems.push(format!("they began {:.1} s apart", apart.seconds));
+        }
+        let problems = if problems.is_empty() {
+            UNKNOWN.to_owned()
+        } else {
+            format!("{MARK} {}", problems.join("; "))
         };
         table.row(vec![
             Cell::text(marked(run)),
             Cell::text(shares.count()),
             Cell::text(from.collect::<Vec<String>>().join(", ")),
-            Cell::text(wrong),
+            Cell::text(problems),
         ]);
     }
     table
@@ -159,8 +171,14 @@ pub(super) fn directories(data: &Data) -> Table {
         Text::parse(DIRECTORIES_CAPTION),
         &columns,
     );
-    for source in data.sources.iter().filter(|_| data.sources.len() > 1) {
-        let started = source.environment.as_ref().map(|e| e.started_at.clone());
+    if data.sources.len() <= 1 {
+        return table;
+    }
+    for source in &data.sources {
+        let started = source
+            .environment
+            .as_ref()
+            .map(|environment| environment.started_at.clone());
         table.row(vec![
             Cell::text(&source.name),
             Cell::text(started.unwrap_or(UNKNOWN.to_owned())),

@@ -31,25 +31,33 @@ pub(super) fn figures(context: &Context<'_>, varied: &Varied) -> Vec<Figure> {
     let mut curves = context.curves(varied);
     let has_line = curves.iter().any(|curve| measured_points(curve) > 1);
     curves.retain(|curve| has_line && measured_points(curve) > 0);
-    // Faults would hide the effect of the number of replicas, and the usual response times of systems.
-    let is_calm = |curve: &Curve<'_, '_>| !curve[0].has_faults();
+    // Faults would hide the effect of the number of replicas, and the usual response times of
+    // systems.
+    let is_fault_free = |curve: &Curve<'_, '_>| !curve[0].has_faults();
     if varied.setting == Setting::Replicas
-        || (varied.setting == Setting::System && curves.iter().any(is_calm))
+        || (varied.setting == Setting::System && curves.iter().any(is_fault_free))
     {
-        curves.retain(is_calm);
+        curves.retain(is_fault_free);
     }
-    let cost = (varied.setting == Setting::Replicas).then(|| sharing::figure(context));
-    let cost = cost.flatten();
-    // That plot has the replicas with a CPU limit, whose throughput needs another scale.
-    curves.retain(|curve| cost.is_none() || curve[0].config().cpus().is_none());
-    // A side question on the clients has its own plot, which shows the replicas too.
+    let cost = if varied.setting == Setting::Replicas {
+        sharing::figure(context)
+    } else {
+        None
+    };
+    if cost.is_some() {
+        // The cost plot shows the replicas with a CPU limit, whose throughput needs another scale.
+        curves.retain(|curve| curve[0].config().cpus().is_none());
+    }
+    // If the clients vary but are not swept, the saturation plot shows them for each cluster size.
     let by_clients = client_curves(context).concat();
-    let is_side_question = !context.swept().any(|it| it.setting == Setting::Clients);
-    let is_apart = |curve: &Curve<'_, '_>| !by_clients.contains(&curve[0]);
-    if is_side_question && curves.iter().any(is_apart) {
-        curves.retain(is_apart);
+    let clients_are_secondary = !context
+        .swept()
+        .any(|swept| swept.setting == Setting::Clients);
+    let needs_own_plot = |curve: &Curve<'_, '_>| !by_clients.contains(&curve[0]);
+    if clients_are_secondary && curves.iter().any(needs_own_plot) {
+        curves.retain(needs_own_plot);
     }
-    let with_saturation = if is_side_question {
+    let with_saturation = if clients_are_secondary {
         Setting::Replicas
     } else {
         Setting::Clients
@@ -180,18 +188,21 @@ pub(super) fn draw(view: &View<'_>, layout: &PlotLayout, heading: &Heading) -> V
     figures.collect()
 }
 
-/// Returns the first closed loop that was measured with several numbers of clients, as a curve for each size of the cluster.
+/// Returns the first closed loop that was measured with several numbers of clients, as a curve for
+/// each size of the cluster.
 pub(crate) fn client_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Curve<'c, 'a>> {
     let mut curves = context.curves_of(Setting::Clients);
     for curve in &mut curves {
-        curve.retain(|it| !it.valid_runs.is_empty() && !it.is_open() && !context.is_overload(it));
+        curve.retain(|group| {
+            !group.valid_runs.is_empty() && !group.is_open() && !context.is_overload(group)
+        });
     }
     curves.retain(|curve| curve.len() >= MIN_CLIENT_COUNTS);
     let first = curves.first().cloned().unwrap_or_default();
     curves.retain(|curve| {
         curve
             .iter()
-            .any(|it| first.iter().any(|other| same_but_replicas(it, other)))
+            .any(|group| first.iter().any(|other| same_but_replicas(group, other)))
     });
     curves.sort_by_key(|curve| curve[0].config().replicas);
     curves
@@ -226,7 +237,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         &heading("latency-by-throughput", "Response time vs throughput"),
         &series.collect::<Vec<_>>(),
     );
-    let what = "Each line is one cluster with an increasing number of clients.";
+    let caption = "Each line is one cluster with an increasing number of clients.";
     let mut load = vec![first.config().workload.clone()];
     load.extend(phrases::settings(
         context,
@@ -239,7 +250,7 @@ pub(crate) fn saturation(context: &Context<'_>) -> Option<Figure> {
         phrases::over_transport(first)
     );
     let note = Text::plain(load).then(trials::in_caption(&curves.concat()));
-    Some(Figure::from_plot(plot, what).noting(note))
+    Some(Figure::from_plot(plot, caption).noting(note))
 }
 
 pub(crate) fn throughput(group: &Group<'_>) -> Point {

@@ -24,7 +24,7 @@ const SPREAD: f64 = 1.1;
 const SIMULATED: &str = "\
 Telegraft emulates any slow network, WAN link or slow disk in these runs by adding delay, without the congestion and stalls of a real one.";
 
-const SHARES: &str = "\
+const CPU_LIMITS: &str = "\
 A replica with a CPU limit is throttled whenever it exhausts its quota, and all its measured times include the throttling. \
 Ratios measured under CPU limits have not been validated on separate machines.";
 
@@ -34,65 +34,79 @@ const SHARED_DISK: &str =
 const CLOCKS: &str =
     "Lease reads are safe only if clock drift is small, and no clock fault was injected.";
 
-/// A title, and the sentences below it. A threat without sentences does not apply to the results.
-type Threat = (&'static str, Vec<String>);
+/// A threat without sentences does not apply to the results.
+struct Threat {
+    title: &'static str,
+    sentences: Vec<String>,
+}
 
 /// Returns the threats that apply, each with its title.
 pub(crate) fn threats(context: &Context<'_>) -> Vec<Text> {
-    let is_simulated = context.data.runs.iter().any(site::is_simulated);
-    let simulated = Vec::from_iter(is_simulated.then(|| SIMULATED.to_owned()));
     let mut all = vec![
         machines(context),
         short_trials(context),
-        ("Emulated networks and disks", simulated),
+        emulation(context),
         faults(context),
         checks(context),
     ];
-    all.retain(|(_, sentences)| !sentences.is_empty());
-    let text = |(title, sentences): Threat| {
+    all.retain(|threat| !threat.sentences.is_empty());
+    let text = |Threat { title, sentences }| {
         Text::parse(&format!("*{title}.* ")).then(Text::plain(sentences.join(" ")))
     };
     all.into_iter().map(text).collect()
 }
 
+fn emulation(context: &Context<'_>) -> Threat {
+    let mut sentences = Vec::new();
+    if context.data.runs.iter().any(site::is_simulated) {
+        sentences.push(SIMULATED.to_owned());
+    }
+    Threat {
+        title: "Emulated networks and disks",
+        sentences,
+    }
+}
+
 fn machines(context: &Context<'_>) -> Threat {
-    let (data, runs) = (context.data, &context.data.runs);
-    let mut found = distinct(runs.iter().map(|run| site::sentence(data, run)));
+    let data = context.data;
+    let runs = &data.runs;
+    let mut sentences = distinct(runs.iter().map(|run| site::sentence(data, run)));
     let has_local = runs.iter().any(is_local);
     if runs.iter().any(shares_disk) {
-        found.push(SHARED_DISK.to_owned());
+        sentences.push(SHARED_DISK.to_owned());
     }
     if has_local {
-        found.push(
+        sentences.push(
             "The results therefore do not predict the performance of a multi-machine cluster."
                 .to_owned(),
         );
     }
     if runs.iter().any(|run| run.config().cpus().is_some()) {
-        found.push(SHARES.to_owned());
+        sentences.push(CPU_LIMITS.to_owned());
     }
-    found.extend(generator(runs));
-    found.extend(stalling_disk(context));
-    found.extend(hosts::limits(data));
-    found.extend(directories(runs).map(str::to_owned));
+    sentences.extend(generator(runs));
+    sentences.extend(stalling_disk(context));
+    sentences.extend(hosts::limits(data));
+    sentences.extend(directories(runs).map(str::to_owned));
     let title = if has_local {
         "One machine"
     } else {
         "The machines"
     };
-    (title, found)
+    Threat { title, sentences }
 }
 
 fn shares_disk(run: &Run) -> bool {
     is_local(run) && run.config().replicas > 1 && run.config().durability != LogStorage::Tmpfs
 }
 
-/// Reports the largest share of processor time that the generator used.
+/// Reports the largest fraction of the CPU time that the generator used.
 fn generator(runs: &[Run]) -> Option<String> {
-    let ours = |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
-    let rows = runs.iter().filter(ours).map(Run::config);
+    let is_local_cluster =
+        |run: &&Run| run.valid() && !is_null_system(run.config()) && is_local(run);
+    let rows = runs.iter().filter(is_local_cluster).map(Run::config);
     let shares =
-        rows.map(|it| it.generator_cpu_cores / (it.generator_cpu_cores + it.cluster_cpu_cores));
+        rows.map(|row| row.generator_cpu_cores / (row.generator_cpu_cores + row.cluster_cpu_cores));
     let most = shares.filter(|share| *share > 0.0).reduce(f64::max)?;
     let percent = sig3(most * 100.0);
     Some(format!(
@@ -140,38 +154,43 @@ fn short_trials(context: &Context<'_>) -> Threat {
     } else {
         "A"
     };
-    let mut found = Vec::from_iter(extent.map(|it| format!("{subject} configuration has {it}.")));
-    let is_young = |run: &&Run| !run.is_long() && !run.is_external();
-    let are_young = groups.iter().all(|it| it.runs.iter().all(is_young));
-    if are_young && !found.is_empty() {
-        found.push(
+    let mut sentences = Vec::new();
+    if let Some(extent) = extent {
+        sentences.push(format!("{subject} configuration has {extent}."));
+    }
+    let is_short = |run: &&Run| !run.is_long() && !run.is_external();
+    let are_short = groups.iter().all(|group| group.runs.iter().all(is_short));
+    if are_short && !sentences.is_empty() {
+        sentences.push(
             "That is too short to show long-term effects (log growth, memory, caches).".to_owned(),
         );
     }
-    found.extend(noise(&groups));
-    found.extend(disturbed::harmless(context));
+    sentences.extend(noise(&groups));
+    sentences.extend(disturbed::harmless(context));
     let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
         let verb = if few == 1 { "has" } else { "have" };
         let few = capitalised(&some_of(few, groups.len(), "configuration"));
-        found.push(format!(
+        sentences.push(format!(
             "{few} {verb} fewer than {MIN_TRIALS} valid trials and therefore no CI."
         ));
     }
-    let title = if are_young {
+    let title = if are_short {
         "Short trials"
     } else {
         "Few trials"
     };
-    (title, found)
+    Threat { title, sentences }
 }
 
 /// Reports the widest spread between the rates of one closed loop.
 fn noise(groups: &[&Group<'_>]) -> Option<String> {
     let closed = groups.iter().filter(|group| !group.is_open());
     let rates = closed.filter_map(|group| spread(group.per_trial(|run| Some(run.ok_per_s()))));
-    let ratios = rates.filter(|it| it.min > 0.0).map(|it| it.max / it.min);
-    let widest = sig3(ratios.filter(|it| *it >= SPREAD).reduce(f64::max)?);
+    let ratios = rates
+        .filter(|rates| rates.min > 0.0)
+        .map(|rates| rates.max / rates.min);
+    let widest = sig3(ratios.filter(|ratio| *ratio >= SPREAD).reduce(f64::max)?);
     Some(format!(
         "Throughput varies between trials of one configuration by a factor of up to {widest}."
     ))
@@ -180,27 +199,34 @@ fn noise(groups: &[&Group<'_>]) -> Option<String> {
 /// Says which faults the stress runs did not try.
 fn faults(context: &Context<'_>) -> Threat {
     let stress = &context.data.stress;
-    let mut found = Vec::new();
+    let mut sentences = Vec::new();
     if !stress.is_empty() {
         let runs = pluralize(stress.len(), "stress run");
-        found.push(format!(
+        sentences.push(format!(
             "The results cover {runs}; other seeds give other fault schedules. No power loss or disk corruption was injected, so a \
              missing fsync would go undetected."
         ));
         let mut rows = context.data.runs.iter().map(Run::config);
         let has_lease = rows.any(|row| row.promises().has(Promise::Lease));
-        found.extend(has_lease.then(|| CLOCKS.to_owned()));
+        if has_lease {
+            sentences.push(CLOCKS.to_owned());
+        }
         let effective = effective_faults(stress);
-        let absent = FaultKind::ALL.iter().filter(|it| !effective.contains(it));
-        let absent = absent.map(|it| it.name().to_owned());
-        let absent = absent.reduce(|all, next| all + ", " + &next);
-        found.extend(absent.map(|it| {
-            format!(
-                "These fault types were not injected in any stress run, or had no effect: {it}."
-            )
-        }));
+        let absent = FaultKind::ALL
+            .iter()
+            .filter(|kind| !effective.contains(kind));
+        let absent: Vec<_> = absent.map(|kind| kind.name().to_owned()).collect();
+        if !absent.is_empty() {
+            sentences.push(format!(
+                "These fault types were not injected in any stress run, or had no effect: {}.",
+                absent.join(", ")
+            ));
+        }
     }
-    ("Fault coverage", found)
+    Threat {
+        title: "Fault coverage",
+        sentences,
+    }
 }
 
 /// Says what audits and stress runs cannot see.
@@ -210,9 +236,9 @@ fn checks(context: &Context<'_>) -> Threat {
         .map(Run::config)
         .filter(|row| !is_null_system(row))
         .collect();
-    let mut found = Vec::new();
+    let mut sentences = Vec::new();
     if !clusters.is_empty() {
-        found.push(
+        sentences.push(
             "An audit compares only the final state with the acknowledged writes. Unlike a stress run, it does not check \
              the order of all operations."
                 .to_owned(),
@@ -221,17 +247,20 @@ fn checks(context: &Context<'_>) -> Threat {
     // Older results of Telegraft promise metrics, but do not list the digest.
     let digests = [Promise::Digest, Promise::Metrics];
     let rows = clusters.iter();
-    let without = rows.filter(|row| !digests.iter().any(|it| row.promises().has(*it)));
+    let without = rows.filter(|row| !digests.iter().any(|promise| row.promises().has(*promise)));
     let without = listed(distinct(without.map(|row| row.system.to_string())), "and");
     if !without.is_empty() {
-        found.push(format!(
+        sentences.push(format!(
             "The audit does not compare the replicas' state digests for {without}."
         ));
     }
     if !context.data.stress.is_empty() {
-        found.push(
+        sentences.push(
             "A stress run misses incorrect state that no read observed, unless the replicas' state digests reveal it.".to_owned(),
         );
     }
-    ("Limits of the checks", found)
+    Threat {
+        title: "Limits of the checks",
+        sentences,
+    }
 }

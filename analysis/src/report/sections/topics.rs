@@ -21,8 +21,9 @@ use crate::report::wording::varied::Varied;
 struct Topic {
     anchor: &'static str,
     title: &'static str,
-    /// The sentences that begin the section. The summary has them too. The first context has the results that answers may see.
-    /// The second has all results, for ranks and for comparisons that name each system.
+    /// The sentences that begin the section. The summary has them too. The first context is
+    /// [`Context::for_answers`]. The second has all results, for ranks and for comparisons that
+    /// name each system.
     answers: fn(&Context<'_>, &Context<'_>) -> Vec<Ranked>,
     /// Adds the rest of the section.
     content: fn(&Context<'_>, &mut Section),
@@ -39,7 +40,8 @@ enum Rank {
     /// The results are mainly about this.
     Subject,
     Peak,
-    /// The answer is about the `nth` swept setting. It may have to follow another answer about that.
+    /// The answer is about the `nth` swept setting. It may have to follow another answer about
+    /// that.
     Swept {
         nth: usize,
         follows: bool,
@@ -53,18 +55,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "speed",
         title: "How fast is the cluster?",
-        answers: |context, _| {
-            [
-                if context.is_sweep() {
-                    ranked(Rank::Peak, Question::Speed, [sweep::speed(context)])
-                } else {
-                    ranked(Rank::Usual, Question::Speed, speed::answer(context))
-                },
-                // A search sweeps the rate only to find the limit.
-                ranked(Rank::Subject, Question::Limit, capacity::answer(context)),
-            ]
-            .concat()
-        },
+        answers: |context, _| speed_answers(context),
         content: |context, section| {
             section.figures(capacity::figures(context));
             section.table(capacity::table(context));
@@ -106,7 +97,7 @@ const TOPICS: [Topic; 11] = [
         anchor: "replicas",
         title: "What do more replicas change?",
         answers: |context, all| {
-            let rank = swept(all, Setting::Replicas);
+            let rank = setting_rank(all, Setting::Replicas);
             if are_replicas_a_setting(context) {
                 let text = sweep::effects::answer(context, Setting::Replicas);
                 return ranked(rank, Question::Replicas, [text]);
@@ -114,7 +105,7 @@ const TOPICS: [Topic; 11] = [
             ranked(rank, Question::Replicas, replicas::answer(context))
         },
         content: |context, section| {
-            section.figures(plots(context, |it| it.setting == Setting::Replicas));
+            section.figures(plots(context, |varied| varied.setting == Setting::Replicas));
             if !are_replicas_a_setting(context) {
                 let explanation = replicas::explanation(context.for_answers());
                 section.list(explanation.map(Text::plain).into_iter().collect());
@@ -126,29 +117,13 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "settings",
         title: "What do the workload and the settings change?",
-        answers: |context, all| {
-            let sweeps = context.swept().filter(|it| it.is_further()).flat_map(|it| {
-                let rank = swept(all, it.setting);
-                ranked(
-                    rank,
-                    Question::Sweep,
-                    [sweep::effects::answer(context, it.setting)],
-                )
-            });
-            let has_no_sweep = swept(context, Setting::Durability) == Rank::Usual;
-            let disk = settings::without_syncs(context).filter(|_| has_no_sweep);
-            [
-                sweeps.collect(),
-                ranked(Rank::Usual, Question::Workload, speed::by_workload(context)),
-                ranked(Rank::Usual, Question::Disk, disk),
-                ranked(Rank::Usual, Question::Conditions, floor::answer(context)),
-            ]
-            .concat()
-        },
+        answers: settings_answers,
         content: |context, section| {
-            section.figures(plots(context, |it| it.is_swept && it.is_further()));
+            section.figures(plots(context, |varied| {
+                varied.is_swept && varied.is_further()
+            }));
             section.figures(floor::figures(context));
-            if !context.swept().any(|it| it.setting == Setting::Rtt) {
+            if !context.swept().any(|varied| varied.setting == Setting::Rtt) {
                 section.figures(floor::round_trip_figure(context));
             }
             section
@@ -186,8 +161,9 @@ const TOPICS: [Topic; 11] = [
         anchor: "failover",
         title: "How long do writes fail after a fault?",
         answers: |context, all| {
-            // If systems are compared, this answer compares them too, and follows the one on their speed.
-            let rank = match swept(all, Setting::System) {
+            // If systems are compared, this answer compares them too, and follows the one on their
+            // speed.
+            let rank = match setting_rank(all, Setting::System) {
                 Rank::Swept { nth, .. } => Rank::Swept { nth, follows: true },
                 usual => usual,
             };
@@ -205,13 +181,14 @@ const TOPICS: [Topic; 11] = [
         anchor: "elections",
         title: "How long does an election take?",
         answers: |context, _| {
-            // `Question` cannot grow, and an election is a part of a fail-over.
+            // A new variant would break the public `Question`, and an election is part of a
+            // failover.
             let rank = subject_if(elections::is_the_subject(context));
             ranked(rank, Question::Failover, elections::answer(context))
         },
         content: |context, section| {
             let other = elections::beside_outage(context.for_answers());
-            section.list(Vec::from_iter(other.map(Text::plain)));
+            section.list(other.map(Text::plain).into_iter().collect());
             section.figures(elections::figure(context));
             section.table(elections::table(context));
         },
@@ -240,11 +217,11 @@ const TOPICS: [Topic; 11] = [
         anchor: "systems",
         title: "How do other systems compare?",
         answers: |_, all| {
-            let rank = swept(all, Setting::System);
+            let rank = setting_rank(all, Setting::System);
             ranked(rank, Question::Systems, systems::answer(all))
         },
         content: |context, section| {
-            section.figures(plots(context, |it| it.setting == Setting::System));
+            section.figures(plots(context, |varied| varied.setting == Setting::System));
             section.table(systems::table(context));
             if let Some(versions) = Versions::of(context) {
                 section.table(versions.table());
@@ -259,6 +236,39 @@ const TOPICS: [Topic; 11] = [
     },
 ];
 
+fn speed_answers(context: &Context<'_>) -> Vec<Ranked> {
+    let mut answers = if context.is_sweep() {
+        ranked(Rank::Peak, Question::Speed, [sweep::speed(context)])
+    } else {
+        ranked(Rank::Usual, Question::Speed, speed::answer(context))
+    };
+    // A search sweeps the rate only to find the limit.
+    let limit = capacity::answer(context);
+    answers.extend(ranked(Rank::Subject, Question::Limit, limit));
+    answers
+}
+
+fn settings_answers(context: &Context<'_>, all: &Context<'_>) -> Vec<Ranked> {
+    let mut answers = Vec::new();
+    for varied in context.swept().filter(|varied| varied.is_further()) {
+        let rank = setting_rank(all, varied.setting);
+        let text = sweep::effects::answer(context, varied.setting);
+        answers.extend(ranked(rank, Question::Sweep, [text]));
+    }
+    let workloads = speed::by_workload(context);
+    answers.extend(ranked(Rank::Usual, Question::Workload, workloads));
+    if !context
+        .swept()
+        .any(|varied| varied.setting == Setting::Durability)
+    {
+        let disk = settings::without_syncs(context);
+        answers.extend(ranked(Rank::Usual, Question::Disk, disk));
+    }
+    let overhead = floor::answer(context);
+    answers.extend(ranked(Rank::Usual, Question::Conditions, overhead));
+    answers
+}
+
 /// An answer of the summary, with the section that it comes from.
 #[derive(Clone, Debug)]
 pub(crate) struct Headline {
@@ -267,7 +277,8 @@ pub(crate) struct Headline {
 }
 
 impl Headline {
-    /// Returns a label and the text beside it. [`Question`] cannot grow, so some topics share one.
+    /// Returns a label and the text beside it. Some topics share a [`Question`], because a new
+    /// variant would break that public enum.
     pub(crate) fn labelled(&self) -> (String, &str) {
         let label = match self.anchor {
             "places" => "Placement".to_owned(),
@@ -316,10 +327,14 @@ fn all_headlines(context: &Context<'_>) -> Vec<Headline> {
 pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
     let mut answers: Vec<Answer> = Vec::new();
     for Headline { answer, .. } in all_headlines(context) {
-        let is_same = |it: &&mut Answer| [it.question, answer.question] == [Question::Latency; 2];
-        match answers.iter_mut().find(is_same) {
-            Some(first) => first.text = format!("{} {}", first.text, answer.text),
-            None => answers.push(answer),
+        let earlier = answers
+            .iter_mut()
+            .find(|earlier| earlier.question == answer.question);
+        match earlier {
+            Some(first) if answer.question == Question::Latency => {
+                first.text = format!("{} {}", first.text, answer.text)
+            }
+            _ => answers.push(answer),
         }
     }
     answers
@@ -327,7 +342,8 @@ pub(super) fn answers(context: &Context<'_>) -> Vec<Answer> {
 
 /// Returns a section for each topic. It begins with the topic's answers.
 pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
-    let section = |(topic, answers): (&Topic, Vec<Ranked>)| {
+    let mut sections = Vec::new();
+    for (topic, answers) in TOPICS.iter().zip(by_topic(context)) {
         let mut section = Section::question(topic.anchor, topic.title);
         let texts = answers
             .into_iter()
@@ -343,9 +359,9 @@ pub(super) fn sections(context: &Context<'_>) -> Vec<Section> {
             )));
         }
         (topic.content)(context, &mut section);
-        section
-    };
-    TOPICS.iter().zip(by_topic(context)).map(section).collect()
+        sections.push(section);
+    }
+    sections
 }
 
 /// Whether a section is that of a topic.
@@ -403,8 +419,8 @@ fn subject_if(is_subject: bool) -> Rank {
 }
 
 /// Returns the rank of an answer about a setting.
-fn swept(context: &Context<'_>, setting: Setting) -> Rank {
-    let nth = context.swept().position(|it| it.setting == setting);
+fn setting_rank(context: &Context<'_>, setting: Setting) -> Rank {
+    let nth = context.swept().position(|varied| varied.setting == setting);
     let follows = false;
     nth.map_or(Rank::Usual, |nth| Rank::Swept { nth, follows })
 }
@@ -413,7 +429,7 @@ fn swept(context: &Context<'_>, setting: Setting) -> Rank {
 fn plots(context: &Context<'_>, is_wanted: fn(&Varied) -> bool) -> Vec<Figure> {
     let varied = context.varied.iter();
     varied
-        .filter(|it| is_wanted(it))
-        .flat_map(|it| sweep_figures::figures(context, it))
+        .filter(|varied| is_wanted(varied))
+        .flat_map(|varied| sweep_figures::figures(context, varied))
         .collect()
 }

@@ -1,4 +1,4 @@
-//! Warnings, which say that a figure may be wrong or that a goal was missed.
+//! The warnings of a report, which say that a result may be wrong or that an SLO was missed.
 
 use telegraft_formats::results::cause::Cause;
 use telegraft_formats::results::{ArrivalModel, LogStorage, RunVerdict};
@@ -17,7 +17,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, some_of};
 
 /// With fewer clients, a slow leader would often wait for its followers.
-const FEWEST_CLIENTS_FOR_SHARES: usize = 8;
+const MIN_CLIENTS_WITH_CPU_LIMIT: usize = 8;
 
 /// Returns the warnings of a report.
 pub(crate) fn marked_sentences(context: &Context<'_>) -> Vec<Text> {
@@ -43,11 +43,11 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
         found.push("There is no run to report.".to_owned());
     }
     // A paper says this in its abstract.
-    found.extend(
-        draft(context)
-            .filter(|_| matches!(audience, Audience::User))
-            .map(|it| it + " Measure without --quick before you quote them."),
-    );
+    if matches!(audience, Audience::User)
+        && let Some(draft) = draft(context)
+    {
+        found.push(draft + " Measure without --quick before you quote them.");
+    }
     // An overload explains most other warnings.
     found.extend(overloads(context, audience));
     found.extend(lost_quorum(runs));
@@ -56,7 +56,7 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     found.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
-    if invalid > 0 && lost_many(context) {
+    if invalid > 0 && warns_of_invalid_runs(context) {
         let verb = if invalid == 1 { "is" } else { "are" };
         let reasons = runs
             .iter()
@@ -71,14 +71,14 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     }
     found.extend(runs.iter().filter_map(staggered_shards));
     found.extend(runs.iter().filter_map(uneven_shards));
-    found.extend(no_fail_over(runs));
+    found.extend(no_failover(runs));
     found.extend(few_clients(context));
     found.extend(own_program::warnings(context, audience));
     found.extend(delivery::missed(context));
     found.extend(context.data.warnings());
     for source in &context.data.sources {
         let builds = source.environment.iter();
-        for slow in builds.filter(|it| it.profile != "release") {
+        for slow in builds.filter(|build| build.profile != "release") {
             found.push(format!(
                 "The directory “{}” was measured with a {} build of Telegraft, which is much slower than a release build.",
                 source.name, slow.profile
@@ -149,7 +149,7 @@ fn lost_quorum(runs: &[Run]) -> Option<String> {
 /// Says that the results are from `bench --quick`, if any are.
 pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
     let mut sources = context.data.sources.iter();
-    sources.any(|it| it.options.draft).then(|| {
+    sources.any(|source| source.options.draft).then(|| {
         "This is a draft: its results come from a quick run, which is too short to rely on."
             .to_owned()
     })
@@ -158,9 +158,15 @@ pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
 /// Returns the warnings that stand under the summary's table.
 pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let imprecise = precision::shortfalls(context.data).into_iter();
-    let mut found = Vec::from_iter(imprecise.map(|it| phrases::capitalised(&it.text) + "."));
+    let mut found: Vec<_> = imprecise
+        .map(|shortfall| phrases::capitalised(&shortfall.text) + ".")
+        .collect();
     let judged = slos::judged(context);
-    if let missed @ 1.. = judged.iter().filter(|it| !it.misses.is_empty()).count() {
+    if let missed @ 1.. = judged
+        .iter()
+        .filter(|result| !result.misses.is_empty())
+        .count()
+    {
         let missed = some_of(missed, context.groups.len(), "configuration");
         found.push(phrases::capitalised(&missed) + " missed an SLO.");
     }
@@ -177,7 +183,7 @@ fn has_unplanned_election(run: &Run) -> bool {
     let planned = faults::injected(run).filter(|fault| faults::hits_leader(fault));
     // Without events.csv, the number of faults is unknown.
     let is_unknown = run.is_stress() || run.has_faults() && run.events.is_empty();
-    // A lost host interrupts its run, and its replicas explain an election.
+    // A lost host interrupts its run, and the loss of its replicas explains an election.
     let may_have_lost_host =
         run.config().hosts.is_some() && run.line().verdict == RunVerdict::Interrupted;
     !is_unknown && !may_have_lost_host && run.leader_changes() > planned.count() as u64
@@ -185,7 +191,10 @@ fn has_unplanned_election(run: &Run) -> bool {
 
 /// Warns of elections that nobody planned.
 fn elections(runs: &[Run], audience: Audience) -> Option<String> {
-    let hit = Vec::from_iter(runs.iter().filter(|run| has_unplanned_election(run)));
+    let hit: Vec<_> = runs
+        .iter()
+        .filter(|run| has_unplanned_election(run))
+        .collect();
     let worst = hit.iter().max_by_key(|run| run.leader_changes())?;
     let advice = audience.advice(match worst.config().cpus() {
         Some(_) => "Raise --cpus or lower --clients.",
@@ -200,22 +209,23 @@ fn elections(runs: &[Run], audience: Audience) -> Option<String> {
     ))
 }
 
-/// Warns of shares with few clients. A follower that has not used up its share answers at full speed, unlike a slow machine.
+/// Warns of CPU limits with few clients. A follower that has not used up its quota responds at full
+/// speed, unlike a slow machine.
 fn few_clients(context: &Context<'_>) -> Option<String> {
-    let closed = context.groups.iter().filter(|it| !it.is_open());
+    let closed = context.groups.iter().filter(|group| !group.is_open());
     let mut limited = closed
-        .map(|it| it.config())
-        .filter(|it| it.cpus().is_some() && it.replicas > 1);
-    limited.any(|it| it.clients < FEWEST_CLIENTS_FOR_SHARES).then(|| {
+        .map(|group| group.config())
+        .filter(|row| row.cpus().is_some() && row.replicas > 1);
+    limited.any(|row| row.clients < MIN_CLIENTS_WITH_CPU_LIMIT).then(|| {
         format!(
-            "With fewer than {FEWEST_CLIENTS_FOR_SHARES} clients, CPU limits hide the wait for followers, and so understate \
+            "With fewer than {MIN_CLIENTS_WITH_CPU_LIMIT} clients, CPU limits hide the wait for followers, and so understate \
              the cost of replication."
         )
     })
 }
 
-/// Whether a warning tells of the invalid runs. Otherwise a note does.
-fn lost_many(context: &Context<'_>) -> bool {
+/// Many invalid runs get a warning, and a few only a note.
+fn warns_of_invalid_runs(context: &Context<'_>) -> bool {
     context.groups.iter().any(has_many_invalid)
 }
 
@@ -223,13 +233,13 @@ fn lost_many(context: &Context<'_>) -> bool {
 pub(super) fn few_invalid(context: &Context<'_>) -> Option<String> {
     let runs = &context.data.runs;
     let invalid = runs.iter().filter(|run| !run.valid()).count();
-    (invalid > 0 && !lost_many(context))
+    (invalid > 0 && !warns_of_invalid_runs(context))
         .then(|| format!("{invalid} of {} runs (invalid)", runs.len()))
 }
 
 /// Warns of runs in which writes never succeeded again after a fault.
-fn no_fail_over(runs: &[Run]) -> Option<String> {
-    let stayed_down = |run: &&Run| run.outage().is_some_and(|it| it.is_unended);
+fn no_failover(runs: &[Run]) -> Option<String> {
+    let stayed_down = |run: &&Run| run.outage().is_some_and(|outage| outage.is_unended);
     let down = runs
         .iter()
         .filter(stayed_down)
@@ -243,9 +253,12 @@ fn no_fail_over(runs: &[Run]) -> Option<String> {
     })
 }
 
-/// Says that a run is sound so far, and how to add its other shards.
+/// Warns of a run that is invalid only because shards are missing, and says how to add them.
 fn missing_shards(run: &Run, audience: Audience) -> Option<String> {
-    let shares = run.shares.as_ref().filter(|_| run.only_lacks_shards())?;
+    if !run.only_lacks_shards() {
+        return None;
+    }
+    let shares = run.shares.as_ref()?;
     let advice = audience
         .advice("Merge the directories of all shards: telegraft report DIR1 DIR2 … --out DIR");
     Some(format!(

@@ -14,14 +14,18 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{self, replicas};
 use crate::report::wording::trials;
 
-/// Plots the throughput of each workload beside its ceiling, and beside that of a cluster that does not sync. Each
-/// transport has a panel. Returns `None` if the plot would be a single bar.
+/// A workload has up to three bars: the cluster, the same without fsync, and the ceiling.
+const SERIES_COUNT: usize = 3;
+const CEILING_SERIES: usize = 2;
+
+/// Plots the throughput of each workload beside its ceiling, and beside that of a cluster that does
+/// not sync. Each transport has a panel. Returns `None` if the plot would be a single bar.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let mut usual = transports::with_ceilings(context);
     if usual.is_empty() {
         usual = context.usual_closed();
         // The legend and the titles name one cluster and one number of clients.
-        let size = |it: &Group<'_>| (it.config().replicas, it.config().clients);
+        let size = |group: &Group<'_>| (group.config().replicas, group.config().clients);
         let first = size(usual.first()?);
         usual.retain(|group| size(group) == first);
     }
@@ -31,50 +35,25 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         ("without fsync".to_owned(), Colour::Hue(1)),
         ("ceiling".to_owned(), Colour::Baseline),
     ];
-    let clients = |it: &Group<'_>| Setting::Clients.phrase(it.config());
-    let panel = |same: &[&Group<'_>]| {
-        let mut points = vec![Vec::new(); series.len()];
-        for (place, group) in same.iter().copied().enumerate() {
-            let bars = [
-                Some(group),
-                twin_without_syncs(context, group),
-                ceiling(group, &context.groups),
-            ];
-            for (points, bar) in points.iter_mut().zip(bars) {
-                points.extend(bar.map(|it| Point {
-                    place,
-                    ..sweep_figures::throughput(it)
-                }));
-            }
-        }
-        let mut title = phrases::capitalised(phrases::over_transport(same[0]));
-        if same.iter().all(|it| clients(it) == clients(same[0])) {
-            title += &format!(", {}", clients(same[0]));
-        }
-        let workloads = same.iter().map(|it| it.config().workload.clone());
-        Quantity {
-            title,
-            axis: "throughput (ops/s)".to_owned(),
-            across: Some(("workload".to_owned(), workloads.collect())),
-            points,
-            ..Quantity::default()
-        }
-    };
     let transports =
         usual.chunk_by(|one, other| phrases::over_transport(one) == phrases::over_transport(other));
-    let quantities: Vec<Quantity> = transports.map(panel).collect();
-    let mut bars = quantities.iter().flat_map(|it| it.points.iter().flatten());
-    bars.nth(1)?;
+    let quantities: Vec<Quantity> = transports.map(|groups| panel(context, groups)).collect();
+    let bars = quantities
+        .iter()
+        .flat_map(|panel| panel.points.iter().flatten());
+    if bars.count() < 2 {
+        return None;
+    }
+    let has_bars = |nth: usize| quantities.iter().any(|panel| !panel.points[nth].is_empty());
     for (nth, (label, _)) in series.iter_mut().enumerate() {
-        if quantities.iter().all(|it| it.points[nth].is_empty()) {
+        if !has_bars(nth) {
             label.clear();
         }
     }
-    let what = match series[2].0.as_str() {
-        "" => "Successful operations of all kinds.",
-        _ => {
-            "Successful operations of all kinds. A ceiling is the throughput of the same server without consensus or a log."
-        }
+    let caption = if has_bars(CEILING_SERIES) {
+        "Successful operations of all kinds. A ceiling is the throughput of the same server without consensus or a log."
+    } else {
+        "Successful operations of all kinds."
     };
     let plot = sweep::draw(&sweep::Sweep {
         heading: heading("throughput-workload", "Throughput by workload"),
@@ -84,5 +63,41 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         quantities,
         ..sweep::Sweep::default()
     });
-    Some(Figure::from_plot(plot, what).noting(trials::in_caption(&usual)))
+    Some(Figure::from_plot(plot, caption).noting(trials::in_caption(&usual)))
+}
+
+/// Returns the panel of the workloads that share a transport.
+fn panel(context: &Context<'_>, groups: &[&Group<'_>]) -> Quantity {
+    let mut points = vec![Vec::new(); SERIES_COUNT];
+    for (place, group) in groups.iter().copied().enumerate() {
+        let bars = [
+            Some(group),
+            twin_without_syncs(context, group),
+            ceiling(group, &context.groups),
+        ];
+        for (series, bar) in points.iter_mut().zip(bars) {
+            if let Some(bar) = bar {
+                series.push(Point {
+                    place,
+                    ..sweep_figures::throughput(bar)
+                });
+            }
+        }
+    }
+    let mut title = phrases::capitalised(phrases::over_transport(groups[0]));
+    let clients = |group: &Group<'_>| Setting::Clients.phrase(group.config());
+    if groups
+        .iter()
+        .all(|group| clients(group) == clients(groups[0]))
+    {
+        title += &format!(", {}", clients(groups[0]));
+    }
+    let workloads = groups.iter().map(|group| group.config().workload.clone());
+    Quantity {
+        title,
+        axis: "throughput (ops/s)".to_owned(),
+        across: Some(("workload".to_owned(), workloads.collect())),
+        points,
+        ..Quantity::default()
+    }
 }

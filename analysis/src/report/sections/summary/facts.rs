@@ -39,12 +39,12 @@ pub(crate) enum Label {
     LeftOut,
     /// What the tests under faults do not show.
     Gaps,
-    /// The texts of the last two have whole sentences.
+    /// The texts of `Hints` and `Data` are whole sentences.
     Hints,
     Data,
 }
 
-/// A condition of the figures, or a help for reading them.
+/// A condition under which the results were measured, or an explanation of the table.
 #[derive(Clone, Debug)]
 pub(crate) struct Fact {
     pub(crate) label: Label,
@@ -89,7 +89,7 @@ pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let unused = &context.data.unused;
     let hints = own_program::hints(context);
     let reused = own_program::preheat_s(context)
-        .map(|it| format!("reused within a trial, after a warm-up of {it} s; runs with faults or elections used fresh, cold clusters"));
+        .map(|seconds| format!("reused within a trial, after a warm-up of {seconds} s; runs with faults or elections used fresh, cold clusters"));
     let all = [
         (Label::Load, load(context, &groups, &columns)),
         (Label::Syncs, syncs(&groups)),
@@ -117,12 +117,17 @@ fn clauses(parts: impl IntoIterator<Item = String>) -> Option<String> {
 fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Option<String> {
     // The rate of an open loop is in its row.
     let said = [columns, &[Setting::Rate]].concat();
-    let (mut usual, mut exceptions) = (Vec::new(), Vec::new());
-    for (own, settings) in unusual(context, groups, &said) {
-        if own.len() == groups.len() {
-            usual.extend(settings);
+    let mut usual = Vec::new();
+    let mut exceptions = Vec::new();
+    for SharedSettings { indexes, phrases } in unusual(context, groups, &said) {
+        if indexes.len() == groups.len() {
+            usual.extend(phrases);
         } else {
-            exceptions.push(format!("{}: {}", rows(&own, groups), settings.join(", ")));
+            exceptions.push(format!(
+                "{}: {}",
+                rows(&indexes, groups),
+                phrases.join(", ")
+            ));
         }
     }
     if context.is_sweep() {
@@ -142,8 +147,10 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
         }
     }
     usual.extend(defaults(context, groups, columns));
-    // The costs of replicas then also have a row with shares.
-    if replicas::curves(context).len() > 1 && groups.iter().all(|it| it.config().cpus().is_none()) {
+    // With several curves, the table of replica costs also has a row with CPU limits.
+    if replicas::curves(context).len() > 1
+        && groups.iter().all(|group| group.config().cpus().is_none())
+    {
         usual.push("no CPU limit".to_owned());
     }
     match (usual.is_empty(), clauses(exceptions)) {
@@ -153,52 +160,67 @@ fn load(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Op
     }
 }
 
-/// Names the clients, the size of messages and the syncs of the groups in which these have their defaults.
+/// Names the clients, message size and durability of the groups in which these have their defaults.
 fn defaults(context: &Context<'_>, groups: &[&Group<'_>], columns: &[Setting]) -> Vec<String> {
-    let text = |setting: Setting, group: &Group<'_>| {
-        let row = group.config();
-        match setting {
-            Setting::Clients if group.is_open() => None,
-            // Telegraft cannot make a user's own program sync. `syncs` reports what the program was seen to do.
-            Setting::Durability if groups.iter().any(|it| has_system_file(it.config())) => None,
-            Setting::Durability => match row.durability.known()? {
-                LogStorage::Fsync => Some("fsync on a majority".to_owned()),
-                LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
-                LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
-            },
-            _ => setting.of(row).map(|_| setting.phrase(row)),
-        }
-    };
-    let settings = [Setting::Clients, Setting::MessageBytes, Setting::Durability];
-    let parts = settings.into_iter().filter(|it| !columns.contains(it));
-    let parts = parts.map(|setting| {
-        let usual = groups
+    let mut settings = vec![Setting::Clients, Setting::MessageBytes];
+    // Telegraft cannot make a user's own program fsync. `syncs` reports what was observed.
+    if !groups.iter().any(|group| has_system_file(group.config())) {
+        settings.push(Setting::Durability);
+    }
+    settings.retain(|setting| !columns.contains(setting));
+    let parts = settings.into_iter().map(|setting| {
+        let phrases = groups
             .iter()
-            .filter(|it| !context.named(it).contains(&setting));
-        listed(distinct(usual.filter_map(|it| text(setting, it))), "or")
+            .filter(|group| !context.named(group).contains(&setting))
+            .filter_map(|group| default_phrase(setting, group));
+        listed(distinct(phrases), "or")
     });
     parts.filter(|part| !part.is_empty()).collect()
 }
 
-/// Returns the settings that differ from their defaults, after the indexes of the groups that share them.
-fn unusual(
-    context: &Context<'_>,
-    groups: &[&Group<'_>],
-    said: &[Setting],
-) -> Vec<(Vec<usize>, Vec<String>)> {
-    // Beside closed loops, an offered rate would pass for what their clients reach.
+fn default_phrase(setting: Setting, group: &Group<'_>) -> Option<String> {
+    let row = group.config();
+    match setting {
+        Setting::Clients if group.is_open() => None,
+        Setting::Durability => match row.durability.known()? {
+            LogStorage::Fsync => Some("fsync on a majority".to_owned()),
+            LogStorage::Tmpfs => Some("logs on tmpfs".to_owned()),
+            LogStorage::NotSynced | LogStorage::Unknown | LogStorage::NoLog => None,
+        },
+        _ => setting.of(row).map(|_| setting.phrase(row)),
+    }
+}
+
+/// Settings that exactly the groups with these indexes have.
+struct SharedSettings {
+    indexes: Vec<usize>,
+    phrases: Vec<String>,
+}
+
+/// Returns the settings that differ from their defaults, except those in `said`.
+fn unusual(context: &Context<'_>, groups: &[&Group<'_>], said: &[Setting]) -> Vec<SharedSettings> {
+    // Among closed loops, readers would mistake an offered rate for the maximum throughput.
     let has_closed = groups.iter().any(|group| !group.is_open());
-    let each = groups.iter().map(|group| {
-        let open = (has_closed && group.is_open()).then(|| "open loop".to_owned());
-        open.into_iter()
-            .chain(phrases::settings(context, group, said))
+    let mut by_group = Vec::new();
+    for group in groups {
+        let mut settings = phrases::settings(context, group, said);
+        if has_closed && group.is_open() {
+            settings.insert(0, "open loop".to_owned());
+        }
+        by_group.push(settings);
+    }
+    let indexes_with = |phrase: &String| -> Vec<usize> {
+        (0..by_group.len())
+            .filter(|at| by_group[*at].contains(phrase))
             .collect()
-    });
-    let each: Vec<Vec<String>> = each.collect();
-    let having =
-        |phrase: &String| Vec::from_iter((0..each.len()).filter(|at| each[*at].contains(phrase)));
-    let shared = grouped_by(distinct(each.concat()), having).into_iter();
-    shared.map(|own| (having(&own[0]), own)).collect()
+    };
+    grouped_by(distinct(by_group.concat()), indexes_with)
+        .into_iter()
+        .map(|phrases| SharedSettings {
+            indexes: indexes_with(&phrases[0]),
+            phrases,
+        })
+        .collect()
 }
 
 /// Names some of the `groups` by their workloads: `chat`, `2 rows of chat`.
@@ -208,7 +230,7 @@ fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
             .iter()
             .map(|at| groups[*at].config().workload.clone()),
     );
-    let is_similar = |it: &&&Group<'_>| workloads.contains(&it.config().workload);
+    let is_similar = |group: &&&Group<'_>| workloads.contains(&group.config().workload);
     let names = listed(&workloads, "and");
     if indexes.len() < groups.iter().filter(is_similar).count() {
         format!("{} of {names}", counted(indexes.len(), "row"))
@@ -217,22 +239,29 @@ fn rows(indexes: &[usize], groups: &[&Group<'_>]) -> String {
     }
 }
 
-/// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system file.
+/// For example `before the response? telegraft: yes, mine: no`. Returns `None` without a system
+/// file.
 fn syncs(groups: &[&Group<'_>]) -> Option<String> {
     let stores = groups.iter().filter(|group| !group.is_null_system());
     let systems = grouped_by(stores, |group| &group.config().system);
-    let each = Vec::from_iter(systems.iter().map(|own| {
-        let found = distinct(own.iter().map(|group| synced(group)));
-        let rows = text_if(found.len() > 1, " (by configuration)");
-        format!("{}: {}{rows}", own[0].config().system, found.join(" or "))
-    }));
+    let mut parts = Vec::new();
+    for same_system in systems {
+        let system = &same_system[0].config().system;
+        let observed = distinct(same_system.iter().map(|group| synced(group)));
+        let remark = text_if(observed.len() > 1, " (by configuration)");
+        parts.push(format!("{system}: {}{remark}", observed.join(" or ")));
+    }
     let has_file = groups.iter().any(|group| has_system_file(group.config()));
-    has_file.then(|| format!("before the response? {}", each.join(", ")))
+    has_file.then(|| format!("before the response? {}", parts.join(", ")))
 }
 
-/// For example `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % confidence intervals (CI)`.
+/// For example
+/// `18 trials of 0.35 s (chat: 3 trials of 2.5 s); ranges are 95 % confidence intervals (CI)`.
 fn trials(groups: &[&Group<'_>]) -> Option<String> {
-    let intervals = if groups.iter().any(|it| it.valid_runs.len() >= MIN_TRIALS) {
+    let intervals = if groups
+        .iter()
+        .any(|group| group.valid_runs.len() >= MIN_TRIALS)
+    {
         "ranges are 95 % confidence intervals (CI)".to_owned()
     } else {
         format!("confidence intervals need {MIN_TRIALS} trials")
@@ -243,12 +272,14 @@ fn trials(groups: &[&Group<'_>]) -> Option<String> {
 
 /// Says which limit ended the runs that have a count of operations.
 fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
-    let (mut by_count, mut by_time, mut which) = (0, 0, "");
+    let mut by_count = 0;
+    let mut by_time = 0;
+    let mut qualifier = "";
     for run in groups.iter().flat_map(|group| &group.valid_runs) {
         match Setting::Operations.of(run.config()).zip(run.row(ALL)) {
             Some((SettingValue::Number(count), all)) if all.due() < count => by_time += 1,
             Some(_) => by_count += 1,
-            None => which = " that had one",
+            None => qualifier = " that had one",
         }
     }
     if by_time > 0 {
@@ -257,13 +288,15 @@ fn first_limit(groups: &[&Group<'_>]) -> Option<String> {
             "{runs} reached the time limit before the operation limit"
         ));
     }
-    (by_count > 0).then(|| format!("the operation limit ended each run{which}"))
+    (by_count > 0).then(|| format!("the operation limit ended each run{qualifier}"))
 }
 
 fn ceiling(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
-    let share = |it: &&Group<'_>| share_of_ceiling(it, phrases::main_op(it), context);
-    let shares = Vec::from_iter(groups.iter().filter_map(share));
-    let has_own = shares.iter().any(|it| it.has_own_figures);
+    let shares: Vec<_> = groups
+        .iter()
+        .filter_map(|group| share_of_ceiling(group, phrases::main_op(group), context))
+        .collect();
+    let has_own = shares.iter().any(|share| share.has_own_figures);
     let paired = text_if(has_own, "; percentages use paired trials only");
     (!shares.is_empty() && !context.is_sweep()).then(|| format!("{CEILING}{paired}"))
 }

@@ -1,4 +1,5 @@
-//! What a printed summary has beyond the fields of [`Summary`], which cannot grow.
+//! Selects the tables, headlines and facts of a printed summary. They are kept apart from
+//! [`Summary`], because a new field would break that public struct.
 
 use self::Shown::{AllBut, Only};
 use super::Summary;
@@ -20,7 +21,7 @@ use crate::report::wording::effects;
 
 type MakeTable = fn(&Context<'_>) -> Table;
 
-/// The figures of a table that a summary shows, by the keys of their columns.
+/// The columns of a table that a summary shows, by their keys.
 #[derive(Clone, Copy)]
 enum Shown {
     Only(&'static [&'static str]),
@@ -84,7 +85,7 @@ const SECOND_TABLES: [(Question, MakeTable, Shown); 12] = [
 /// The parts of a printed summary.
 #[derive(Debug)]
 pub(crate) struct Layout {
-    /// So many warnings, the last ones, stand under the main table. The others stand above it.
+    /// How many warnings, counted from the end, are printed below the main table instead of above.
     pub(crate) warnings_below: usize,
     /// Takes the place of the summary's rows in a sweep.
     pub(crate) results: Option<Table>,
@@ -144,7 +145,9 @@ fn with_leading_interval(table: &Table) -> Table {
 
 /// Returns the tables on a question that have rows.
 fn tables_on(question: Question, context: &Context<'_>) -> Vec<Table> {
-    let tables = SECOND_TABLES.iter().filter(|it| it.0 == question);
+    let tables = SECOND_TABLES
+        .iter()
+        .filter(|(answered, ..)| *answered == question);
     let tables = tables.filter_map(|(_, make, shown)| {
         let mut table = make(context).brief();
         let is_name = |column: &&mut Column| column.kind == ColumnKind::Text;

@@ -1,4 +1,4 @@
-//! The answer in short, which is the same in all formats.
+//! Builds the summary of a report, which is the same in all output formats.
 //!
 //! | file | contents |
 //! |---|---|
@@ -33,7 +33,7 @@ pub struct Summary {
     pub consistent: Option<bool>,
     /// The same as a sentence, with the number of runs that were checked.
     pub verdict: String,
-    /// Problems that readers must not overlook, for example runs that do not count.
+    /// Problems that readers must not overlook, for example invalid runs.
     pub warnings: Vec<String>,
     /// The compared configurations: one curve of the swept setting after the other.
     pub rows: Vec<Row>,

@@ -28,14 +28,14 @@ pub struct Row {
     pub workload: String,
     /// The system's name.
     pub system: String,
-    /// The number of replicas; 0 for the baseline, which stores nothing.
+    /// The number of replicas; 0 for `null`, which stores nothing.
     pub replicas: usize,
-    /// Whether operations are due at their own times (an open loop). Then the rate is given, and
+    /// Whether the load is an open loop. Then the generator sets the rate, and
     /// only the latencies depend on the system.
     pub open_loop: bool,
     /// The successful operations of all trials, divided by their seconds.
     pub ops_per_s: Option<Estimate>,
-    /// `ops_per_s` as a fraction of what the baseline reaches under the same load.
+    /// `ops_per_s` as a fraction of what `null` reaches under the same load.
     pub of_ceiling: Option<Estimate>,
     /// The median response time over all trials. In JSON, it is in milliseconds.
     #[serde(rename = "p50_ms", serialize_with = "milliseconds")]
@@ -68,10 +68,11 @@ pub struct Row {
     /// Whether these settings are those of the workload's usual configuration.
     #[serde(skip)]
     pub(crate) is_usual: bool,
-    /// The figures of the only run, if it was interrupted. They are not valid, so only the tables for readers have them.
+    /// The results of the only run, if it was interrupted. They are not valid, so only the tables
+    /// for readers have them.
     #[serde(skip)]
     pub(crate) interrupted: Option<Interrupted>,
-    /// Why the results need a mark; mostly unknown.
+    /// Why the results need a warning mark; [`Cell::Unknown`] if they need none.
     #[serde(skip)]
     pub(crate) remark: Cell,
 }
@@ -85,13 +86,17 @@ pub(crate) struct Interrupted {
 }
 
 impl Interrupted {
-    fn of(group: &Group<'_>, shown: &[Percentile]) -> Option<Self> {
-        let ([run], op) = (&group.runs[..], main_op(group)) else {
+    fn from_group(group: &Group<'_>, shown: &[Percentile]) -> Option<Self> {
+        let [run] = &group.runs[..] else {
             return None;
         };
         let is_cut_off =
             run.line().verdict == RunVerdict::Interrupted && run.whole() && run.audit_fine();
-        let latencies = pooled(&[*run], op, "").filter(|it| is_cut_off && it.operations() > 0)?;
+        if !is_cut_off {
+            return None;
+        }
+        let op = main_op(group);
+        let latencies = pooled(&[*run], op, "").filter(|pooled| pooled.operations() > 0)?;
         let seconds = run.config().duration_s;
         Some(Interrupted {
             seconds,
@@ -102,30 +107,31 @@ impl Interrupted {
 }
 
 impl Row {
-    /// Returns the row for a table, with the figures of an interrupted run. The table must also have [`Row::interruption`].
+    /// Returns the row for a table, with the figures of an interrupted run. The table must also
+    /// have [`Row::interruption`].
     pub(crate) fn shown(&self) -> Row {
         let mut row = self.clone();
         if let Some(run) = self.interrupted.clone() {
-            (row.ops_per_s, row.percentiles) = (run.ops_per_s, run.percentiles);
+            row.ops_per_s = run.ops_per_s;
+            row.percentiles = run.percentiles;
         }
         row
     }
 
     /// Returns the cell of the `nth` percentile that the table shows.
     pub(crate) fn percentile(&self, nth: usize) -> Cell {
-        match self
-            .percentiles
-            .get(nth)
-            .map(|(at, us)| (at, cells::latency(*us)))
-        {
-            Some((at, Cell::Number(number))) if self.sparse.contains(at) => Cell::Sparse(number),
-            other => other.map_or(Cell::Unknown, |(_, cell)| cell),
+        let Some((at, us)) = self.percentiles.get(nth) else {
+            return Cell::Unknown;
+        };
+        match cells::latency(*us) {
+            Cell::Number(number) if self.sparse.contains(at) => Cell::Sparse(number),
+            cell => cell,
         }
     }
 
     /// Returns the cell of the column `interrupted`.
     pub(crate) fn interruption(&self) -> Cell {
-        let after = |it: &Interrupted| Cell::text(format!("after {:.1} s", it.seconds)).marked();
+        let after = |run: &Interrupted| Cell::text(format!("after {:.1} s", run.seconds)).marked();
         self.interrupted.as_ref().map_or(Cell::Unknown, after)
     }
 }
@@ -160,7 +166,7 @@ fn further_percentiles<S: Serializer>(
     let fields = all
         .iter()
         .map(|(at, us)| (Column::percentile("", *at).key, Milliseconds(*us)));
-    serializer.collect_map(fields.filter(|it| !["p50_ms", "p99_ms"].contains(&it.0)))
+    serializer.collect_map(fields.filter(|(key, _)| !["p50_ms", "p99_ms"].contains(key)))
 }
 
 /// A latency as JSON has it.
@@ -179,18 +185,12 @@ fn milliseconds<S: Serializer>(latency: &LatencyUs, serializer: S) -> Result<S::
     }
 }
 
-/// Returns for each workload the usual configuration, and those that differ only in the number of replicas or in
-/// the system. If only the baseline was measured, returns its groups.
+/// Returns for each workload the usual configuration, and those that differ only in the number of
+/// replicas or in the system. If only `null` was measured, returns its groups.
 fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
     let usual = context.usual_groups();
     if usual.is_empty() {
-        return vec![
-            context
-                .groups
-                .iter()
-                .filter(|g| g.is_null_system())
-                .collect(),
-        ];
+        return vec![context.select(|group| group.is_null_system())];
     }
     let curve = |usual: &&'c Group<'a>| {
         let groups = context.groups.iter();
@@ -202,40 +202,55 @@ fn usual_curves<'c, 'a>(context: &'c Context<'a>) -> Vec<Vec<&'c Group<'a>>> {
 
 /// Returns the groups of a summary: the curves of the swept settings, and then the usual ones.
 pub(crate) fn groups<'c, 'a>(context: &'c Context<'a>) -> Vec<&'c Group<'a>> {
-    let swept = context.swept().filter(|it| it.setting != Setting::Replicas);
+    let swept = context
+        .swept()
+        .filter(|varied| varied.setting != Setting::Replicas);
     let curves = swept.flat_map(|varied| context.curves(varied));
     // The load before elections is only a prelude.
     let curves = curves.filter(|curve| !curve[0].has_elections());
     distinct(curves.chain(usual_curves(context)).flatten())
 }
 
+fn varies_within_workload(setting: Setting, groups: &[&Group<'_>]) -> bool {
+    groups.iter().any(|one| {
+        let rows = groups.iter().map(|other| other.config());
+        setting.varies(rows.filter(|other| other.workload == one.config().workload))
+    })
+}
+
+fn is_repeated_in_other_directory(group: &Group<'_>, all: &[&Group<'_>]) -> bool {
+    all.iter().any(|other| {
+        other.directory() != group.directory()
+            && other.config().workload == group.config().workload
+            && with_replicas(other.config()) == with_replicas(group.config())
+            && other.settings == group.settings
+    })
+}
+
+fn row_setting(context: &Context<'_>, group: &Group<'_>, setting: Setting) -> RowSetting {
+    RowSetting {
+        setting,
+        value: setting.of(group.config()),
+        phrase: setting.phrase(group.config()),
+        id: id::in_macro(setting, group.config()),
+        is_named: context.named(group).contains(&setting),
+    }
+}
+
 pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
     let groups = groups(context);
     let usual: Vec<&Group<'_>> = usual_curves(context).concat();
-    let varies = |setting: &Setting| {
-        groups.iter().any(|one| {
-            let rows = groups.iter().map(|other| other.config());
-            setting.varies(rows.filter(|other| other.workload == one.config().workload))
-        })
-    };
-    let columns: Vec<Setting> = Setting::further().filter(varies).collect();
-    let has_twin = |one: &&Group<'_>| {
-        let key = |it: &Group<'_>| (it.config().workload.clone(), with_replicas(it.config()));
-        let mut elsewhere = groups.iter().filter(|it| it.directory() != one.directory());
-        elsewhere.any(|it| key(it) == key(one) && it.settings == one.settings)
-    };
-    let has_twins = groups.iter().any(has_twin);
+    let columns: Vec<Setting> = Setting::further()
+        .filter(|setting| varies_within_workload(*setting, &groups))
+        .collect();
+    let needs_directory = groups
+        .iter()
+        .any(|group| is_repeated_in_other_directory(group, &groups));
     let row = |&group: &&Group<'_>| {
         let op = main_op(group);
-        let setting = |setting: &Setting| RowSetting {
-            setting: *setting,
-            value: setting.of(group.config()),
-            phrase: setting.phrase(group.config()),
-            id: id::in_macro(*setting, group.config()),
-            is_named: context.named(group).contains(setting),
-        };
         let shown = context.data.percentiles_or(&[P50, P99]);
-        let (mut sparse, pooled) = (shown.clone(), group.latencies(op, ""));
+        let pooled = group.latencies(op, "");
+        let mut sparse = shown.clone();
         sparse.retain(|at| pooled.as_ref().is_some_and(|all| all.has_few_samples(*at)));
         Row {
             sparse,
@@ -244,7 +259,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             replicas: group.config().replicas,
             open_loop: group.is_open(),
             ops_per_s: group.throughput(op),
-            of_ceiling: share_of_ceiling(group, op, context).map(|it| it.ratio),
+            of_ceiling: share_of_ceiling(group, op, context).map(|share| share.ratio),
             p50: cells::response(group, op, P50),
             p99: cells::response(group, op, P99),
             percentiles: shown
@@ -254,10 +269,13 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
             seen_p50: cells::response(group, &seen(), P50),
             trials: group.valid_runs.len(),
             audit: Audit::of(group),
-            settings: columns.iter().map(setting).collect(),
-            directory: has_twins.then(|| context.source(group).name.clone()),
+            settings: columns
+                .iter()
+                .map(|setting| row_setting(context, group, *setting))
+                .collect(),
+            directory: needs_directory.then(|| context.source(group).name.clone()),
             is_usual: usual.contains(&group),
-            interrupted: Interrupted::of(group, &shown),
+            interrupted: Interrupted::from_group(group, &shown),
             remark: remark(group),
         }
     };
@@ -285,7 +303,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::text("directory", "directory"),
     ];
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
-    let names = settings.map(|it| it.setting.names());
+    let names = settings.map(|column| column.setting.names());
     columns.extend(names.map(|names| Column::text(names.key, names.head)));
     columns.extend([
         Column::number("seen_p50_ms", "delivery p50", "ms"),
@@ -294,26 +312,28 @@ pub(super) fn table(rows: &[Row]) -> Table {
         Column::number("of_ceiling_percent", "of ceiling", "%"),
     ]);
     let shown = rows.iter().take(1).flat_map(|row| &row.percentiles);
-    columns.extend(shown.map(|it| Column::percentile("", it.0)));
+    columns.extend(shown.map(|(at, _)| Column::percentile("", *at)));
     columns.push(Column::text("audit", "audit"));
     columns.push(Column::text("interrupted", "interrupted"));
     columns.push(Column::text("remark", "remark"));
     let mut table = Table::new(TableId::Summary, Text::default(), &columns);
-    let others = rows
+    let has_other_systems = rows
         .iter()
         .any(|row| row.system != System::default().to_string());
     for row in rows.iter().map(Row::shown) {
-        // A write-up may quote a figure alone.
+        // A write-up may quote a single cell, so each needs its own mark.
         let marked = |cell: Cell| cell.marked_if(row.interrupted.is_some());
         let [rate, interval] = estimate(row.ops_per_s);
         let mut cells = vec![
             Cell::text(&row.workload),
-            Cell::text(&row.system).only_if(others),
+            Cell::text(&row.system).only_if(has_other_systems),
             Cell::text(row.replicas.to_string()).only_if(row.replicas > 0),
             row.directory.as_ref().map_or(Cell::Unknown, Cell::text),
         ];
-        let values = row.settings.iter().map(|it| it.value.as_ref());
-        cells.extend(values.map(|it| it.map_or(Cell::Unknown, |it| Cell::text(it.to_string()))));
+        for setting in &row.settings {
+            let value = setting.value.as_ref();
+            cells.push(value.map_or(Cell::Unknown, |value| Cell::text(value.to_string())));
+        }
         cells.extend([
             cells::latency(row.seen_p50),
             marked(rate),
@@ -325,8 +345,12 @@ pub(super) fn table(rows: &[Row]) -> Table {
         cells.extend((0..row.percentiles.len()).map(|nth| marked(row.percentile(nth))));
         cells.extend([row.audit.cell(), row.interruption(), row.remark]);
         let at = table.rows.len();
-        table.usual_rows.extend(row.is_usual.then_some(at));
-        table.set_rates.extend(row.open_loop.then_some(at));
+        if row.is_usual {
+            table.usual_rows.push(at);
+        }
+        if row.open_loop {
+            table.set_rates.push(at);
+        }
         table.row(cells);
     }
     table.without_empty_columns()

@@ -9,12 +9,12 @@ use crate::report::wording::audit::{finding, systems_audited_in_part};
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{pluralize, some_of};
 
-/// Returns the verdict of a report. That on a user's program sees only its results, and then names each other system that failed.
+/// Returns whether the replicas were consistent, and the same in sentences. The verdict on a user's
+/// program uses only its results, and then names each other system that failed.
 pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
     let (mut consistent, mut text) = judged(context.for_answers());
-    if let runs @ 1.. = context.for_answers().data.runs_with_failed_attempts()
-        && consistent != Some(false)
-    {
+    let runs = context.for_answers().data.runs_with_failed_attempts();
+    if runs > 0 && consistent != Some(false) {
         text += &format!(
             " This does not cover the failed attempts of {}.",
             pluralize(runs, "run")
@@ -31,31 +31,43 @@ pub(super) fn verdict(context: &Context<'_>) -> (Option<bool>, String) {
     (consistent, text)
 }
 
-/// Returns whether the replicas kept what was acknowledged, and the same in sentences. The worst evidence decides, and leads.
+/// Combines the verdicts of audits, stress runs and fault scenarios. The worst one decides.
 fn judged(context: &Context<'_>) -> (Option<bool>, String) {
-    let (data, stressed) = (context.data, stress::verdict(context));
+    let data = context.data;
+    let stressed = stress::verdict(context);
     let has_failed = data
         .runs
         .iter()
         .any(|run| !run.is_stress() && !run.audit_fine());
     // The history of a stress run shows more than an audit after the load.
     let audits_matter = has_failed || stressed.is_none() && !data.runs.is_empty();
-    let mut found = Vec::from_iter(audits_matter.then(|| audits(context)));
+    let mut found = Vec::new();
+    if audits_matter {
+        found.push(audits(context));
+    }
     found.extend(stressed);
     if let Some(row) = data.failed_audits.first()
-        && found.iter().all(|it| it.0 != Some(false))
+        && found
+            .iter()
+            .all(|(consistent, _)| *consistent != Some(false))
     {
-        let (run, finding) = (&row.run_id, &row.audit);
+        let run = &row.run_id;
+        let finding = &row.audit;
         let text = format!("{MARK} Inconsistent: the audit of {run} failed: {finding}.");
         found.push((Some(false), text));
     }
     found.extend(situations::verdict(context));
-    found.sort_by_key(|it| (it.0 != Some(false), it.0));
+    found.sort_by_key(|(consistent, _)| match consistent {
+        Some(false) => 0,
+        None => 1,
+        Some(true) => 2,
+    });
     let Some(&(worst, _)) = found.first() else {
         return audits(context);
     };
-    let texts = found.into_iter().filter(|it| it.0 == worst).map(|it| it.1);
-    (worst, Vec::from_iter(texts).join(" "))
+    found.retain(|(consistent, _)| *consistent == worst);
+    let texts: Vec<String> = found.into_iter().map(|(_, text)| text).collect();
+    (worst, texts.join(" "))
 }
 
 fn audits(context: &Context<'_>) -> (Option<bool>, String) {
@@ -95,7 +107,8 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
         return (None, format!("{MARK} {text}"));
     }
     let has_only_leader = |run: &Run| {
-        has_system_file(run.config()) && run.config().audited_replicas.is_none_or(|it| it == 1)
+        has_system_file(run.config())
+            && run.config().audited_replicas.is_none_or(|count| count == 1)
     };
     let replicas = match clusters().filter_map(Run::audited_in_part).min() {
         None => "every replica".to_owned(),
@@ -107,10 +120,11 @@ fn audits(context: &Context<'_>) -> (Option<bool>, String) {
             None => format!("each audited replica ({read} of {all})"),
         },
     };
-    // The verdict on a user's program leaves out the runs of other systems, so it names the program.
+    // The verdict on a user's program leaves out the runs of other systems, so it names the
+    // program.
     let subject = &context.data.subject;
-    let of = text_if(subject.is_program(), format!(" of {}", subject.name()));
-    let runs = pluralize(audited, "audited run") + &of;
+    let of_program = text_if(subject.is_program(), format!(" of {}", subject.name()));
+    let runs = pluralize(audited, "audited run") + &of_program;
     let skipped = clusters().count() - audited;
     let skipped = match skipped {
         0 => String::new(),
