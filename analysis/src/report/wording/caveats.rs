@@ -1,9 +1,10 @@
-//! What a reader must know before quoting the figures of some configurations.
+//! The caveats that a reader must know before quoting the results of some configurations.
 //!
-//! Each table gets the caveats of its configurations when it is made. The paper prints them with the table's question, and each
-//! of its lessons has those of its own configurations.
+//! Each table gets the caveats of its configurations when it is made. The paper prints them with
+//! the table's question, and each of its lessons has those of its own configurations.
 
 use telegraft_formats::results::Measurement;
+use telegraft_formats::results::cause::Cause;
 
 use super::context::Context;
 use super::phrases;
@@ -17,58 +18,82 @@ use crate::report::wording::phrases::some_of;
 /// A replica is far behind if it lacks the writes of so many seconds.
 const FAR_BEHIND_S: f64 = 0.5;
 
+/// A cause that disturbed most trials of one configuration.
+struct Caveat {
+    cause: Cause,
+    text: String,
+}
+
+/// A trial in which a replica was far behind.
+struct LaggingTrial<'g, 'a> {
+    group: &'g Group<'a>,
+    entries: u64,
+    seconds: f64,
+}
+
 /// Returns a sentence or two for each caveat.
 pub(crate) fn sentences(context: &Context<'_>, groups: &[&Group<'_>]) -> Vec<String> {
-    // A cause that hit few of its trials has hardly shaped a figure. The threats to validity count all.
-    let causes = groups.iter().flat_map(|group| {
-        let trials = group.valid_runs.len();
-        let found = summarise(group.valid_runs.iter().copied()).into_iter();
-        found.filter(move |it| it.runs * 2 > trials).map(move |it| {
-            let (hit, cause, load) = (it.runs, it.worst, workload_and_load(context, group));
-            let trials = some_of(hit, trials, "trial");
-            (cause, format!("In {trials} of {load}, {cause:#}."))
-        })
-    });
-    let mut causes = Vec::from_iter(causes);
-    causes.sort_by(|one, other| {
-        other
-            .0
-            .partial_cmp(&one.0)
+    let mut caveats: Vec<Caveat> = groups
+        .iter()
+        .flat_map(|group| frequent_causes(context, group))
+        .collect();
+    caveats.sort_by(|a, b| {
+        b.cause
+            .partial_cmp(&a.cause)
             .expect("measurements are finite")
     });
-    // Only the worst case of each cause is named. A reader must not take the other side of a ratio for undisturbed.
-    let alike = causes.chunk_by(|one, other| other.0.is_like(one.0));
-    let causes = alike.map(|same| match same {
-        [(_, text)] => text.clone(),
-        _ => format!("{} Other configurations were also affected.", same[0].1),
-    });
-    far_behind(context, groups)
-        .into_iter()
-        .chain(causes)
-        .collect()
+    let mut sentences = Vec::new();
+    sentences.extend(far_behind(context, groups));
+    // Name only the worst case of each cause. Mention that there are others, or a reader would
+    // assume that the other side of a ratio was undisturbed.
+    for same_cause in caveats.chunk_by(|a, b| b.cause.is_like(a.cause)) {
+        let mut text = same_cause[0].text.clone();
+        if same_cause.len() > 1 {
+            text += " Other configurations were also affected.";
+        }
+        sentences.push(text);
+    }
+    sentences
 }
 
-/// Names the systems whose answers wait for a delayed ACK.
+/// A cause that hit few trials hardly affects a result. The threats to validity count all causes.
+fn frequent_causes(context: &Context<'_>, group: &Group<'_>) -> Vec<Caveat> {
+    let valid = group.valid_runs.len();
+    let mut caveats = Vec::new();
+    for occurrence in summarise(group.valid_runs.iter().copied()) {
+        if occurrence.runs * 2 > valid {
+            let cause = occurrence.worst;
+            let trials = some_of(occurrence.runs, valid, "trial");
+            let load = workload_and_load(context, group);
+            let text = format!("In {trials} of {load}, {cause:#}.");
+            caveats.push(Caveat { cause, text });
+        }
+    }
+    caveats
+}
+
+/// Names the systems whose responses wait for a delayed ACK.
 pub(crate) fn waiting_systems(groups: &[&Group<'_>]) -> Vec<String> {
-    let waiting = groups.iter().filter(|it| waits_for_ack(it));
-    distinct(waiting.map(|it| it.config().system.to_string()))
+    let waiting = groups.iter().filter(|group| waits_for_ack(group));
+    distinct(waiting.map(|group| group.config().system.to_string()))
 }
 
-/// Returns a short caveat for a table of rates. The paper explains the wait with the response times.
+/// Returns a short caveat for a table of rates. The paper explains the wait with the response
+/// times.
 pub(crate) fn delayed_ack(groups: &[&Group<'_>]) -> Option<String> {
     let systems = listed(waiting_systems(groups), "and");
     (!systems.is_empty())
         .then(|| format!("Delayed ACKs with the HTTP server of {systems} may limit these results."))
 }
 
-/// Returns the median of a measured column over the trials that count.
+/// Returns the median of a measured column over the valid trials.
 pub(crate) fn median(group: &Group<'_>, column: Measurement) -> Option<f64> {
     Some(spread(group.per_trial(|run| run.config().measures.value(column)))?.median)
 }
 
-/// Whether the server's answers waited for a delayed ACK in at least half of the trials.
+/// Whether the server's responses waited for a delayed ACK in at least half of the trials.
 pub(crate) fn waits_for_ack(group: &Group<'_>) -> bool {
-    median(group, Measurement::DelayedAck).is_some_and(|it| it > 0.0)
+    median(group, Measurement::DelayedAck).is_some_and(|median| median > 0.0)
 }
 
 /// For example `overload (3 replicas, 10,000 clients)`.
@@ -81,23 +106,35 @@ pub(crate) fn workload_and_load(context: &Context<'_>, group: &Group<'_>) -> Str
 /// Returns the most entries that a replica lacked at the end of a second.
 pub(crate) fn lag(run: &Run) -> Option<u64> {
     let replicas = run.cluster.as_ref()?.replicas.values();
-    replicas.filter_map(|it| Some(it.lag_entries?.max)).max()
+    replicas
+        .filter_map(|replica| Some(replica.lag_entries?.max))
+        .max()
 }
 
-/// Names the configuration in which a replica was furthest behind without a fault, if any was far behind.
+/// Names the configuration in which a replica was furthest behind without a fault, if any was far
+/// behind.
 pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option<String> {
     let mut far = Vec::new();
-    for group in groups.iter().filter(|it| !it.is_stress()) {
-        for run in group.valid_runs.iter().filter(|it| !it.has_faults()) {
-            // Even a replica that keeps up may lack the entries of all open requests.
-            let entries = lag(run).filter(|entries| *entries > group.config().clients as u64);
-            let behind = entries.map(|entries| (entries, entries as f64 / run.ok_per_s()));
-            let behind = behind.filter(|(_, seconds)| (FAR_BEHIND_S..f64::MAX).contains(seconds));
-            far.extend(behind.map(|(entries, seconds)| (*group, entries, seconds)));
+    for &group in groups.iter().filter(|group| !group.is_stress()) {
+        for run in group.valid_runs.iter().filter(|run| !run.has_faults()) {
+            let Some(entries) = lag(run) else { continue };
+            let seconds = entries as f64 / run.ok_per_s();
+            // Even a replica that keeps up may lack the entries of all requests in flight.
+            let in_flight = group.config().clients as u64;
+            if entries > in_flight && (FAR_BEHIND_S..f64::MAX).contains(&seconds) {
+                far.push(LaggingTrial {
+                    group,
+                    entries,
+                    seconds,
+                });
+            }
         }
     }
-    let (group, entries, seconds) = far.iter().max_by(|one, other| one.2.total_cmp(&other.2))?;
-    let hit = far.iter().filter(|it| it.0 == *group).count();
+    let worst = far.iter().max_by(|a, b| a.seconds.total_cmp(&b.seconds))?;
+    let hit = far
+        .iter()
+        .filter(|trial| trial.group == worst.group)
+        .count();
     let others = match far.len() - hit {
         0 => String::new(),
         others => format!(
@@ -108,9 +145,9 @@ pub(crate) fn far_behind(context: &Context<'_>, groups: &[&Group<'_>]) -> Option
     Some(format!(
         "In {} of {}, replication lag reached {} entries ({} s).{others} \
          A commit needs only a majority, so such a trial does not show a rate that all replicas can sustain.",
-        some_of(hit, group.valid_runs.len(), "trial"),
-        workload_and_load(context, group),
-        count(*entries),
-        sig3(*seconds)
+        some_of(hit, worst.group.valid_runs.len(), "trial"),
+        workload_and_load(context, worst.group),
+        count(worst.entries),
+        sig3(worst.seconds)
     ))
 }

@@ -14,7 +14,8 @@ use crate::plots::{Heading, Latency};
 use crate::report::document::{Cell, MARK, Text};
 use crate::stats::Estimate;
 
-/// Whether more than one in five trials is `lost`. The remaining trials may then not be representative.
+/// Whether more than one in five trials is `lost`. The remaining trials may then not be
+/// representative.
 fn is_many(lost: usize, all: usize) -> bool {
     lost * 5 > all
 }
@@ -38,7 +39,7 @@ pub(crate) fn names(group: &Group<'_>, op: &Op) -> Vec<Cell> {
     vec![workload, Cell::text(op), system(group)]
 }
 
-/// Returns a run's name, with a mark if it does not count.
+/// Returns a run's name, with a mark if the run is invalid.
 pub(crate) fn marked(run: &Run) -> String {
     if run.valid() {
         run.name.clone()
@@ -55,7 +56,7 @@ pub(crate) fn why_not(run: &Run) -> String {
     }
 }
 
-/// Returns the same in plain words, for readers who do not have the result files.
+/// Like [`why_not`], in plain words for readers who do not have the result files.
 pub(crate) fn why_not_in_words(run: &Run) -> String {
     let words = match run.verdict().parse() {
         Ok(RunVerdict::AuditFailed) if run.audit_impossible() => "it could not be audited",
@@ -117,7 +118,7 @@ pub(crate) fn pooled(pooled: Option<&Pooled>, at: impl Into<Percentile>) -> Cell
 /// Returns a percentile of the response times of all trials together.
 pub(crate) fn response(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> LatencyUs {
     let pooled = group.latencies(op, "");
-    pooled.map_or(LatencyUs::None, |it| it.at(at))
+    pooled.map_or(LatencyUs::None, |pooled| pooled.at(at))
 }
 
 /// Like [`response`], but as a cell, which is marked if there are too few samples.
@@ -126,7 +127,8 @@ pub(crate) fn percentile(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) 
     value
 }
 
-/// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond the timeout.
+/// Like [`response`], but in milliseconds. Returns `None` if the percentile is unknown or beyond
+/// the timeout.
 pub(crate) fn response_ms(group: &Group<'_>, op: &Op, at: impl Into<Percentile>) -> Option<f64> {
     known_us(response(group, op, at)).map(ms)
 }
@@ -145,7 +147,8 @@ pub(crate) fn rounded(estimate: Estimate) -> Number {
     Number::sig3(estimate.value)
 }
 
-/// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at least two digits.
+/// Returns a share of the ceiling with the digits that it has everywhere: whole percent, and at
+/// least two digits.
 pub(crate) fn share(value: f64) -> Number {
     let decimals = (Number::sig3(value).decimals - 1).max(2);
     Number { value, decimals }
@@ -169,8 +172,8 @@ pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
 }
 
 /// Returns a ratio and its interval as cells. Rounding never makes the interval seem to include 1.
-pub(crate) fn ratio(found: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
-    estimated_ratio(found.map(|found| found.ratio), digits)
+pub(crate) fn ratio(difference: Option<Difference>, digits: fn(f64) -> Number) -> [Cell; 2] {
+    estimated_ratio(difference.map(|difference| difference.ratio), digits)
 }
 
 /// Like [`ratio`], for a ratio from any source.
@@ -181,36 +184,43 @@ pub(crate) fn estimated_ratio(ratio: Option<Estimate>, digits: fn(f64) -> Number
 }
 
 fn with_digits(estimate: Option<Estimate>, digits: impl Fn(f64) -> Number) -> [Cell; 2] {
-    let interval = estimate.and_then(|it| it.interval);
+    let interval = estimate.and_then(|estimate| estimate.interval);
     [
-        estimate.map_or(Cell::Unknown, |it| Cell::Number(digits(it.value))),
-        interval.map_or(Cell::Unknown, |it| {
-            Cell::Interval(digits(it.low), digits(it.high))
+        estimate.map_or(Cell::Unknown, |estimate| {
+            Cell::Number(digits(estimate.value))
+        }),
+        interval.map_or(Cell::Unknown, |interval| {
+            Cell::Interval(digits(interval.low), digits(interval.high))
         }),
     ]
 }
 
-/// Returns the two figures of a ratio, and the unit that follows them.
-pub(crate) fn both_figures(found: Difference) -> ([Number; 2], &'static str) {
-    let unit = if found.metric.unit() == "ms" {
+/// Returns the numerator and denominator of a ratio, and the unit that follows them.
+pub(crate) fn both_figures(difference: Difference) -> ([Number; 2], &'static str) {
+    let unit = if difference.metric.unit() == "ms" {
         " ms"
     } else {
         ""
     };
-    let shown = |value| Number::sig3(found.metric.in_unit(value));
-    (found.figures.map(shown), unit)
+    let shown = |value| Number::sig3(difference.metric.in_unit(value));
+    (difference.figures.map(shown), unit)
 }
 
-/// Names the two figures of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
-pub(crate) fn figures(found: Difference) -> String {
-    let ([of, to], unit) = both_figures(found);
-    format!("{of} vs {to}{unit} in {}", found.trials())
+/// Names the two values of a ratio and their trials: `9,600 vs 11,800 in 5 paired trials`.
+pub(crate) fn figures(difference: Difference) -> String {
+    let ([numerator, denominator], unit) = both_figures(difference);
+    format!(
+        "{numerator} vs {denominator}{unit} in {}",
+        difference.trials()
+    )
 }
 
-/// Returns the figures of a ratio that is not the quotient of its rows.
-pub(crate) fn own_figures(found: Option<Difference>) -> Cell {
-    let own = found.filter(|it| it.has_own_figures);
-    own.map_or(Cell::Unknown, |it| Cell::Text(figures(it)))
+/// Returns the two values of a ratio that is not the quotient of its rows.
+pub(crate) fn own_figures(difference: Option<Difference>) -> Cell {
+    match difference {
+        Some(difference) if difference.has_own_figures => Cell::Text(figures(difference)),
+        _ => Cell::Unknown,
+    }
 }
 
 pub(crate) fn ms(us: u64) -> f64 {
@@ -244,7 +254,7 @@ pub(crate) fn latency_in_plot(latency: LatencyUs) -> Latency {
     }
 }
 
-/// Returns the name of the file of the plot with the index `nth` among several of a kind.
+/// Returns the file name of the `nth` plot of a kind: `name`, `name-2`, and so on.
 pub(crate) fn numbered(name: &str, nth: usize) -> String {
     match nth {
         0 => name.to_owned(),
@@ -263,14 +273,18 @@ pub(crate) fn percent_of_ceiling(of_ceiling: Estimate) -> Number {
 
 /// Converts an estimate for a plot.
 pub(crate) fn estimate_in_plot(estimate: Option<Estimate>) -> PointValue {
-    estimate.map_or(PointValue::Unknown, |it| PointValue::Known(it.into()))
+    estimate.map_or(PointValue::Unknown, |estimate| {
+        PointValue::Known(estimate.into())
+    })
 }
 
 impl From<Estimate> for DrawnEstimate {
     fn from(estimate: Estimate) -> DrawnEstimate {
         DrawnEstimate {
             value: estimate.value,
-            interval: estimate.interval.map(|it| (it.low, it.high)),
+            interval: estimate
+                .interval
+                .map(|interval| (interval.low, interval.high)),
         }
     }
 }

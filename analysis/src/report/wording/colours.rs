@@ -1,4 +1,5 @@
-//! The colours of plots: each has one meaning in the whole report, as long as the lines of a plot differ.
+//! The colours of plots: each has one meaning in the whole report, as long as the lines of a plot
+//! differ.
 
 use std::collections::BTreeSet;
 
@@ -23,7 +24,7 @@ pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
     Colour::Hue(at.unwrap_or(workloads.len()))
 }
 
-/// Returns the colour of a group's system: that of its number of replicas, or that of the baseline.
+/// Returns the colour of a group's system: a shade for its number of replicas, or grey for `null`.
 pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
     if group.is_null_system() {
         return Colour::Baseline;
@@ -36,8 +37,9 @@ pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
     Colour::Shade(replicas.range(..group.config().replicas).count())
 }
 
-/// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the plot `is_split` into panels,
-/// because the shades within a panel may then look alike. The first baseline stays grey.
+/// Gives each line of a panel its own hue if two lines would share a colour. Does so too if the
+/// plot `is_split` into panels, because the shades within a panel may then look alike. The first
+/// baseline stays grey.
 pub(crate) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_split: bool) {
     let mut colours: Vec<&mut Colour> = colours.collect();
     if !is_split && distinct(&colours).len() == colours.len() {
@@ -123,7 +125,7 @@ mod tests {
         let document = document(&Data::read(&[data]).expect("the data can be read"));
         let mut figures = document.figures().into_iter();
         let figure = figures
-            .find(|it| it.name == "percentiles-write-heavy")
+            .find(|figure| figure.name == "percentiles-write-heavy")
             .expect("it is drawn");
         let labels = ["telegraft ×1", "telegraft ×3", "telegraft ×3, fifo", "null"];
         let classes = labels.map(|label| class(&figure.svg, label).expect("it is in the legend"));

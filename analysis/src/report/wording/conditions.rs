@@ -8,7 +8,7 @@ use crate::groups::settings::Aspect;
 use crate::input::data::Data;
 use crate::input::run::Run;
 use crate::input::system::has_proxies;
-use crate::lists::{distinct, grouped_by, join_filled, listed, text_if};
+use crate::lists::{distinct, grouped_by, join_filled, listed};
 use crate::number::sig3;
 use crate::report::document::text::one_line;
 
@@ -20,7 +20,7 @@ pub(crate) struct Conditions {
     /// The aspects that a reader would not assume, each with all its values.
     aspects: Vec<(Aspect, Vec<String>)>,
     has_proxies: bool,
-    /// The processor, the disk and the build, in one line.
+    /// The CPU, the disk and the build, in one line.
     pub(crate) machine: String,
 }
 
@@ -50,12 +50,13 @@ impl Conditions {
     /// Returns the settings in one line.
     pub(crate) fn settings(&self) -> String {
         let aspects = self.aspects.iter();
-        let parts =
-            aspects.map(|(aspect, values)| format!("{} {}", aspect.title(), listed(values, "or")));
-        let proxies = self
-            .has_proxies
-            .then(|| "delays injected by proxies".to_owned());
-        one_line(&Vec::from_iter(parts.chain(proxies)).join(DOT))
+        let mut parts: Vec<String> = aspects
+            .map(|(aspect, values)| format!("{} {}", aspect.title(), listed(values, "or")))
+            .collect();
+        if self.has_proxies {
+            parts.push("delays injected by proxies".to_owned());
+        }
+        one_line(&parts.join(DOT))
     }
 
     /// Returns the settings and the machine in one line.
@@ -65,40 +66,60 @@ impl Conditions {
 }
 
 fn machine(data: &Data, runs: &[&Run]) -> String {
-    // If the cluster was started elsewhere, the generator's disk does not matter.
-    let fresh = |at: usize| runs.iter().any(|it| it.source == at && !it.is_external());
-    let sources = data.sources.iter().enumerate();
-    let sources = sources.filter(|(at, _)| runs.iter().any(|run| run.source == *at));
-    each_once(sources.filter_map(|(at, source)| {
-        let e = source.environment.as_ref()?;
-        let build = text_if(e.profile != "release", format!("{DOT}{} build", e.profile));
-        let machine = if let Some(testbed) = &source.testbed {
-            hosts::one_line_description(testbed)
-        } else if fresh(at) {
-            [processor(e), e.file_system.clone(), fdatasync_short(e)].join(DOT)
-        } else {
-            format!("load from {}", processor(e))
+    let mut machines = Vec::new();
+    for (at, source) in data.sources.iter().enumerate() {
+        let Some(environment) = &source.environment else {
+            continue;
         };
-        Some((format!("{machine}{build}"), &*source.name))
-    }))
+        if !runs.iter().any(|run| run.source == at) {
+            continue;
+        }
+        let mut machine = if let Some(testbed) = &source.testbed {
+            hosts::one_line_description(testbed)
+        } else if runs
+            .iter()
+            .any(|run| run.source == at && !run.is_external())
+        {
+            [
+                processor(environment),
+                environment.file_system.clone(),
+                fdatasync_short(environment),
+            ]
+            .join(DOT)
+        } else {
+            // The cluster was started elsewhere, so the generator's disk does not matter.
+            format!("load from {}", processor(environment))
+        };
+        if environment.profile != "release" {
+            machine += &format!("{DOT}{} build", environment.profile);
+        }
+        machines.push((machine, &*source.name));
+    }
+    each_once(machines.into_iter())
 }
 
 /// Returns a value that all have in common. If there are several values, returns each with its
 /// directories.
 pub(crate) fn each_once<'a>(values: impl Iterator<Item = (String, &'a str)>) -> String {
-    let found = grouped_by(distinct(values), |(value, _)| value.clone());
-    let described = |same: &Vec<(String, &str)>| {
+    let by_value = grouped_by(distinct(values), |(value, _)| value.clone());
+    let mut parts = Vec::new();
+    for same in &by_value {
+        let (value, _) = &same[0];
+        if by_value.len() == 1 {
+            return value.clone();
+        }
         let directories: Vec<&str> = same.iter().map(|(_, directory)| *directory).collect();
-        format!("{} ({})", same[0].0, directories.join(", "))
-    };
-    match found.as_slice() {
-        [only] => only[0].0.clone(),
-        several => Vec::from_iter(several.iter().map(described)).join(", "),
+        parts.push(format!("{value} ({})", directories.join(", ")));
     }
+    parts.join(", ")
 }
 
-fn fdatasync_short(e: &Environment) -> String {
+fn fdatasync_short(environment: &Environment) -> String {
     let ms = |us: f64| sig3(us / 1000.0);
-    let f = &e.fdatasync;
-    format!("fdatasync p50 {} ms, p99 {} ms", ms(f.p50_us), ms(f.p99_us))
+    let probe = &environment.fdatasync;
+    format!(
+        "fdatasync p50 {} ms, p99 {} ms",
+        ms(probe.p50_us),
+        ms(probe.p99_us)
+    )
 }

@@ -44,10 +44,12 @@ impl<'a> Context<'a> {
         let groups = groups(data);
         let mut varied_loads = Vec::new();
         for similar in by_workload(&groups) {
-            let varies =
-                |it: &Setting| it.is_load() && it.varies(similar.iter().map(Group::config));
             let workload = similar[0].config().workload.as_str();
-            varied_loads.extend(Setting::further().filter(varies).map(|it| (workload, it)));
+            for setting in Setting::further() {
+                if setting.is_load() && setting.varies(similar.iter().map(Group::config)) {
+                    varied_loads.push((workload, setting));
+                }
+            }
         }
         let mut context = Context {
             data,
@@ -65,7 +67,8 @@ impl<'a> Context<'a> {
         context
     }
 
-    /// Returns the results that answers and verdicts may see. If a user's program was measured, they are only its own.
+    /// Returns the results that answers and verdicts may see. If a user's program was measured,
+    /// they are only its own.
     pub(crate) fn for_answers(&self) -> &Context<'a> {
         self.of_program.as_deref().unwrap_or(self)
     }
@@ -75,7 +78,8 @@ impl<'a> Context<'a> {
         group.config().system.as_str() == self.data.subject.name()
     }
 
-    /// Returns a group's label with all settings that must be named. The first of several similar groups gets its settings too.
+    /// Returns a group's label with all settings that must be named. The first of several similar
+    /// groups gets its settings too.
     fn whole_label(&self, group: &Group<'_>) -> String {
         let row = group.config();
         let is_missing = |setting: &Setting| !group.labelled.contains(&Aspect::Of(*setting));
@@ -86,26 +90,30 @@ impl<'a> Context<'a> {
             + &group.label
     }
 
-    /// Returns the settings that a sentence about a group must name: those that differ from the default, and
-    /// those of the load that differ from a neighbour's.
+    /// Returns the settings that a sentence about a group must name: those that differ from the
+    /// default, and those of the load that vary within its workload.
     pub(crate) fn named(&self, group: &Group<'_>) -> Vec<Setting> {
-        let is_named = |it: &Setting| it.is_unusual(group.config()) || self.load_varies(group, *it);
+        let is_named = |setting: &Setting| {
+            setting.is_unusual(group.config()) || self.load_varies(group, *setting)
+        };
         Setting::further().filter(is_named).collect()
     }
 
-    /// Returns the settings that a label must name. A label appears beside the workload's name, which already implies the load.
+    /// Returns the settings that a label must name. A label appears beside the workload's name,
+    /// which already implies the load.
     pub(crate) fn named_in_label(&self, group: &Group<'_>) -> Vec<Setting> {
         let mut named = self.named(group);
-        let is_implied = |it: Setting| it.is_load() && it != Setting::Reads;
-        named.retain(|it| !is_implied(*it) || self.load_varies(group, *it));
+        let is_implied = |setting: Setting| setting.is_load() && setting != Setting::Reads;
+        named.retain(|setting| !is_implied(*setting) || self.load_varies(group, *setting));
         named
     }
 
-    /// Returns the `settings` that have the same value in all groups of this workload. A sentence need not name them.
+    /// Returns the `settings` that have the same value in all groups of this workload. A sentence
+    /// need not name them.
     pub(crate) fn constant(&self, group: &Group<'_>, settings: &[Setting]) -> Vec<Setting> {
         let settings = settings.iter().copied();
         settings
-            .filter(|it| !self.load_varies(group, *it))
+            .filter(|setting| !self.load_varies(group, *setting))
             .collect()
     }
 
@@ -144,8 +152,11 @@ impl<'a> Context<'a> {
 
     /// Returns the curves of a setting; none if it has only one value.
     pub(crate) fn curves_of(&self, setting: Setting) -> Vec<Vec<&Group<'a>>> {
-        let varied = self.varied.iter().filter(|it| it.setting == setting);
-        varied.flat_map(|it| self.curves(it)).collect()
+        let varied = self
+            .varied
+            .iter()
+            .filter(|varied| varied.setting == setting);
+        varied.flat_map(|varied| self.curves(varied)).collect()
     }
 
     /// Returns the first directory that has one of a group's runs.
@@ -164,15 +175,17 @@ impl<'a> Context<'a> {
             .is_some_and(|workload| workload.overload)
     }
 
-    /// Whether a group belongs to an experiment on actors, elections, places or shares, and so does not show the usual cluster.
+    /// Whether a group belongs to an experiment on actors, elections, placement or CPU limits, and
+    /// so does not show the usual cluster.
     pub(crate) fn has_own_section(&self, group: &Group<'_>) -> bool {
         let row = group.config();
-        let is_elsewhere = row.places().is_some() || row.cpus().is_some();
-        self.is_overload(group) || group.has_elections() || is_elsewhere
+        let is_placed_or_limited = row.places().is_some() || row.cpus().is_some();
+        self.is_overload(group) || group.has_elections() || is_placed_or_limited
     }
 
-    /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of the groups' valid runs, or of all their runs if
-    /// none is valid. A note names their runs that do not count.
+    /// Returns an empty table whose caption ends with the groups' trials. It has the conditions of
+    /// the groups' valid runs, or of all their runs if none is valid. A note names their invalid
+    /// runs.
     pub(crate) fn table(
         &self,
         id: TableId,
@@ -199,7 +212,10 @@ impl<'a> Context<'a> {
 
     /// Returns the groups that are wanted, in their order.
     pub(crate) fn select(&self, is_wanted: impl Fn(&Group<'a>) -> bool) -> Vec<&Group<'a>> {
-        self.groups.iter().filter(|it| is_wanted(it)).collect()
+        self.groups
+            .iter()
+            .filter(|group| is_wanted(group))
+            .collect()
     }
 
     /// All groups.
@@ -207,8 +223,8 @@ impl<'a> Context<'a> {
         self.groups.iter().collect()
     }
 
-    /// Returns the usual configurations with closed loops, whose throughput depends on the system. They are those of the
-    /// first directory that has any.
+    /// Returns the usual configurations with closed loops, whose throughput depends on the system.
+    /// They are those of the first directory that has any.
     pub(crate) fn usual_closed(&self) -> Vec<&Group<'a>> {
         let mut usual = self.usual_groups();
         usual.retain(|group| !group.is_open() && group.throughput(main_op(group)).is_some());
@@ -216,34 +232,40 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the configuration of each workload that the findings describe: the subject or else
-    /// the default system, with the usual number of replicas if it was measured. Stress runs have none, because they do not
-    /// measure what a workload can reach.
-    pub(crate) fn usual_groups<'c>(&'c self) -> Vec<&'c Group<'a>> {
-        let is_plain = |it: &Group<'_>| !it.is_stress() && !self.has_own_section(it);
-        let has_plain = self.groups.iter().any(is_plain);
-        let is_compared = |it: &&Group<'_>| {
-            !it.is_null_system() && !it.is_stress() && (is_plain(it) || !has_plain)
-        };
-        let rank = |group: &&Group<'_>| {
+    /// the default system, with the usual number of replicas if it was measured. Stress runs have
+    /// none, because they do not measure what a workload can reach.
+    pub(crate) fn usual_groups(&self) -> Vec<&Group<'a>> {
+        let has_plain = self
+            .groups
+            .iter()
+            .any(|group| !group.is_stress() && !self.has_own_section(group));
+        let mut usual: Vec<&Group<'a>> = Vec::new();
+        for same_workload in by_workload(&self.groups) {
+            let is_compared = same_workload
+                .iter()
+                .filter(|group| !group.is_null_system() && !group.is_stress())
+                .any(|group| !has_plain || !self.has_own_section(group));
+            if is_compared {
+                usual.extend(self.most_usual(same_workload));
+            }
+        }
+        usual.sort_by_key(|group| !self.is_subject(group));
+        usual
+    }
+
+    /// The criteria are in order of priority. Of equal groups, the first one wins.
+    fn most_usual<'c>(&self, groups: &'c [Group<'a>]) -> Option<&'c Group<'a>> {
+        let clusters = groups.iter().filter(|group| !group.is_null_system());
+        clusters.min_by_key(|group| {
             let row = group.config();
             (
                 !self.is_subject(group),
                 group.directory(),
                 !is_default(row),
                 row.replicas != USUAL_REPLICAS,
-                Setting::further().any(|it| it.is_added() && it.is_unusual(row)),
+                Setting::further().any(|setting| setting.is_added() && setting.is_unusual(row)),
             )
-        };
-        let usual = |same: &'c [Group<'a>]| {
-            same.iter().find(is_compared)?;
-            // The first one of equal rank.
-            same.iter()
-                .filter(|it| !it.is_null_system())
-                .min_by_key(rank)
-        };
-        let mut found: Vec<_> = by_workload(&self.groups).filter_map(usual).collect();
-        found.sort_by_key(|group| !self.is_subject(group));
-        found
+        })
     }
 }
 
@@ -254,7 +276,8 @@ pub(crate) fn by_workload<'c, 'a>(
     groups.chunk_by(|one, other| one.config().workload == other.config().workload)
 }
 
-/// Says what the ratios between these groups come from. Trials from different directories did not run side by side.
+/// Says what the ratios between these groups come from. Trials from different directories did not
+/// run side by side.
 pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
     match distinct(groups.iter().map(|group| group.directory())).len() {
         0 | 1 => "paired trials",
@@ -262,29 +285,33 @@ pub(crate) fn kind_of_trials(groups: &[&Group<'_>]) -> &'static str {
     }
 }
 
-/// Keeps the items from the first directory that has any. That directory decides the answers of a report.
+/// Keeps the items from the first directory that has any. That directory decides the answers of a
+/// report.
 pub(crate) fn of_first_directory<T>(mut items: Vec<T>, directory: impl Fn(&T) -> usize) -> Vec<T> {
     let first = items.iter().map(&directory).min();
     items.retain(|item| Some(directory(item)) == first);
     items
 }
 
-/// Returns a note on the groups' runs that do not count, with the reasons. It explains the marks in a table.
+/// Returns a note on the groups' invalid runs, with the reasons. It explains the marks in a table.
 pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
     let runs = groups.iter().flat_map(|group| &group.runs);
     let invalid = runs.filter(|run| !run.valid());
     let invalid = distinct(invalid.map(|run| (&run.name, why_not_in_words(run))));
-    let parts: Vec<String> = if invalid.len() <= MOST_NAMED_RUNS {
-        let named = |(name, why): &(&String, String)| format!("{name} ({why})");
-        invalid.iter().map(named).collect()
+    if invalid.is_empty() {
+        return Vec::new();
+    }
+    let mut parts = Vec::new();
+    if invalid.len() <= MOST_NAMED_RUNS {
+        for (name, reason) in &invalid {
+            parts.push(format!("{name} ({reason})"));
+        }
     } else {
-        let reasons = || invalid.iter().map(|(_, why)| why);
-        let with_count = |why: &String| {
-            let runs = reasons().filter(|it| *it == why).count();
-            format!("{} ({why})", pluralize(runs, "run"))
-        };
-        distinct(reasons()).into_iter().map(with_count).collect()
-    };
-    let note = || Text::plain(format!("{MARK} Excluded as invalid: {}.", parts.join(", ")));
-    (!parts.is_empty()).then(note).into_iter().collect()
+        for reason in distinct(invalid.iter().map(|(_, reason)| reason)) {
+            let runs = invalid.iter().filter(|(_, other)| other == reason).count();
+            parts.push(format!("{} ({reason})", pluralize(runs, "run")));
+        }
+    }
+    let note = format!("{MARK} Excluded as invalid: {}.", parts.join(", "));
+    vec![Text::plain(note)]
 }

@@ -103,8 +103,9 @@ impl Ratio {
 }
 
 impl Curve {
-    /// Compares the first name with each other one. Numbers are compared from end to end, with a
-    /// stop at a clear peak or trough. `divide` gets the indexes of an earlier and a later point.
+    /// Compares the first value of a categorical setting with each other one. A numeric setting is
+    /// compared from end to end, split at a clear peak or trough. `divide` gets the indexes of an
+    /// earlier and a later point.
     pub(crate) fn comparisons(
         &self,
         divide: impl Fn(usize, usize) -> Option<Ratio>,
@@ -115,6 +116,7 @@ impl Curve {
             return Vec::new();
         };
         if self.is_numeric {
+            // Only the lowest and the highest point can be a trough or a peak.
             stops.sort_by(|a, b| self.value(*a).total_cmp(&self.value(*b)));
             stops.drain(1..stops.len() - 1);
             let is_clear = |from, to| from < to && divide(from, to).is_some_and(Ratio::is_clear);
@@ -263,8 +265,8 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     table.without_empty_columns()
 }
 
-/// Words the largest of one setting's comparisons. A significant one goes before a larger one that
-/// is not. Returns `None` if the sentence would be long.
+/// Describes the largest of one setting's comparisons. A significant one goes before a larger one
+/// that is not. Returns `None` if the sentence would be long.
 pub(crate) fn finding(all: &[Comparison]) -> Option<String> {
     let mut judged = judge(all);
     judged.sort_by(|(a, _), (b, _)| a.ratio.factor().total_cmp(&b.ratio.factor()));

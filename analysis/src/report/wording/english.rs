@@ -17,7 +17,7 @@ struct Switch {
 }
 
 impl Switch {
-    fn of(setting: Setting, row: &RunLine) -> Option<Self> {
+    fn for_setting(setting: Setting, row: &RunLine) -> Option<Self> {
         let (noun, is_on) = match (setting, setting.amount(row).as_str()) {
             (Setting::Durability, value @ ("fsync" | "none")) => ("fsync", value == "fsync"),
             (Setting::Tls, value @ ("on" | "off")) => ("TLS", value == "on"),
@@ -33,7 +33,7 @@ impl Switch {
 /// Names a setting with a row's value, so that it can follow "with": `no fsync`, `5 ms RTT`.
 pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
     let amount = setting.amount(row);
-    if let Some(switch) = Switch::of(setting, row) {
+    if let Some(switch) = Switch::for_setting(setting, row) {
         let no = if switch.is_on { "" } else { "no " };
         return format!("{no}{}", switch.noun);
     }
@@ -73,7 +73,7 @@ pub(crate) fn setting(setting: Setting, row: &RunLine) -> String {
     }
 }
 
-/// Returns a value without its noun, if a sentence that has named the setting can give it so.
+/// Returns a value without its noun, if that is clear once the sentence has named the setting.
 fn bare_value(named: Setting, row: &RunLine) -> Option<String> {
     let amount = named.amount(row);
     let is_number = amount.starts_with(|c: char| c.is_ascii_digit());
@@ -82,14 +82,15 @@ fn bare_value(named: Setting, row: &RunLine) -> Option<String> {
     is_bare.then_some(amount)
 }
 
-/// Names a second value of a setting that the sentence has named already. A number appears without its noun.
+/// Names a second value of a setting that the sentence has named already. A number appears without
+/// its noun.
 pub(crate) fn second_value(named: Setting, row: &RunLine) -> String {
     bare_value(named, row).unwrap_or_else(|| setting(named, row))
 }
 
 /// Names a setting with its preposition: `with TLS`, `without fsync`.
 pub(crate) fn with(named: Setting, row: &RunLine) -> String {
-    match Switch::of(named, row) {
+    match Switch::for_setting(named, row) {
         Some(Switch { noun, is_on: false }) => format!("without {noun}"),
         _ => format!("with {}", setting(named, row)),
     }
@@ -100,17 +101,22 @@ pub(crate) fn with_second(named: Setting, row: &RunLine) -> String {
     bare_value(named, row).map_or_else(|| with(named, row), |value| format!("with {value}"))
 }
 
-/// Names the settings in which `row` differs from `base`: `with 8 clients instead of 1`, `without fsync`.
+/// Names the settings in which `row` differs from `base`: `with 8 clients instead of 1`,
+/// `without fsync`.
 pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> String {
     // One position of a switch implies the other.
-    let instead = |it: Setting| match Switch::of(it, row).and(Switch::of(it, base)) {
+    let instead = |named: Setting| match Switch::for_setting(named, row)
+        .and(Switch::for_setting(named, base))
+    {
         Some(_) => String::new(),
-        None => format!(" instead of {}", second_value(it, base)),
+        None => format!(" instead of {}", second_value(named, base)),
     };
     if let [only] = *changed {
         return with(only, row) + &instead(only);
     }
-    let each = changed.iter().map(|it| setting(*it, row) + &instead(*it));
+    let each = changed
+        .iter()
+        .map(|named| setting(*named, row) + &instead(*named));
     format!("with {}", listed(each, "and"))
 }
 

@@ -29,8 +29,12 @@ fn round_trips_ms(host: &TestbedHost) -> impl Iterator<Item = f64> {
 }
 
 fn sync_ms(host: &TestbedHost) -> f64 {
-    let e = &host.environment;
-    e.fdatasync_overwrite.unwrap_or(e.fdatasync).p50_us / 1e3
+    let environment = &host.environment;
+    environment
+        .fdatasync_overwrite
+        .unwrap_or(environment.fdatasync)
+        .p50_us
+        / 1e3
 }
 
 /// Describes the hosts in one line.
@@ -63,8 +67,11 @@ pub(crate) fn table(data: &Data) -> Table {
     let mut table = Table::new("hosts", Text::parse(CAPTION), &columns);
     for source in &data.sources {
         let later = (2..).zip(&source.later_testbeds);
-        let later = later.map(|(n, it)| (format!(" (hosts-{n}.json)"), it));
-        let first = source.testbed.iter().map(|it| (String::new(), it));
+        let later = later.map(|(n, testbed)| (format!(" (hosts-{n}.json)"), testbed));
+        let first = source
+            .testbed
+            .iter()
+            .map(|testbed| (String::new(), testbed));
         for (file, testbed) in first.chain(later) {
             for host in &testbed.hosts {
                 let from_generator = testbed.round_trips_us.get(&host.name);
@@ -80,7 +87,7 @@ pub(crate) fn table(data: &Data) -> Table {
                     Cell::number(Some(sync_ms(host))),
                     Cell::number(from_generator.map(|us| us / 1e3)),
                     Cell::number(round_trips_ms(host).reduce(f64::max)),
-                    Cell::text(Vec::from_iter(to_others).join(", ")),
+                    Cell::text(to_others.collect::<Vec<_>>().join(", ")),
                     Cell::text(host.address.to_string()),
                 ]);
             }
@@ -89,7 +96,8 @@ pub(crate) fn table(data: &Data) -> Table {
     table.without_empty_columns()
 }
 
-/// Says what the hosts share, because it makes them less than separate machines, and what was not run or measured on them.
+/// Returns the threats to validity of runs on hosts: shared resources, and what was not run or
+/// measured there.
 pub(crate) fn limits(data: &Data) -> Vec<String> {
     let mut found = Vec::new();
     let shared = data.runs.iter().map(|run| names(run.config()));
@@ -107,7 +115,7 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
         for together in testbed.sharing_kernels(source.environment.as_ref()) {
             let together = together
                 .iter()
-                .map(|it| it.replace(first_generator(false), generator));
+                .map(|name| name.replace(first_generator(false), generator));
             found.push(format!(
                 "One kernel runs {}. They are one machine, so the numbers do not show a real network between them.",
                 listed(together, "and")
@@ -127,14 +135,18 @@ pub(crate) fn limits(data: &Data) -> Vec<String> {
     distinct(found)
 }
 
-/// Says where the parts of a job with a user's program ran, what was not checked, and where the leaders were.
+/// Says where the parts of a job with a user's program ran, what was not checked, and where the
+/// leaders were.
 fn own_programs(data: &Data) -> Vec<String> {
-    let is_such = |run: &&Run| has_system_file(run.config()) && run.config().hosts.is_some();
-    let runs = Vec::from_iter(data.runs.iter().filter(is_such));
+    let runs: Vec<&Run> = data
+        .runs
+        .iter()
+        .filter(|run| has_system_file(run.config()) && run.config().hosts.is_some())
+        .collect();
     if runs.is_empty() {
         return Vec::new();
     }
-    let programs = listed(distinct(runs.iter().map(|it| &it.config().system)), "and");
+    let programs = listed(distinct(runs.iter().map(|run| &run.config().system)), "and");
     let generators = distinct(runs.iter().flat_map(|run| generators(data, run)));
     let situations = text_if(!data.situations.is_empty(), " and the fault scenarios");
     let mut found = vec![format!(
@@ -145,7 +157,7 @@ fn own_programs(data: &Data) -> Vec<String> {
     let mut leaders = BTreeMap::<Option<&str>, usize>::new();
     for run in runs
         .iter()
-        .filter(|it| it.config().replicas > 1 && !it.is_stress())
+        .filter(|run| run.config().replicas > 1 && !run.is_stress())
     {
         *leaders.entry(leader(run.line())).or_default() += 1;
     }
@@ -154,26 +166,37 @@ fn own_programs(data: &Data) -> Vec<String> {
         None => format!("changing or unknown in {}", pluralize(*runs, "run")),
     });
     let counts = listed(counts, "and");
-    found.extend(
-        (!leaders.is_empty()).then(|| format!("The leader was not pinned: it was {counts}.")),
-    );
+    if !leaders.is_empty() {
+        found.push(format!("The leader was not pinned: it was {counts}."));
+    }
     found
 }
 
 /// Names the machines that sent the load of a run.
 fn generators(data: &Data, run: &Run) -> Vec<String> {
     if !run.generators.is_empty() {
-        return Vec::from_iter(run.generators.iter().map(|it| it.generator.clone()));
+        return run
+            .generators
+            .iter()
+            .map(|row| row.generator.clone())
+            .collect();
     }
     let testbed = data.sources[run.source].testbed.as_ref();
-    let host = testbed.and_then(|it| it.generator.as_deref());
+    let host = testbed.and_then(|testbed| testbed.generator.as_deref());
     vec![host.unwrap_or("the local machine").to_owned()]
 }
 
-pub(crate) fn memory(e: &Environment) -> String {
-    format!("{} GiB", sig3(e.memory_bytes as f64 / f64::from(1 << 30)))
+pub(crate) fn memory(environment: &Environment) -> String {
+    format!(
+        "{} GiB",
+        sig3(environment.memory_bytes as f64 / f64::from(1 << 30))
+    )
 }
 
-pub(crate) fn processor(e: &Environment) -> String {
-    format!("{}, {} usable", e.cpu, pluralize(e.cpus, "CPU"))
+pub(crate) fn processor(environment: &Environment) -> String {
+    format!(
+        "{}, {} usable",
+        environment.cpu,
+        pluralize(environment.cpus, "CPU")
+    )
 }

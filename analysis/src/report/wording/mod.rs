@@ -2,9 +2,9 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `context.rs`, `varied.rs` | the configurations, and which settings were varied, which decides what a sentence must name |
+//! | `context.rs`, `varied.rs` | the configurations, and which settings were varied |
 //! | `phrases.rs`, `english.rs`, `trials.rs`, `audience.rs` | parts of sentences |
-//! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | where figures were measured, and what limits them |
+//! | `conditions.rs`, `hosts.rs`, `site.rs`, `caveats.rs` | the test environment and its limits |
 //! | `cells.rs`, `audit.rs`, `units.rs` | cells of tables |
 //! | `effects.rs` | the table of a sweep's effects |
 //! | `colours.rs` | colours of plots |

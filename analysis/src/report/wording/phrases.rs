@@ -45,7 +45,8 @@ pub(crate) fn size(replicas: usize) -> String {
     pluralize(replicas, "replica")
 }
 
-/// Names a configuration: `3 replicas`. It names the system too, unless all clusters of the report are Telegraft's.
+/// Names a configuration: `3 replicas`. It names the system too, unless all clusters of the report
+/// are Telegraft's.
 pub(crate) fn replicas(context: &Context<'_>, group: &Group<'_>) -> String {
     let row = group.config();
     let replicas = size(row.replicas);
@@ -63,27 +64,33 @@ pub(crate) fn main_op<'a>(group: &Group<'a>) -> &'a Op {
     group.operations().last().copied().unwrap_or(ALL)
 }
 
+/// Whether a setting varies in a group's workload, and the group's system has it.
+fn applies_to(context: &Context<'_>, varied: &Varied, group: &Group<'_>) -> bool {
+    let mut points = varied.curves.iter().flatten();
+    points.any(|at| context.groups[*at].config().workload == group.config().workload)
+        && varied.setting.of(group.config()).is_some()
+}
+
 /// Names the settings that a sentence about a group must name, except those in `said`.
 pub(crate) fn settings(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
     let mut named = context.named(group);
     // A sweep has no main configuration, so a default is not assumed either.
-    let applies = |varied: &&Varied| {
-        let mut points = varied.curves.iter().flatten();
-        points.any(|at| context.groups[*at].config().workload == group.config().workload)
-            && varied.setting.of(group.config()).is_some()
-    };
-    let swept = context
-        .swept()
-        .filter(|varied| varied.is_further() && context.is_sweep());
-    named.extend(swept.filter(applies).map(|varied| varied.setting));
+    if context.is_sweep() {
+        for varied in context.swept() {
+            if varied.is_further() && applies_to(context, varied, group) {
+                named.push(varied.setting);
+            }
+        }
+    }
     let named = distinct(named).into_iter();
-    // Elections are timed after the load, so their number does not affect the load's figures.
-    let named = named.filter(|it| !said.contains(it) && *it != Setting::Elections);
-    let named = named.map(|it| setting(it, group.config()));
+    // Elections are timed after the load, so their number does not affect the load's results.
+    let named = named.filter(|named| !said.contains(named) && *named != Setting::Elections);
+    let named = named.map(|named| setting(named, group.config()));
     named.chain(think_time(context, group)).collect()
 }
 
-/// Names the pauses of a closed loop's clients. Without them, a reader would take the rate for the most that the cluster can do.
+/// Names the pauses of a closed loop's clients. Without them, a reader would take the rate for the
+/// most that the cluster can do.
 fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     let Arrival::Closed { think, .. } = context.workload(group)?.arrival else {
         return None;
@@ -92,15 +99,16 @@ fn think_time(context: &Context<'_>, group: &Group<'_>) -> Option<String> {
     (ms > 0.0 && !group.is_open()).then(|| format!("a mean think time of {} ms", all_digits(ms)))
 }
 
-/// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends on them.
+/// Like [`settings`], and names the clients of a closed loop in any case, because its rate depends
+/// on them.
 pub(crate) fn load(context: &Context<'_>, group: &Group<'_>, said: &[Setting]) -> Vec<String> {
     let needs_clients = !group.is_open() && !said.contains(&Setting::Clients);
     let clients = needs_clients.then(|| setting(Setting::Clients, group.config()));
     distinct(clients.into_iter().chain(settings(context, group, said)))
 }
 
-/// Ends a sentence about a configuration. It names the settings except those in `said`, and the number of trials
-/// if they are too few for an interval.
+/// Ends a sentence about a configuration. It names the settings except those in `said`, and the
+/// number of trials if they are too few for an interval.
 pub(crate) fn ended_with_load(
     context: &Context<'_>,
     text: &str,
@@ -108,7 +116,7 @@ pub(crate) fn ended_with_load(
     said: &[Setting],
 ) -> String {
     let trials =
-        few_trials(group.valid_runs.len()).map_or(String::new(), |it| format!(", in {it}"));
+        few_trials(group.valid_runs.len()).map_or(String::new(), |trials| format!(", in {trials}"));
     let with = with_clause(&load(context, group, said));
     capitalised(&format!("{text}{with}{trials}."))
 }
@@ -147,15 +155,18 @@ pub(crate) fn limits(ratios: &[Difference]) -> String {
 }
 
 fn limit_notes(ratios: &[Difference]) -> String {
-    let trials = ratios.iter().map(|found| found.ratio.trials).min();
+    let trials = ratios
+        .iter()
+        .map(|difference| difference.ratio.trials)
+        .min();
     let few = trials
         .and_then(few_trials)
         .map(|few| few + ", too few for a CI");
-    let is_apart = ratios.iter().any(|found| found.spans_directories);
+    let spans_directories = ratios.iter().any(|difference| difference.spans_directories);
     join_filled(
         [
             few.unwrap_or_default(),
-            text_if(is_apart, ACROSS_DIRECTORIES),
+            text_if(spans_directories, ACROSS_DIRECTORIES),
         ],
         "; ",
     )
@@ -186,12 +197,14 @@ pub(crate) fn mix(context: &Context<'_>, group: &Group<'_>) -> String {
     if let [only] = operations.as_slice() {
         return format!("only {}", plural(only));
     }
-    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
+    let has_throughput = group.ok_per_s(ALL).is_some_and(|rate| rate > 0.0);
     let sends = share_of_sends(context, group);
-    match (of(ALL) > 0.0, sends >= 0.5) {
-        (false, _) => group.config().workload.clone(),
-        (true, true) => format!("{:.0} % sends", sends * 100.0),
-        (true, false) => format!("{:.0} % reads", (1.0 - sends) * 100.0),
+    if !has_throughput {
+        group.config().workload.clone()
+    } else if sends >= 0.5 {
+        format!("{:.0} % sends", sends * 100.0)
+    } else {
+        format!("{:.0} % reads", (1.0 - sends) * 100.0)
     }
 }
 
@@ -203,29 +216,32 @@ pub(crate) fn share_of_sends(context: &Context<'_>, group: &Group<'_>) -> f64 {
 /// Returns the share of an operation: by the weights of a closed loop, or else as measured.
 pub(crate) fn share_of(context: &Context<'_>, group: &Group<'_>, op: &Op) -> f64 {
     let has_own_weights = !group.is_open() && !Setting::Reads.is_unusual(group.config());
-    let workload = context.workload(group).filter(|_| has_own_weights);
-    if let OrOther::Known(Operation::Kind(kind)) = op
-        && let Some(share) = workload.and_then(|it| share_by_weight(it, *kind))
+    if has_own_weights
+        && let Some(workload) = context.workload(group)
+        && let OrOther::Known(Operation::Kind(kind)) = op
+        && let Some(share) = share_by_weight(workload, *kind)
     {
         return share;
     }
-    let of = |op| group.ok_per_s(op).unwrap_or(0.0);
-    match of(ALL) {
-        all if all > 0.0 => of(op) / all,
+    let rate = |op| group.ok_per_s(op).unwrap_or(0.0);
+    match rate(ALL) {
+        all if all > 0.0 => rate(op) / all,
         _ => 0.0,
     }
 }
 
-/// Returns the share of an operation in a workload's weights; `None` if these do not decide the mix.
+/// Returns the share of an operation in a workload's weights; `None` if these do not decide the
+/// mix.
 fn share_by_weight(workload: &Workload, kind: Kind) -> Option<f64> {
     let all = &workload.operations;
     let weight = |kind| f64::from(weight_of(all, kind).unwrap_or(0));
     let sum: f64 = Kind::ALL.map(weight).iter().sum();
-    let decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
-    decide.then(|| weight(kind) / sum)
+    let weights_decide = workload.polling.is_none() && all.sequence.is_empty() && sum > 0.0;
+    weights_decide.then(|| weight(kind) / sum)
 }
 
-/// Describes a difference that the trials do not show, with its interval. Returns `None` if they show it, or are too few.
+/// Describes an insignificant difference with its confidence interval. Returns `None` if it is
+/// significant or untested.
 pub(crate) fn insignificant_change(difference: Difference) -> Option<String> {
     let range = difference.ratio.interval?.as_changes();
     let percent = signed_percent(difference.ratio.value);
@@ -239,13 +255,13 @@ pub(crate) fn insignificant_change(difference: Difference) -> Option<String> {
     })
 }
 
-/// Returns the same as a clause that follows the two figures.
+/// Like [`insignificant_change`], as a clause that follows the two values.
 pub(crate) fn insignificant(difference: Difference) -> Option<String> {
     Some(format!(", {}", insignificant_change(difference)?))
 }
 
-/// Returns a clause with the two figures behind a ratio: `, at 7.78 vs 11.9 ms (geometric means)`. It is empty if the
-/// tables already show these figures.
+/// Returns a clause with the two values behind a ratio: `, at 7.78 vs 11.9 ms (geometric means)`.
+/// It is empty if the tables already show these values.
 pub(crate) fn basis(difference: Difference) -> String {
     let clause = format!(", at {}", figures(difference, "", ""));
     text_if(difference.has_own_figures, clause)
@@ -256,29 +272,31 @@ pub(crate) fn basis_clause(difference: Difference) -> String {
     if !(difference.has_own_figures && difference.is_typical) {
         return basis(difference);
     }
-    let ([of, to], ms) = cells::both_figures(difference);
-    format!("; its geometric mean over trials is {of}{ms}, compared with {to}")
+    let ([first, second], ms) = cells::both_figures(difference);
+    format!("; its geometric mean over trials is {first}{ms}, compared with {second}")
 }
 
-/// Names the two figures of a ratio, with `unit` after the first and `other` after the second. It names their trials unless these are those of the tables.
+/// Names the two values of a ratio, with `unit` after the first and `other` after the second. It
+/// names their trials unless these are those of the tables.
 fn figures(difference: Difference, unit: &str, other: &str) -> String {
-    let ([of, to], ms) = cells::both_figures(difference);
+    let ([first, second], ms) = cells::both_figures(difference);
     let trials = match (difference.has_own_figures, difference.is_typical) {
         (false, _) => String::new(),
         (true, true) => " (geometric means)".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
     };
-    format!("{of}{unit} vs {to}{ms}{other}{trials}")
+    format!("{first}{unit} vs {second}{ms}{other}{trials}")
 }
 
 /// The unit of throughputs in a sentence.
 pub(crate) const PER_SECOND: &str = " ops/s";
 
-/// Describes the ratio of two throughputs, after `handles`. It may name the `other` side: `32 % fewer than 1`.
+/// Describes the ratio of two throughputs, after `handles`. It may name the `other` side:
+/// `32 % fewer than 1`.
 pub(crate) fn throughput(difference: Difference, unit: &str, other: Option<&str>) -> String {
     let other = |word: &str| other.map_or(String::new(), |other| format!(" {word} {other}"));
-    if let Some(unseen) = insignificant(difference) {
-        return figures(difference, unit, &other("with")) + &unseen;
+    if let Some(clause) = insignificant(difference) {
+        return figures(difference, unit, &other("with")) + &clause;
     }
     let change = change_in_words(difference.ratio.value, ["fewer", "more", "many"]);
     let than = other(than_or_as(difference.ratio.value));
@@ -290,11 +308,12 @@ pub(crate) fn latency(difference: Difference) -> String {
     lower_or_higher(difference, "", "")
 }
 
-/// Describes a ratio after `throughput is`: `32 % lower with 5`. `side` names the first side, or is empty.
+/// Describes a ratio after `throughput is`: `32 % lower with 5`. `side` names the first side, or is
+/// empty.
 pub(crate) fn lower_or_higher(difference: Difference, unit: &str, side: &str) -> String {
     let change = change_in_words(difference.ratio.value, ["lower", "higher", "high"]);
     match insignificant(difference) {
-        Some(unseen) => figures(difference, &format!("{unit}{side}"), "") + &unseen,
+        Some(clause) => figures(difference, &format!("{unit}{side}"), "") + &clause,
         None => change + side + &basis(difference),
     }
 }
@@ -333,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_is_shown_or_not_shown_or_untested() {
+    fn a_difference_is_significant_insignificant_or_untested() {
         for (ratios, expected) in [
             (&[0.67, 0.68, 0.69][..], "32 % lower"),
             (

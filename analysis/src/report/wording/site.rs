@@ -14,7 +14,7 @@ pub(crate) fn is_local(run: &Run) -> bool {
 
 /// Whether delays stood in for a slower network or disk.
 pub(crate) fn is_simulated(run: &Run) -> bool {
-    let is_slower = |it: Setting| it.is_condition() && it.is_unusual(run.config());
+    let is_slower = |setting: Setting| setting.is_condition() && setting.is_unusual(run.config());
     run.config().places().is_some() || Setting::further().any(is_slower)
 }
 
@@ -44,12 +44,15 @@ pub(crate) fn sentence(data: &Data, run: &Run) -> String {
             None => "The replicas ran on other hosts.".to_owned(),
         };
     }
-    // Only a virtual machine can lose processor time to its host (steal time).
-    let has_steal_time = |it: &Run| it.config().machine_stolen > Some(0.0);
+    // Only a virtual machine has CPU steal.
+    let has_steal_time = |run: &Run| run.config().machine_stolen > Some(0.0);
     let kind = text_if(data.runs_in(run.source).any(has_steal_time), "virtual ");
-    let cpus = source.environment.as_ref().map(|it| it.cpus);
-    let cpus = cpus.map_or(String::new(), |it| {
-        format!(" with {}", pluralize(it, "CPU"))
+    let cpus = source
+        .environment
+        .as_ref()
+        .map(|environment| environment.cpus);
+    let cpus = cpus.map_or(String::new(), |count| {
+        format!(" with {}", pluralize(count, "CPU"))
     });
     format!(
         "The replicas and the load generator shared one {kind}machine{cpus}, and communicated over loopback."

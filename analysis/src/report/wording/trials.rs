@@ -16,8 +16,8 @@ struct Extent {
 }
 
 impl Extent {
-    /// Returns `None` if no trial counts.
-    fn of(groups: &[&Group<'_>]) -> Option<Self> {
+    /// Returns `None` if no trial is valid.
+    fn from_groups(groups: &[&Group<'_>]) -> Option<Self> {
         let counts = groups.iter().map(|group| group.valid_runs.len() as f64);
         let runs = groups.iter().flat_map(|group| &group.valid_runs);
         Some(Extent {
@@ -33,32 +33,49 @@ impl Extent {
     }
 }
 
-/// For example `20 trials of 0.35 s`; `None` if no trial counts.
+/// For example `20 trials of 0.35 s`; `None` if no trial is valid.
 pub(crate) fn extent(groups: &[&Group<'_>]) -> Option<String> {
-    Some(Extent::of(groups)?.text())
+    Some(Extent::from_groups(groups)?.text())
 }
 
-/// Returns the extents with the names of their workloads. Returns `None` unless workloads differ in them, and have one each.
+/// The trials that a configuration was given, valid or not.
+#[derive(Clone, Copy, PartialEq)]
+struct Plan {
+    trials: usize,
+    seconds: f64,
+}
+
+fn plan(group: &Group<'_>) -> Option<Plan> {
+    Some(Plan {
+        trials: group.runs.len(),
+        seconds: seconds(group.valid_runs.first()?),
+    })
+}
+
+/// Returns each extent with the names of its workloads. Returns `None` if there is only one extent,
+/// if there are too many to list, or if a workload has several.
 fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
-    let plan = |group: &Group<'_>| Some((group.runs.len(), seconds(group.valid_runs.first()?)));
-    let described = |one| {
-        let own = groups.iter().copied().filter(|it| plan(it) == Some(one));
-        let own: Vec<&Group<'_>> = own.collect();
-        let names = distinct(own.iter().map(|group| group.config().workload.as_str()));
-        Some((Extent::of(&own)?, names))
-    };
-    let plans = distinct(groups.iter().filter_map(|group| plan(group)));
-    let each: Vec<(Extent, Vec<&str>)> = plans.into_iter().filter_map(described).collect();
-    let names: Vec<&str> = each.iter().flat_map(|(_, names)| names.clone()).collect();
-    let is_clear =
-        (2..=MOST_EXTENTS).contains(&each.len()) && distinct(&names).len() == names.len();
-    let each = each
-        .into_iter()
-        .map(|(extent, names)| (extent, names.join(", ")));
-    is_clear.then(|| each.collect())
+    let mut extents = Vec::new();
+    let mut all_names: Vec<&str> = Vec::new();
+    for shared in distinct(groups.iter().filter_map(|group| plan(group))) {
+        let mut same_plan = groups.to_vec();
+        same_plan.retain(|group| plan(group) == Some(shared));
+        if let Some(extent) = Extent::from_groups(&same_plan) {
+            let names = distinct(
+                same_plan
+                    .iter()
+                    .map(|group| group.config().workload.as_str()),
+            );
+            extents.push((extent, names.join(", ")));
+            all_names.extend(names);
+        }
+    }
+    let has_one_each = distinct(&all_names).len() == all_names.len();
+    (has_one_each && (2..=MOST_EXTENTS).contains(&extents.len())).then_some(extents)
 }
 
-/// Like [`extent`], and tells workloads apart: `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
+/// Like [`extent`], and tells workloads apart:
+/// `20 trials of 0.35 s (write-heavy) and 3 trials of 2.5 s (chat)`.
 pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     let Some(each) = by_workload(groups) else {
         return extent(groups);
@@ -69,7 +86,7 @@ pub(crate) fn extent_by_workload(groups: &[&Group<'_>]) -> Option<String> {
     Some(listed(each, "and"))
 }
 
-/// The same after a label: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
+/// Like [`extent_by_workload`], but shorter: `20 trials of 0.35 s (chat: 3 trials of 2.5 s)`.
 pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
     let Some(each) = by_workload(groups) else {
         return extent(groups);
@@ -77,8 +94,9 @@ pub(crate) fn in_short(groups: &[&Group<'_>]) -> Option<String> {
     let others = each[1..]
         .iter()
         .map(|(extent, names)| format!("{names}: {}", extent.text()));
-    let others = Vec::from_iter(others).join("; ");
-    Some(format!("{} ({others})", each[0].0.text()))
+    let others = others.collect::<Vec<_>>().join("; ");
+    let (first, _) = &each[0];
+    Some(format!("{} ({others})", first.text()))
 }
 
 /// Returns the length of a trial to the millisecond, because a recording may end at any time.
@@ -89,5 +107,5 @@ fn seconds(run: &Run) -> f64 {
 /// Returns the sentence that ends a caption: ` Based on 20 trials of 0.35 s.`
 pub(crate) fn in_caption(groups: &[&Group<'_>]) -> Text {
     let extent = extent_by_workload(groups);
-    Text::plain(extent.map_or(String::new(), |it| format!(" Based on {it}.")))
+    Text::plain(extent.map_or(String::new(), |extent| format!(" Based on {extent}.")))
 }

@@ -4,7 +4,8 @@ use crate::report::document::{Cell, Column, interned};
 use crate::report::wording::cells;
 use crate::stats::Estimate;
 
-/// A unit: its symbol, the end of the keys of its columns, and its size in the smallest unit of its kind.
+/// A unit: its symbol, the end of the keys of its columns, and its size in the smallest unit of its
+/// kind.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Unit(
     pub(crate) &'static str,
@@ -41,8 +42,11 @@ impl Units {
         values: impl IntoIterator<Item = f64>,
         least: f64,
     ) -> Units {
-        let smallest = values.into_iter().filter(|it| *it > 0.0).reduce(f64::min);
-        let suits = |unit: &&Unit| smallest.is_none_or(|it| it * stored.2 / unit.2 >= least);
+        let smallest = values
+            .into_iter()
+            .filter(|value| *value > 0.0)
+            .reduce(f64::min);
+        let suits = |unit: &&Unit| smallest.is_none_or(|value| value * stored.2 / unit.2 >= least);
         let shown = *choices.iter().rfind(suits).unwrap_or(&choices[0]);
         Units { stored, shown }
     }
@@ -58,13 +62,15 @@ impl Units {
 
     /// Converts a stored estimate.
     pub(crate) fn estimate(self, estimate: Estimate) -> Estimate {
-        estimate.converted(|it| self.value(it))
+        estimate.converted(|value| self.value(value))
     }
 
-    /// Returns the columns of a value and its interval, whose confidence is `level` percent. The keys begin with `stem`.
+    /// Returns the columns of a value and its interval, whose confidence is `level` percent. The
+    /// keys begin with `stem`.
     pub(crate) fn columns(self, stem: &str, head: &str, level: &str) -> Vec<Column> {
         let pair = |Unit(symbol, ending, _): Unit| {
-            let [key, interval] = [format!("{stem}{ending}"), format!("{stem}_{level}{ending}")];
+            let key = format!("{stem}{ending}");
+            let interval = format!("{stem}_{level}{ending}");
             [
                 Column::number(interned(key), interned(head.to_owned()), symbol),
                 Column::interval(interned(interval), interned(format!("{level} % CI")), ""),
@@ -79,7 +85,7 @@ impl Units {
 
     /// Returns the cells of these columns.
     pub(crate) fn cells(self, estimate: Option<Estimate>) -> Vec<Cell> {
-        let mut row = cells::estimate(estimate.map(|it| self.estimate(it))).to_vec();
+        let mut row = cells::estimate(estimate.map(|stored| self.estimate(stored))).to_vec();
         // A narrow interval gets the digits that tell its ends apart.
         if let Cell::Interval(low, high) = &mut row[1] {
             while low.value < high.value

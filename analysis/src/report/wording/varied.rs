@@ -10,8 +10,8 @@ use crate::groups::key::Key;
 use crate::input::system::is_default;
 use crate::lists::{grouped_by_fit, join_filled};
 
-/// A setting is treated as swept if it varies in at least one of this many configurations. A rarer one is only a side question
-/// of a larger suite.
+/// A setting is swept if at least a third of the configurations lie on its curves. A rarer one is
+/// only a secondary experiment of a larger suite.
 const SWEPT_ONE_IN: usize = 3;
 
 /// The built-in suites that vary settings around one main configuration.
@@ -39,9 +39,9 @@ impl Varied {
     }
 }
 
-/// Returns the settings with several values. The swept ones come first, in the order of their directories. Within a directory,
-/// what is measured leads, and the settings with the most values follow. The replicas are last, because nearly every suite
-/// varies them.
+/// Returns the settings with several values. The swept ones come first, in the order of their
+/// directories. Within a directory, the settings of [`Topic::Subject`] lead, and those with the
+/// most values follow. The replicas are last, because nearly every suite varies them.
 pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     let only_null = groups.iter().all(Group::is_null_system);
     let is_compared =
@@ -50,16 +50,9 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
     let mut found: Vec<Varied> = Vec::new();
     for setting in Setting::ALL {
         let curves = curves(groups, &compared, setting);
-        let directory = |at: &usize| groups[*at].directory();
-        // The first directory that has the setting decides, so that a later one does not change the headlines.
-        if let Some(first) = curves.iter().flatten().map(directory).min() {
-            let is_in_first = |at: &&usize| directory(at) == first;
-            let on_curves = curves.iter().flatten().filter(is_in_first).count();
-            // In a built-in suite, the section on elections compares such configurations.
-            let is_prelude = |at: &usize| groups[*at].has_elections() && has_headline(&groups[*at]);
-            let is_swept = setting == Setting::Replicas
-                || on_curves * SWEPT_ONE_IN >= compared.iter().filter(is_in_first).count()
-                    && !curves.iter().flatten().all(is_prelude);
+        if !curves.is_empty() {
+            let is_swept =
+                setting == Setting::Replicas || is_main_experiment(groups, &compared, &curves);
             found.push(Varied {
                 setting,
                 curves,
@@ -67,15 +60,15 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
             });
         }
     }
-    // One share for several numbers of replicas belongs to the question on replicas.
-    let has_share = |at: &usize| groups[*at].config().cpus().is_some();
-    let of_replicas = found.iter().filter(|it| it.setting == Setting::Replicas);
-    if of_replicas
-        .flat_map(|it| it.curves.concat())
-        .any(|at| has_share(&at))
-    {
-        let is_sweep = |curve: &Vec<usize>| curve.iter().filter(|at| has_share(at)).count() > 1;
-        found.retain(|it| it.setting != Setting::Cpus || it.curves.iter().any(is_sweep));
+    // A single CPU limit across cluster sizes is part of the replica experiment, not a sweep of its
+    // own.
+    let replicas_have_limit = found.iter().any(|varied| {
+        varied.setting == Setting::Replicas && most_cpu_limited_points(groups, varied) > 0
+    });
+    if replicas_have_limit {
+        found.retain(|varied| {
+            varied.setting != Setting::Cpus || most_cpu_limited_points(groups, varied) > 1
+        });
     }
     found.sort_by_key(|varied| {
         let on_curves = varied.curves.iter().flatten();
@@ -89,6 +82,34 @@ pub(crate) fn varied(groups: &[Group<'_>]) -> Vec<Varied> {
         )
     });
     found
+}
+
+/// Whether enough of the `compared` groups lie on a setting's curves. The first directory that has
+/// the setting decides, so that a later one does not change the headlines.
+fn is_main_experiment(groups: &[Group<'_>], compared: &[usize], curves: &[Vec<usize>]) -> bool {
+    let points = curves.concat();
+    // In a built-in suite, the section on elections compares such configurations.
+    if points
+        .iter()
+        .all(|at| groups[*at].has_elections() && has_headline(&groups[*at]))
+    {
+        return false;
+    }
+    let first = points.iter().map(|at| groups[*at].directory()).min();
+    let is_in_first = |at: &&usize| Some(groups[**at].directory()) == first;
+    let on_curves = points.iter().filter(is_in_first).count();
+    on_curves * SWEPT_ONE_IN >= compared.iter().filter(is_in_first).count()
+}
+
+/// Returns the largest number of points with a CPU limit on any one curve.
+fn most_cpu_limited_points(groups: &[Group<'_>], varied: &Varied) -> usize {
+    let has_limit = |at: &&usize| groups[**at].config().cpus().is_some();
+    varied
+        .curves
+        .iter()
+        .map(|curve| curve.iter().filter(has_limit).count())
+        .max()
+        .unwrap_or(0)
 }
 
 /// Returns the curves of a setting.
@@ -105,6 +126,7 @@ fn curves(groups: &[Group<'_>], compared: &[usize], setting: Setting) -> Vec<Vec
         share_curve(&groups[curve[0]], &groups[*at], setting, groups)
     });
     for curve in &mut curves {
+        // Keep the first group of each value.
         let by_value = grouped_by_fit(curve.drain(..), |same, at| value(same[0]) == value(*at));
         curve.extend(by_value.iter().map(|same| same[0]));
         curve.sort_by(|one, other| Key::Of(setting).order(&groups[*one], &groups[*other]));
