@@ -1,7 +1,7 @@
-//! What disturbed several runs.
+//! Aggregates the disturbances of runs by cause, for the warnings and caveats of a report.
 
 use telegraft_formats::results::cause::Cause;
-use telegraft_formats::results::{ArrivalModel, LatencyUs, Measurement};
+use telegraft_formats::results::{ArrivalModel, LatencyUs, Measurement, RunLine};
 use telegraft_formats::workload::counted;
 
 use crate::input::run::Run;
@@ -19,9 +19,9 @@ pub(crate) struct Occurrence {
 pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurrence> {
     let mut found: Vec<(Cause, Option<ArrivalModel>)> = Vec::new();
     for run in runs {
-        // A saturated generator voids its run, which is said elsewhere.
+        // A saturated generator makes its run invalid, and invalid runs are reported separately.
         let causes = run.causes().into_iter();
-        let causes = causes.filter(|it| !matches!(it, Cause::Generator(_)));
+        let causes = causes.filter(|cause| !matches!(cause, Cause::Generator(_)));
         found.extend(causes.map(|cause| (cause, run.config().arrival.known())));
     }
     found.sort_by(|a, b| a.partial_cmp(b).expect("measurements are finite"));
@@ -34,31 +34,21 @@ pub(crate) fn summarise<'a>(runs: impl Iterator<Item = &'a Run>) -> Vec<Occurren
         }
     };
     found
-        .chunk_by(|a, b| a.0.is_like(b.0))
+        .chunk_by(|(cause, _), (next, _)| cause.is_like(*next))
         .map(describe)
         .collect()
 }
 
-/// Warns if some of the runs have a rate by the rule of earlier versions, which may differ from the rule of the others.
+/// Warns if some runs count operations by start time, as earlier versions did, and others by
+/// completion time.
 pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<String> {
     let lines = runs.filter(|run| !run.is_stress()).map(Run::line);
     let (current, earlier): (Vec<_>, Vec<_>) =
         lines.partition(|line| line.measures.value(Measurement::Overloaded).is_some());
-    // The rules differ in the operations at the edges of a trial: those of one response time, or an open loop's backlog.
-    let may_differ =
-        earlier
-            .iter()
-            .filter(|line| match (line.response_p50_us, line.response_p99_us) {
-                _ if line.arrival == ArrivalModel::Closed => line
-                    .response_mean_us
-                    .is_some_and(|us| us / 1e6 > NOISE * line.duration_s),
-                (LatencyUs::Known(p50), LatencyUs::Known(p99)) => {
-                    p99.saturating_sub(p50) as f64 / 1e6 > NOISE * line.duration_s
-                        && line.failover_ms.is_none()
-                }
-                _ => line.ok > 0,
-            });
-    let count = may_differ.count();
+    let count = earlier
+        .iter()
+        .filter(|line| counting_rule_matters(line))
+        .count();
     (count > 0 && !current.is_empty()).then(|| {
         format!(
             "throughput is computed in two ways, which may explain a difference: an earlier version measured {}, and counted \
@@ -66,4 +56,19 @@ pub(crate) fn mixed_rates<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<Str
             counted(count, "run")
         )
     })
+}
+
+/// The two rules differ in the operations at the edges of a trial: those of one response time, or
+/// an open loop's backlog.
+fn counting_rule_matters(line: &RunLine) -> bool {
+    let exceeds_noise = |us: f64| us / 1e6 > NOISE * line.duration_s;
+    if line.arrival == ArrivalModel::Closed {
+        return line.response_mean_us.is_some_and(exceeds_noise);
+    }
+    match (line.response_p50_us, line.response_p99_us) {
+        (LatencyUs::Known(p50), LatencyUs::Known(p99)) => {
+            exceeds_noise(p99.saturating_sub(p50) as f64) && line.failover_ms.is_none()
+        }
+        _ => line.ok > 0,
+    }
 }

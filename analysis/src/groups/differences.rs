@@ -1,4 +1,5 @@
-//! Decides whether two configurations differ only in certain settings, so that a ratio shows the effect of these.
+//! Decides whether two configurations differ only in certain settings, so that a ratio shows the
+//! effect of these.
 
 use telegraft_formats::results::{NOTHING, RunLine};
 use telegraft_formats::settings::{Setting, Topic};
@@ -12,44 +13,58 @@ use crate::number::all_digits;
 /// What must agree besides the settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Policy {
-    /// Both sides get their delays from the same mechanism, and `null` is no system to compare with.
+    /// Both sides get their delays from the same mechanism, and `null` is no system to compare
+    /// with.
     Report,
-    /// `compare --by` only warns of different mechanisms, and takes `null` too. It may fail a build, so the durations must agree.
+    /// `compare --by` only warns of different mechanisms, and takes `null` too. It may fail a
+    /// build, so the durations must agree.
     Compare,
 }
 
-/// Whether two configurations agree in everything but the `free` aspects and what follows from these.
+/// Whether two configurations agree in everything but the `free` aspects and what follows from
+/// these.
 pub(crate) fn differ_only_in(
-    [(a, of_a), (b, of_b)]: [(&RunLine, &Settings); 2],
+    [(a, settings_a), (b, settings_b)]: [(&RunLine, &Settings); 2],
     free: &[Aspect],
     policy: Policy,
 ) -> bool {
     let is_free = |setting| free.contains(&Aspect::Of(setting));
-    let by_system = a.system != b.system;
+    let systems_differ = a.system != b.system;
     if (&a.workload, &a.arrival) != (&b.workload, &b.arrival)
-        || by_system && !is_free(Setting::System)
+        || systems_differ && !is_free(Setting::System)
     {
         return false;
     }
     // `null` has neither peers nor a disk.
     let with_null = is_null_system(a) != is_null_system(b);
-    let follows = |aspect, one: &str, other: &str| match aspect {
+    let is_implied = |aspect, one: &str, other: &str| match aspect {
         Aspect::Connections if is_free(Setting::Clients) || is_free(Setting::Transport) => true,
-        Aspect::Of(Setting::Consistency) if by_system && asked_for_same_reads(a, b) => true,
+        Aspect::Of(Setting::Consistency) if systems_differ && asked_for_same_reads(a, b) => true,
         Aspect::Of(setting) if setting.definition().topic == Topic::Conditions => with_null,
-        _ => by_system && (one == NOTHING || other == NOTHING),
+        _ => systems_differ && (one == NOTHING || other == NOTHING),
     };
-    // Measured durations differ in their last digits. With a count of operations, they are a result.
-    let duration = |row| (!Setting::Operations.is_unusual(row)).then(|| all_digits(row.duration_s));
-    // A system without the setting `ids` stores a repeated send once, if it can.
-    let same_ids = || !by_system || Setting::Ids.is_unusual(a) == Setting::Ids.is_unusual(b);
-    (a.replicas == b.replicas || with_null || is_free(Setting::Replicas))
-        && changed(of_a, of_b)
-            .all(|(aspect, one, other)| free.contains(&aspect) || follows(aspect, one, other))
-        && match policy {
-            Policy::Report => !with_null && !delays_differ(a, b) && same_ids(),
-            Policy::Compare => duration(a) == duration(b),
+    let replicas_agree = a.replicas == b.replicas || with_null || is_free(Setting::Replicas);
+    let settings_agree = replicas_agree
+        && changed(settings_a, settings_b)
+            .all(|(aspect, one, other)| free.contains(&aspect) || is_implied(aspect, one, other));
+    if !settings_agree {
+        return false;
+    }
+    match policy {
+        Policy::Report => {
+            // A system without the setting `ids` deduplicates sends, if it can.
+            let same_ids =
+                !systems_differ || Setting::Ids.is_unusual(a) == Setting::Ids.is_unusual(b);
+            !with_null && !delays_differ(a, b) && same_ids
         }
+        Policy::Compare => planned_duration(a) == planned_duration(b),
+    }
+}
+
+/// Rounds the duration, because measured ones differ in their last digits. With an operation limit,
+/// the duration is a result and no setting.
+fn planned_duration(row: &RunLine) -> Option<String> {
+    (!Setting::Operations.is_unusual(row)).then(|| all_digits(row.duration_s))
 }
 
 /// Returns the aspects that differ, with both values.
@@ -58,10 +73,11 @@ pub(crate) fn changed<'s>(
     other: &'s Settings,
 ) -> impl Iterator<Item = (Aspect, &'s str, &'s str)> {
     let pairs = one.iter().zip(other).filter(|(one, other)| one != other);
-    pairs.map(|(one, other)| (one.0, one.1.as_str(), other.1.as_str()))
+    pairs.map(|((aspect, one), (_, other))| (*aspect, one.as_str(), other.as_str()))
 }
 
-/// Whether two groups of a report ran on the same machine and build, and differ only in the `free` aspects.
+/// Whether two groups of a report ran on the same machine and build, and differ only in the `free`
+/// aspects.
 pub(crate) fn same_unless(one: &Group<'_>, other: &Group<'_>, free: &[Aspect]) -> bool {
     let (a, b) = (one.runs[0], other.runs[0]);
     let sides = [one, other].map(|group| (group.config(), &group.settings));
@@ -103,18 +119,22 @@ pub(crate) fn share_curve(
     }
 }
 
-/// Whether two systems are compared by these two of `all` groups. Groups from different directories are compared only if neither
-/// took turns with the other's system, because the machine may have changed in between.
+/// Whether two systems are compared by these two of `all` groups. Groups from different directories
+/// are compared only if neither was interleaved with the other's system, because the machine may
+/// have changed in between.
 pub(crate) fn are_rivals(one: &Group<'_>, other: &Group<'_>, all: &[Group<'_>]) -> bool {
-    let took_turns = |one: &Group<'_>, other: &Group<'_>| share_directory(&one.runs, &other.runs);
-    let has_closer = |own: &Group<'_>, far: &Group<'_>| {
-        let mut of_system = all
-            .iter()
-            .filter(|it| it.config().system == far.config().system);
-        of_system.any(|it| took_turns(own, it) && same_but_system(own, it))
-    };
-    same_but_system(one, other)
-        && (took_turns(one, other) || !has_closer(one, other) && !has_closer(other, one))
+    if !same_but_system(one, other) {
+        return false;
+    }
+    share_directory(&one.runs, &other.runs)
+        || (!has_interleaved_rival(one, other, all) && !has_interleaved_rival(other, one, all))
+}
+
+/// Whether `group` shares a directory with a comparable configuration of `rival`'s system.
+fn has_interleaved_rival(group: &Group<'_>, rival: &Group<'_>, all: &[Group<'_>]) -> bool {
+    all.iter()
+        .filter(|other| other.config().system == rival.config().system)
+        .any(|other| share_directory(&group.runs, &other.runs) && same_but_system(group, other))
 }
 
 /// Whether two clusters did the same under the same conditions, on different systems.

@@ -23,16 +23,21 @@ pub(crate) struct Peak<'g> {
 
 /// Returns the peak of each system and workload. `null` and stress runs have none.
 pub(crate) fn peaks<'g>(groups: &'g [Group<'g>]) -> Vec<Peak<'g>> {
-    let peak = |among: Vec<&'g Group<'g>>| {
-        let rates = (among.iter()).filter_map(|group| Some((*group, group.throughput(ALL)?)));
-        let (group, throughput) = rates.max_by(|a, b| a.1.value.total_cmp(&b.1.value))?;
-        Some(Peak { group, throughput })
-    };
     let clusters = (groups.iter()).filter(|group| !group.is_null_system() && !group.is_stress());
     let sets = grouped_by(clusters, |group| {
         (&group.config().workload, &group.config().system)
     });
-    sets.into_iter().filter_map(peak).collect()
+    sets.iter().filter_map(|set| highest_peak(set)).collect()
+}
+
+fn highest_peak<'g>(groups: &[&'g Group<'g>]) -> Option<Peak<'g>> {
+    groups
+        .iter()
+        .filter_map(|&group| {
+            let throughput = group.throughput(ALL)?;
+            Some(Peak { group, throughput })
+        })
+        .max_by(|a, b| a.throughput.value.total_cmp(&b.throughput.value))
 }
 
 /// Where a curve of rising rates saturates.
@@ -48,7 +53,7 @@ pub(crate) struct Saturation {
 
 impl Saturation {
     pub(crate) fn find(curve: &[&Group<'_>]) -> Saturation {
-        // A rate without a throughput, such as one beyond the generator, says nothing.
+        // Skip rates without a measured throughput, such as those that saturated the generator.
         let mut measured = curve.to_vec();
         measured.retain(|group| achieved_per_s(group).is_some());
         let last_sustained = measured.iter().rposition(|group| !group.is_overloaded());
@@ -82,7 +87,7 @@ pub(crate) fn judged_by<'g>(
     if matches!(leading, Metric::Response(_) | Metric::DeliveryLatency) {
         points.retain(|group| !group.is_overloaded());
     }
-    // Along the rate, the saturation point has that throughput.
+    // In a sweep of rates, the saturation table already shows the throughput under overload.
     if points.len() == curve.len() || setting == Setting::Rate {
         return vec![(leading, points)];
     }
@@ -99,12 +104,27 @@ pub(crate) struct Step<'g> {
 
 impl<'g> Step<'g> {
     fn new(from: &'g Group<'g>, to: &'g Group<'g>, metric: Metric) -> Option<Self> {
-        let difference = difference(to, from, ALL, metric).filter(|_| from != to)?;
+        if from == to {
+            return None;
+        }
+        let difference = difference(to, from, ALL, metric)?;
         Some(Step {
             from,
             to,
             difference,
         })
+    }
+
+    /// Returns the step with a confidence interval that is corrected for this many `tests`.
+    fn corrected(
+        from: &'g Group<'g>,
+        to: &'g Group<'g>,
+        metric: Metric,
+        tests: usize,
+    ) -> Option<Self> {
+        let mut step = Step::new(from, to, metric)?;
+        step.difference = step.difference.among(tests);
+        Some(step)
     }
 
     /// Returns the factor, 1 or more, between its ratio and another.
@@ -126,14 +146,14 @@ pub(crate) struct Effect<'g> {
 }
 
 /// Returns a setting's effect on the leading metric, on throughput, on the median and on the `tail`
-/// percentile, as far as these judge a curve.
+/// percentile. Skips a metric that is meaningful on no curve.
 pub(crate) fn effects<'g>(
     setting: Setting,
     curves: &[Vec<&'g Group<'g>>],
     tail: Percentile,
 ) -> Vec<Effect<'g>> {
     let leading = curves.iter().map(|curve| match curve[0].leading_metric() {
-        // Throughput judges an open loop only if that falls behind, and then it leads.
+        // Throughput comes first, but `points` drops it for an open loop that keeps up.
         Metric::Response(_) => Metric::AchievedPerS,
         metric => metric,
     });
@@ -147,7 +167,7 @@ pub(crate) fn effects<'g>(
         let mut steps = Vec::new();
         for curve in &curves {
             // The candidates were picked by their values, so every pair counts as a test.
-            tests += pairs(curve.len());
+            tests += pair_count(curve.len());
             steps.extend(candidates(curve, metric));
         }
         p_values.extend(steps.iter().filter_map(|step| step.difference.p()));
@@ -162,12 +182,13 @@ pub(crate) fn effects<'g>(
         .collect()
 }
 
-fn pairs(count: usize) -> usize {
+fn pair_count(count: usize) -> usize {
     count * (count - 1) / 2
 }
 
-/// Returns the points of a curve that a metric judges. An open loop that keeps up has the throughput that it was offered, and one
-/// that falls behind has a latency that grows with the run's duration. Along the rate, that growth is the finding.
+/// Returns the points of a curve at which a metric is meaningful. An open loop that keeps up has
+/// the throughput that it was offered, and one that falls behind has a latency that grows with the
+/// run's duration. Along the rate, that growth is the finding.
 fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<&'g Group<'g>> {
     let by_latency = |group: &Group<'_>| group.keeps_up() || setting == Setting::Rate;
     let mut points = curve.to_vec();
@@ -183,7 +204,8 @@ fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<
     points
 }
 
-/// Returns the steps between neighbours, and those that begin or end at a curve's lowest or highest point.
+/// Returns the steps between neighbours, and those that begin or end at a curve's lowest or highest
+/// point.
 fn candidates<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
     let value = |group: &Group<'_>| {
         group
@@ -204,7 +226,28 @@ fn candidates<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
     steps
 }
 
-/// Picks the largest of the `steps`. All intervals are widened for so many `tests`.
+/// Returns the step whose ratio differs most from `ratio`.
+fn farthest<'g>(steps: &[Step<'g>], ratio: f64) -> Option<Step<'g>> {
+    steps
+        .iter()
+        .copied()
+        .max_by(|a, b| a.distance(ratio).total_cmp(&b.distance(ratio)))
+}
+
+/// Returns the point of `curve` at which `setting` has the same value as in `reference`.
+fn matching_point<'g>(
+    curve: &[&'g Group<'g>],
+    setting: Setting,
+    reference: &Group<'_>,
+) -> Option<&'g Group<'g>> {
+    let value = setting.of(reference.config());
+    curve
+        .iter()
+        .copied()
+        .find(|group| setting.of(group.config()) == value)
+}
+
+/// Picks the largest of the `steps`. All confidence intervals are corrected for this many `tests`.
 fn effect<'g>(
     setting: Setting,
     curves: &[Vec<&'g Group<'g>>],
@@ -212,32 +255,26 @@ fn effect<'g>(
     tests: usize,
 ) -> Option<Effect<'g>> {
     let metric = steps.first()?.difference.metric;
-    let step = |from, to| {
-        let mut step = Step::new(from, to, metric)?;
-        step.difference = step.difference.among(tests);
-        Some(step)
-    };
-    let farthest = |steps: &[Step<'g>], ratio| {
-        let steps = steps.iter().copied();
-        steps.max_by(|a, b| a.distance(ratio).total_cmp(&b.distance(ratio)))
-    };
     if tests == 1 && steps.iter().any(|step| step.difference.is_significant()) {
         steps.retain(|step| !step.difference.is_insignificant());
     }
     let Step { from, to, .. } = farthest(&steps, 1.0)?;
-    let largest = step(from, to)?;
+    let largest = Step::corrected(from, to, metric, tests)?;
 
-    let value = |group: &Group<'_>| setting.of(group.config());
-    let on_curve = |curve: &Vec<&'g Group<'g>>| {
-        let like = |own| curve.iter().find(|group| value(group) == value(own));
-        step(like(from)?, like(to)?)
-    };
-    let parallel: Vec<Step<'g>> = curves.iter().filter_map(on_curve).collect();
+    let parallel: Vec<Step<'g>> = curves
+        .iter()
+        .filter_map(|curve| {
+            let from = matching_point(curve, setting, from)?;
+            let to = matching_point(curve, setting, to)?;
+            Step::corrected(from, to, metric, tests)
+        })
+        .collect();
     let mut others = parallel.clone();
     others.retain(|other| other.from != from);
     let smallest = farthest(&others, largest.difference.ratio.value).unwrap_or(largest);
     let gap = largest.difference.mean.divided_by(smallest.difference.mean);
-    let gap = Change::classify(gap.estimate(pairs(parallel.len()).max(1) as f64), NOISE);
+    let gap_tests = pair_count(parallel.len()).max(1);
+    let gap = Change::classify(gap.estimate(gap_tests as f64), NOISE);
 
     Some(Effect {
         setting,

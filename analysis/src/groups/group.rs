@@ -1,6 +1,6 @@
 //! Groups the trials of each configuration.
 //!
-//! The figures of a group come from the trials that count. The report lists the others separately.
+//! A group's results come from its valid trials. The report lists the others separately.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -19,7 +19,8 @@ use crate::input::system::{delay_label, is_null_system, with_replicas};
 use crate::lists::{distinct, grouped_by};
 use crate::stats::{self, Estimate, Responses};
 
-/// An open loop that completes less of its offered load has fallen behind, also if its results predate the column `overloaded`.
+/// An open loop that completes less of its offered load has fallen behind, also if its results
+/// predate the column `overloaded`.
 const MIN_SERVED: f64 = 0.9;
 
 /// The runs of one configuration.
@@ -29,24 +30,24 @@ pub(crate) struct Group<'a> {
     pub(crate) runs: Vec<&'a Run>,
     /// The valid trials, from which the group's results are computed.
     pub(crate) valid_runs: Vec<&'a Run>,
-    /// How the group differs from others with the same workload, system and replicas; mostly empty. ⚠ It is a part of the
-    /// [id](super::id) of its rows.
+    /// How the group differs from others with the same workload, system and replicas; mostly empty.
+    /// ⚠ It is a part of the [id](super::id) of its rows.
     pub(crate) label: String,
     /// The aspects in that label.
     pub(crate) labelled: Vec<Aspect>,
     /// The configuration's settings.
     pub(crate) settings: Settings,
-    known: Cache,
+    cache: Cache,
 }
 
 /// Pooled latencies that several tables and plots use; none if there are no latencies.
-type Shared = Option<Rc<Pooled>>;
+type CachedLatencies = Option<Rc<Pooled>>;
 
 /// A cache of results from a group's histograms, because several tables and plots need the same.
 #[derive(Debug, Default)]
 struct Cache {
     /// Pooled latencies by operation and suffix.
-    pooled: RefCell<HashMap<(Op, String), Shared>>,
+    pooled: RefCell<HashMap<(Op, String), CachedLatencies>>,
     figures: RefCell<HashMap<(Op, Metric), Rc<Figure>>>,
 }
 
@@ -58,7 +59,7 @@ impl PartialEq for Group<'_> {
 }
 
 impl<'a> Group<'a> {
-    /// Creates the group of `runs`, which must not be empty. The group's figures use all valid runs.
+    /// Creates the group of `runs`, which must not be empty.
     pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
         Group {
             valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
@@ -66,7 +67,7 @@ impl<'a> Group<'a> {
             labelled: Vec::new(),
             settings: settings(runs[0].config()),
             runs,
-            known: Cache::default(),
+            cache: Cache::default(),
         }
     }
 
@@ -79,7 +80,7 @@ impl<'a> Group<'a> {
         is_null_system(self.config())
     }
 
-    /// Whether operations are due at their own times, so that the rate is given.
+    /// Whether the load is an open loop, in which the generator sets the rate.
     pub(crate) fn is_open(&self) -> bool {
         self.config().arrival != CLOSED
     }
@@ -123,7 +124,8 @@ impl<'a> Group<'a> {
         self.runs.iter().any(|run| run.has_faults())
     }
 
-    /// Returns the metric that sums up the group. The rate of an open loop is given, so it has its median.
+    /// Returns the metric that sums up the group. The rate of an open loop is given, so it has its
+    /// median.
     pub(crate) fn main_metric(&self) -> Metric {
         if self.is_open() {
             Metric::P50
@@ -153,7 +155,7 @@ impl<'a> Group<'a> {
         operations
     }
 
-    /// Returns a value of each trial that counts and has it, in the trials' order.
+    /// Returns a value of each valid trial that has it, in the trials' order.
     pub(crate) fn per_trial<T>(&self, value: impl Fn(&Run) -> Option<T>) -> Vec<T> {
         self.valid_runs
             .iter()
@@ -181,19 +183,22 @@ impl<'a> Group<'a> {
 
     /// Returns a metric over all trials.
     pub(crate) fn figure(&self, op: &Op, metric: Metric) -> Rc<Figure> {
-        let mut known = self.known.figures.borrow_mut();
-        let figure = known.entry((op.clone(), metric)).or_insert_with(|| {
+        let mut cache = self.cache.figures.borrow_mut();
+        let figure = cache.entry((op.clone(), metric)).or_insert_with(|| {
             let trials = self.per_trial(|run| metric.of(run, op));
             let mut figure = metric.pool(&trials.iter().collect::<Vec<_>>());
             // Without histograms, plots and tables must show the same trial.
             if let Figure::Known(estimate) = &mut figure
                 && let Metric::Response(percentile) = metric
-                && let Some(rows) = self.latencies(op, "").filter(|it| !it.rows.is_empty())
+                && let Some(rows) = self
+                    .latencies(op, "")
+                    .filter(|pooled| !pooled.rows.is_empty())
                 && let LatencyUs::Known(us) = rows.at(percentile)
             {
                 estimate.value = us as f64;
                 if let Some(ends) = &mut estimate.interval {
-                    (ends.low, ends.high) = (ends.low.min(us as f64), ends.high.max(us as f64));
+                    ends.low = ends.low.min(us as f64);
+                    ends.high = ends.high.max(us as f64);
                 }
             }
             Rc::new(figure)
@@ -205,22 +210,25 @@ impl<'a> Group<'a> {
     /// meaningless.
     pub(crate) fn latencies(&self, op: &Op, suffix: &str) -> Option<Rc<Pooled>> {
         let key = (op.clone(), suffix.to_owned());
-        let mut known = self.known.pooled.borrow_mut();
+        let mut cache = self.cache.pooled.borrow_mut();
         let pool = || pooled(&self.valid_runs, op, suffix).map(Rc::new);
-        known.entry(key).or_insert_with(pool).clone()
+        cache.entry(key).or_insert_with(pool).clone()
     }
 }
 
 /// Pools the latencies of several runs.
 pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
-    let trials = Vec::from_iter(runs.iter().filter_map(|run| run.responses(op, suffix)));
+    let trials: Vec<_> = runs
+        .iter()
+        .filter_map(|run| run.responses(op, suffix))
+        .collect();
     // A trial in which nothing succeeded needs no histogram, and must not stand for the others.
-    let has_no_latency = trials.iter().all(|it| it.latencies.count() == 0);
+    let has_no_latency = trials.iter().all(|trial| trial.latencies.count() == 0);
     if trials.is_empty() || has_no_latency && trials.len() < runs.len() {
-        let rows = Vec::from_iter(
-            runs.iter()
-                .filter_map(|run| Some(RunRow::clone(run.row(op)?))),
-        );
+        let rows: Vec<_> = runs
+            .iter()
+            .filter_map(|run| Some(RunRow::clone(run.row(op)?)))
+            .collect();
         return (suffix.is_empty() && !rows.is_empty()).then(|| Pooled {
             latencies: Latencies::default(),
             missed: sum(rows.iter().map(missed)),
@@ -242,7 +250,7 @@ pub(crate) fn pooled(runs: &[&Run], op: &Op, suffix: &str) -> Option<Pooled> {
 pub(crate) struct Pooled {
     /// The latencies. Empty if no trial has a histogram.
     pub(crate) latencies: Latencies,
-    /// The number of operations that were due in these trials and did not succeed.
+    /// The number of operations that were scheduled in these trials and did not succeed.
     pub(crate) missed: u64,
     /// The number of valid trials whose histograms are missing or bad.
     pub(crate) left_out: usize,
@@ -262,8 +270,8 @@ impl Pooled {
         (1..at.min_samples()).contains(&samples)
     }
 
-    /// Returns a percentile. Without histograms, it is that of the median trial, or of the slower of the middle two. The
-    /// longest latency is always that of all trials.
+    /// Returns a percentile. Without histograms, it is that of the median trial, or of the slower
+    /// of the middle two. The longest latency is always that of all trials.
     pub(crate) fn at(&self, percentile: impl Into<Percentile>) -> LatencyUs {
         let percentile = percentile.into();
         if self.rows.is_empty() {
@@ -277,8 +285,8 @@ impl Pooled {
     }
 }
 
-/// Returns the runs in the order of the plan, whatever the order of their rows. The suite's own configurations
-/// come first in it, and the others are compared with them.
+/// Returns the runs in the order of the plan, whatever the order of their rows. The suite's own
+/// configurations come first in it, and the others are compared with them.
 pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
     let mut runs: Vec<&Run> = data.runs.iter().collect();
     runs.sort_by_key(|run| (run.turn(), &run.config().started_at, run.start));
@@ -286,15 +294,17 @@ pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
 }
 
 /// Groups all runs by configuration. The workloads keep their order. Within a workload, the systems
-/// are sorted by name and replicas, with the baseline last.
+/// are sorted by name and replicas, with `null` last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let configurations = grouped_by(as_planned(data), |&run| run.configuration());
     let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::of).collect();
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
-        let place = workloads.len();
-        workloads.entry(&group.config().workload).or_insert(place);
+        let position = workloads.len();
+        workloads
+            .entry(&group.config().workload)
+            .or_insert(position);
     }
     groups.sort_by_key(|group| {
         let row = group.config();
@@ -313,26 +323,30 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
         (&row.workload, &row.system, row.replicas)
     });
     for similar in similar.into_iter().filter(|similar| similar.len() > 1) {
-        let all = Vec::from_iter(similar.iter().map(|at| groups[*at].settings.clone()));
-        let place = |at: usize| groups[at].runs[0].pool();
-        let elsewhere = similar.iter().any(|at| place(*at) != place(similar[0]));
+        let all: Vec<Settings> = similar
+            .iter()
+            .map(|at| groups[*at].settings.clone())
+            .collect();
+        let pool = |at: usize| groups[at].runs[0].pool();
+        let pools_differ = similar.iter().any(|at| pool(*at) != pool(similar[0]));
         for (nth, at) in similar.iter().enumerate() {
             let mut label = String::new();
             for (column, (aspect, value)) in all[nth].iter().enumerate() {
                 let differs = |other: &Settings| other[column].1 != *value;
-                let is_named = if aspect.is(|it| it == Setting::Rate || it.is_added()) {
-                    all.iter().any(differs)
-                } else {
-                    differs(&all[0]) && !aspect.is_implied(groups[*at].config())
-                };
+                let is_named =
+                    if aspect.is(|setting| setting == Setting::Rate || setting.is_added()) {
+                        all.iter().any(differs)
+                    } else {
+                        differs(&all[0]) && !aspect.is_implied(groups[*at].config())
+                    };
                 if is_named {
                     label += &format!(", {}", aspect.label(value));
                     groups[*at].labelled.push(*aspect);
                 }
             }
             let rows = similar.iter().map(|other| groups[*other].config());
-            label.extend(delay_label(groups[*at].config(), rows).map(|it| format!(", {it}")));
-            if elsewhere {
+            label.extend(delay_label(groups[*at].config(), rows).map(|delay| format!(", {delay}")));
+            if pools_differ {
                 label += &format!(", in {}", data.sources[groups[*at].runs[0].pool()].name);
             }
             if label.is_empty() && nth > 0 {
@@ -343,29 +357,47 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
     }
 }
 
-/// Returns the group of the baseline under the same load.
+/// Returns the group of `null` under the same load.
 pub(crate) fn baseline_of<'g, 'a>(
     group: &Group<'_>,
     groups: &'g [Group<'a>],
 ) -> Option<&'g Group<'a>> {
-    use Setting::{ClientRtt, Cpus, HttpClient, Tls, Transport};
-    let load = |row: &RunLine| {
-        let own = Setting::further().filter(|it| it.is_load());
-        // A system with a protocol of its own is compared with the baseline over HTTP.
-        let on_the_way = [ClientRtt, Transport, Tls, Cpus, HttpClient].into_iter();
-        let named = own.chain(on_the_way.filter(|it| it.is_unusual(row)));
-        let values: Vec<_> = named.map(|it| (it, it.of(row))).collect();
-        (row.workload.clone(), row.arrival.clone(), values)
-    };
-    groups
-        .iter()
-        .filter(|other| other.is_null_system() && !group.is_null_system())
-        .filter(|other| other.runs[0].machine_and_build == group.runs[0].machine_and_build)
-        .find(|other| load(other.config()) == load(group.config()))
+    if group.is_null_system() {
+        return None;
+    }
+    groups.iter().find(|other| {
+        other.is_null_system()
+            && other.runs[0].machine_and_build == group.runs[0].machine_and_build
+            && have_same_load(other.config(), group.config())
+    })
 }
 
-/// Returns the baseline's group whose throughput is the upper limit for a group. Only closed
-/// loops have one.
+fn have_same_load(one: &RunLine, other: &RunLine) -> bool {
+    let settings = load_settings(one);
+    one.workload == other.workload
+        && one.arrival == other.arrival
+        && settings == load_settings(other)
+        && settings
+            .iter()
+            .all(|setting| setting.of(one) == setting.of(other))
+}
+
+/// Returns the settings that a cluster must share with the `null` that it is compared with.
+fn load_settings(row: &RunLine) -> Vec<Setting> {
+    use Setting::{ClientRtt, Cpus, HttpClient, Tls, Transport};
+    let load = Setting::further().filter(|setting| setting.is_load());
+    // A system with a protocol of its own is compared with `null` over HTTP.
+    let request_path = [ClientRtt, Transport, Tls, Cpus, HttpClient]
+        .into_iter()
+        .filter(|setting| setting.is_unusual(row));
+    load.chain(request_path).collect()
+}
+
+/// Returns the group of `null` whose throughput is the upper bound for a group. Only closed loops
+/// have one.
 pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Option<&'g Group<'a>> {
-    baseline_of(group, groups).filter(|_| !group.is_open())
+    if group.is_open() {
+        return None;
+    }
+    baseline_of(group, groups)
 }

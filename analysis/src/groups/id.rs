@@ -1,13 +1,16 @@
-//! The words that identify a configuration for programs: in LaTeX macros, in the keys of write-ups, and in CSV and JSON.
+//! The words that identify a configuration for programs: in LaTeX macros, in the keys of write-ups,
+//! and in CSV and JSON.
 //!
-//! ⚠ Users' documents depend on these words, so they never change. Sentences have their own words for settings.
+//! ⚠ Users' documents depend on these words, so they never change. Sentences have their own words
+//! for settings.
 
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::{NO_CONDITION, Setting};
 
 /// Identifies a setting's value in the macros of the summary's rows.
 pub(crate) fn in_macro(setting: Setting, row: &RunLine) -> String {
-    let (name, value) = (setting.definition().label, setting.amount(row));
+    let name = setting.definition().label;
+    let value = setting.amount(row);
     let plural = if value == "1" { "" } else { "s" };
     match (setting, value.as_str()) {
         (_, "") | (Setting::HttpClient, _) => value,

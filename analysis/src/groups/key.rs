@@ -19,7 +19,8 @@ impl Key {
         std::iter::once(Key::Workload).chain(Setting::ALL.map(Key::Of))
     }
 
-    /// Returns the keys that have several values. A system that lacks a setting does not make it vary.
+    /// Returns the keys that have several values. A system that lacks a setting does not make it
+    /// vary.
     pub(crate) fn varying(groups: &[&Group<'_>]) -> Vec<Key> {
         let varies = |key: &Key| {
             let mut values = groups.iter().filter_map(|group| key.value(group));
@@ -67,7 +68,8 @@ impl Key {
         }
     }
 
-    /// Orders numbers by size, before words. Most words are equal here, so a stable sort keeps the user's order.
+    /// Orders numbers by size, before words. Most words are equal here, so a stable sort keeps the
+    /// user's order.
     pub(crate) fn order(self, one: &Group<'_>, other: &Group<'_>) -> Ordering {
         let position = |group| {
             let is_number = matches!(self.value(group), Some(SettingValue::Number(_)));

@@ -1,4 +1,5 @@
-//! What limited a run. The result files judge the generator and the machine (`results::cause`); this adds the cluster's resources.
+//! Finds the bottleneck of a run. `results::cause` checks the generator and the machine; this
+//! module adds the cluster's resources.
 
 use std::collections::BTreeMap;
 
@@ -12,11 +13,11 @@ use crate::input::op::{ALL, SEND};
 use crate::input::run::Run;
 use crate::input::system::is_null_system;
 
-/// The share of a send's time from which on the network limits a run.
-const MUCH_NETWORK: f64 = 0.5;
-/// The same for the disk. It is high, because syncs wait for processors, too: if these are busy, a fast disk seems to be used for
-/// half of the time.
-const MUCH_DISK: f64 = 0.8;
+/// The network is the bottleneck if it takes at least this fraction of a send's response time.
+const NETWORK_THRESHOLD: f64 = 0.5;
+/// The disk is the bottleneck at this utilization. The threshold is high, because an fsync also
+/// waits for a CPU: on a busy machine, a fast disk seems 50 % utilized.
+const DISK_THRESHOLD: f64 = 0.8;
 
 /// A resource that can limit a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
@@ -28,12 +29,12 @@ pub(crate) enum Resource {
     Network,
     /// The disks of a majority, which sync the log.
     Disk,
-    /// The machine's processors, together with what the host takes of them.
+    /// The machine's CPUs, including CPU steal.
     Processor,
-    /// The share of a processor that each replica had.
+    /// The CPU limit of each replica.
     #[strum(to_string = "share of a processor")]
     Share,
-    /// The same as `Processor`, if other programs took much of them.
+    /// The machine's CPUs, under high background load.
     #[strum(to_string = "other programs")]
     OtherPrograms,
 }
@@ -41,7 +42,7 @@ pub(crate) enum Resource {
 /// What limited a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Limit {
-    /// The resource, and the share of the time for which it was used, from 0 to 1.
+    /// The resource and its utilization, from 0 to 1.
     By(Resource, f64),
     /// Operations waited for the generator's connections.
     Connections,
@@ -49,18 +50,18 @@ pub(crate) enum Limit {
     Nothing,
 }
 
-/// Returns what limited a run. `None` if its files do not say how much was used, because an earlier version wrote them
-/// or because the system has no metrics of its disk.
+/// Returns what limited a run. `None` if its files do not say how much was used, because an earlier
+/// version wrote them or because the system has no metrics of its disk.
 pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let row = run.config();
-    let mut processor = (Resource::Processor, processors_used(row)?);
-    let is_scarce = processor.1 >= SCARCE;
+    let cpu_used = processors_used(row)?;
+    let mut cpu_bottleneck = (Resource::Processor, cpu_used);
     let mut is_behind = false;
     for cause in run.causes() {
         match cause {
             Cause::Generator(share) => return Some(Limit::By(Resource::Generator, share.min(1.0))),
             Cause::Connections(..) => return Some(Limit::Connections),
-            Cause::OtherPrograms(share) => processor = (Resource::OtherPrograms, share),
+            Cause::OtherPrograms(share) => cpu_bottleneck = (Resource::OtherPrograms, share),
             Cause::Overload(_) | Cause::Backlog(..) => is_behind = true,
             _ => {}
         }
@@ -71,37 +72,46 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     if row.arrival != CLOSED && all_done && !is_behind {
         return Some(Limit::Nothing);
     }
-    let (network, disk) = (network(run), disk(run).map_or(0.0, |(_, share)| share));
-    // A replica that waits for its share seems to wait for its disk, so the share comes first.
-    let share = used_of_share(run).filter(|used| *used >= SCARCE);
-    let much = [
-        share.map(|used| (Resource::Share, used)),
-        (network >= MUCH_NETWORK).then_some((Resource::Network, network)),
-        (disk >= MUCH_DISK).then_some((Resource::Disk, disk)),
-        is_scarce.then_some(processor),
-    ];
-    let knows_disk = is_null_system(row) || row.promises().has(Promise::Metrics);
-    match much.into_iter().flatten().next() {
-        Some((resource, share)) => Some(Limit::By(resource, share.min(1.0))),
-        None => knows_disk.then_some(Limit::Nothing),
-    }
+    let network = network_fraction(run);
+    let disk = quorum_disk(run).map_or(0.0, |disk| disk.utilization);
+    // A throttled replica seems to wait for its disk, so check the CPU limit first.
+    let (resource, utilization) = if let Some(used) = cpu_limit_used(run)
+        && used >= SCARCE
+    {
+        (Resource::Share, used)
+    } else if network >= NETWORK_THRESHOLD {
+        (Resource::Network, network)
+    } else if disk >= DISK_THRESHOLD {
+        (Resource::Disk, disk)
+    } else if cpu_used >= SCARCE {
+        cpu_bottleneck
+    } else {
+        let knows_disk = is_null_system(row) || row.promises().has(Promise::Metrics);
+        return knows_disk.then_some(Limit::Nothing);
+    };
+    Some(Limit::By(resource, utilization.min(1.0)))
 }
 
-/// Returns how much of its share the leader used, or the mean replica of a system without metrics.
-fn used_of_share(run: &Run) -> Option<f64> {
+/// Returns the fraction of its CPU limit that the leader used, or the mean over the replicas of a
+/// system without metrics.
+fn cpu_limit_used(run: &Run) -> Option<f64> {
     let row = run.config();
-    let leader = run.cluster.as_ref().and_then(|it| it.leader_cores);
+    let leader = run
+        .cluster
+        .as_ref()
+        .and_then(|cluster| cluster.leader_cores);
     let mean = row.cluster_cpu_cores / row.replicas.max(1) as f64;
-    Some(leader.map_or(mean, |it| it.per_s().max(mean)) / row.cpus()?)
+    Some(leader.map_or(mean, |cores| cores.per_s().max(mean)) / row.cpus()?)
 }
 
-/// Whether the processors were scarce in at least half of these runs.
+/// Whether the CPUs were saturated in at least half of these runs.
 pub(crate) fn has_busy_processors(runs: &[&Run]) -> bool {
     let is_busy = |run: &&&Run| processors_used(run.config()) >= Some(SCARCE);
     runs.iter().filter(is_busy).count() * 2 >= runs.len()
 }
 
-/// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network limited it.
+/// Returns the host whose `resource` limited a run; `None` if the run had no hosts, or the network
+/// limited it.
 pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
     let row = run.config();
     row.hosts.as_ref()?;
@@ -111,34 +121,51 @@ pub(crate) fn limiting_host(run: &Run, resource: Resource) -> Option<&str> {
             Some(row.busiest_host.as_deref().unwrap_or(generator))
         }
         Resource::Disk => {
-            let nth = usize::try_from(disk(run)?.0.checked_sub(1)?).ok()?;
+            let replica = quorum_disk(run)?.replica;
+            let nth = usize::try_from(replica.checked_sub(1)?).ok()?;
             hosts::names(row).get(nth).copied()
         }
         _ => None,
     }
 }
 
-/// Returns the replica that completes a majority of the busiest disks, and the share of the time for which it synced.
-fn disk(run: &Run) -> Option<(u64, f64)> {
+struct DiskUse {
+    replica: u64,
+    /// The fraction of the run that the replica spent in fsync.
+    utilization: f64,
+}
+
+/// Returns the disk that completes a majority, counted from the busiest one.
+fn quorum_disk(run: &Run) -> Option<DiskUse> {
     let row = run.config();
     let mut shares: BTreeMap<u64, f64> = BTreeMap::new();
     for stage in run.stages.iter().filter(|stage| stage.stage == "log_sync") {
         let busy_us = stage.count as f64 * stage.mean_us.unwrap_or(0.0);
         *shares.entry(stage.replica).or_default() += busy_us / 1e6 / row.duration_s;
     }
-    let mut shares: Vec<(u64, f64)> = shares.into_iter().collect();
-    shares.sort_by(|a, b| b.1.total_cmp(&a.1));
-    let majority = row.replicas / 2;
-    shares.get(majority).copied()
+    let mut disks: Vec<DiskUse> = shares
+        .into_iter()
+        .map(|(replica, utilization)| DiskUse {
+            replica,
+            utilization,
+        })
+        .collect();
+    disks.sort_by(|a, b| b.utilization.total_cmp(&a.utilization));
+    disks.into_iter().nth(row.replicas / 2)
 }
 
-/// Returns the share of a send's response time that the added round trips take, and those between its hosts.
-fn network(run: &Run) -> f64 {
+/// Returns the share of a send's response time that the added round trips take, and those between
+/// its hosts.
+fn network_fraction(run: &Run) -> f64 {
     let Some(row) = run.row(SEND).or(run.row(ALL)) else {
         return 0.0;
     };
     let has_peers = row.replicas > 1;
-    let peers = row.rtt_us.filter(|_| has_peers).unwrap_or(0);
+    let peers = if has_peers {
+        row.rtt_us.unwrap_or(0)
+    } else {
+        0
+    };
     let added_us = peers + row.client_rtt_us.unwrap_or(0);
     let trips_us = added_us as f64 + run.write_path.map_or(0.0, |path| path.network_us);
     row.response_mean_us
@@ -169,7 +196,7 @@ mod tests {
         ])
     }
 
-    /// The processes test the other resources.
+    /// Tests with real processes cover the other resources.
     #[test]
     fn a_busy_generator_is_the_limit_even_if_all_processors_are_busy() {
         let by = |resource, share| Some(Limit::By(resource, share));
@@ -215,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn results_of_earlier_versions_do_not_tell_it() {
+    fn results_of_earlier_versions_have_no_known_bottleneck() {
         let mut old = run(0.9, 0.9);
         old.rows[0].machine_busy = None;
         assert_eq!(limit(&old), None);

@@ -47,7 +47,9 @@ impl<'a> Group<'a> {
         });
         let figure = match Figure::clone(&self.figure(op, metric)) {
             Figure::Known(mut estimate) => {
-                estimate.interval.take_if(|_| is_lower_bound);
+                if is_lower_bound {
+                    estimate.interval = None;
+                }
                 Figure::Known(estimate.converted(|value| metric.in_unit(value)))
             }
             Figure::Zero => Figure::Known(Estimate {

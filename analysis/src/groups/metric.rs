@@ -15,7 +15,8 @@ use crate::stats::{Better, Estimate, Responses, Sample};
 /// A metric of an operation that is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Metric {
-    /// Successful operations per second of a closed loop. In an open loop, the generator sets the rate.
+    /// Successful operations per second of a closed loop. In an open loop, the generator sets the
+    /// rate.
     OkPerS,
     /// Successful operations per second of any loop.
     AchievedPerS,
@@ -53,18 +54,19 @@ const FINE_US: f64 = 1_024.0;
 /// One trial's contribution to a metric of its group.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum TrialValue {
-    /// A quotient and its denominator, such as operations per second and the seconds. Trials are weighted by the denominator.
+    /// A quotient and its denominator, such as operations per second and the seconds. Trials are
+    /// weighted by the denominator.
     Rate(f64, f64),
-    /// The histogram, and the trial's own percentile. That is `None` if no operation was due.
+    /// The histogram, and the trial's own percentile, which is `None` if nothing was scheduled.
     Histogram(Arc<Responses>, Option<Box<TrialValue>>),
-    /// A figure that cannot be added to others.
+    /// A value that cannot be pooled with others.
     Known(f64),
-    /// Too many operations have no answer, so the percentile is unknown.
+    /// Too many operations got no response, so the percentile is unknown.
     BeyondTimeout,
 }
 
 impl TrialValue {
-    /// The figure of this trial alone.
+    /// The value of this trial alone.
     pub(crate) fn known(&self) -> Option<f64> {
         match self {
             TrialValue::Known(value) | TrialValue::Rate(value, _) => Some(*value),
@@ -87,11 +89,11 @@ impl TrialValue {
         responses: Arc<Responses>,
         percentile: impl Into<Percentile>,
     ) -> TrialValue {
-        let own = TrialValue::of(responses.at(percentile)).map(Box::new);
+        let own = TrialValue::from_latency(responses.at(percentile)).map(Box::new);
         TrialValue::Histogram(responses, own)
     }
 
-    fn of(latency: LatencyUs) -> Option<TrialValue> {
+    fn from_latency(latency: LatencyUs) -> Option<TrialValue> {
         match latency {
             LatencyUs::Known(us) => Some(TrialValue::Known(us as f64)),
             LatencyUs::BeyondTimeout => Some(TrialValue::BeyondTimeout),
@@ -104,9 +106,9 @@ impl TrialValue {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Figure {
     Known(Estimate),
-    /// Too many operations have no answer.
+    /// Too many operations got no response.
     BeyondTimeout,
-    /// The figure is 0, so it has no ratio.
+    /// The value is 0, so it has no ratio.
     Zero,
     /// No trial has the operation.
     Missing,
@@ -130,10 +132,12 @@ impl Metric {
 
     /// Returns the value in a run; `None` if the run did not measure it.
     pub(crate) fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
-        let (config, seconds) = (run.config(), run.config().duration_s);
+        let config = run.config();
+        let seconds = config.duration_s;
         let rows = || match run.row(op) {
             Some(row) => vec![row],
-            None => run.operations().filter(|_| op == ALL).collect(),
+            None if op == ALL => run.operations().collect(),
+            None => Vec::new(),
         };
         let quotient =
             |amount: f64, per: f64| (per > 0.0).then(|| TrialValue::Rate(amount / per, per));
@@ -154,8 +158,9 @@ impl Metric {
                 let errors = sum(rows().into_iter().map(missed)) as f64;
                 quotient(100.0 * errors, rows().iter().map(|row| row.due()).sum())
             }
+            Metric::MessageBytesPerS if op != ALL && op != SEND => None,
             Metric::MessageBytesPerS => {
-                let sends = run.row(SEND).filter(|_| op == ALL || op == SEND)?;
+                let sends = run.row(SEND)?;
                 let bytes_per_s = sends.ok_per_s * config.message_bytes as f64;
                 Some(TrialValue::Rate(bytes_per_s, seconds))
             }
@@ -257,8 +262,8 @@ impl Metric {
         }
     }
 
-    /// Returns the figure of all trials together. Rates and histograms are added up. Trials that lack their
-    /// histogram add nothing, unless all do: then the figure is the geometric mean of their percentiles.
+    /// Pools all trials. Rates and histograms are added up. Trials that lack their histogram add
+    /// nothing, unless all do: then the result is the geometric mean of their percentiles.
     pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
         let histograms = trials.iter().filter_map(|trial| match trial {
             TrialValue::Histogram(responses, _) => Some(&**responses),
@@ -266,19 +271,19 @@ impl Metric {
         });
         let pooled = self
             .percentile()
-            .and_then(|at| TrialValue::of(Responses::together(histograms).at(at)));
+            .and_then(|at| TrialValue::from_latency(Responses::together(histograms).at(at)));
         let of_trials = sample(trials);
         match pooled {
             Some(TrialValue::Known(0.0)) => Figure::Zero,
             Some(TrialValue::Known(value)) => Figure::Known(Estimate {
                 value,
-                interval: of_trials.and_then(|it| it.mean().interval_of_pooled(value)),
+                interval: of_trials.and_then(|sample| sample.mean().interval_of_pooled(value)),
                 trials: trials.len(),
             }),
             Some(_) => Figure::BeyondTimeout,
             None if trials.contains(&&TrialValue::BeyondTimeout) => Figure::BeyondTimeout,
-            None if trials.iter().all(|it| it.own().is_none()) => Figure::Missing,
-            None => of_trials.map_or(Figure::Zero, |it| Figure::Known(it.estimate())),
+            None if trials.iter().all(|trial| trial.own().is_none()) => Figure::Missing,
+            None => of_trials.map_or(Figure::Zero, |sample| Figure::Known(sample.estimate())),
         }
     }
 
@@ -310,8 +315,9 @@ pub(crate) fn parse_percentile(name: &str) -> Option<Percentile> {
     }
 }
 
-/// Returns the figure that intervals and ratios come from; `None` if it is 0 or unknown. A rate is that of all trials together.
-/// A percentile is that of a *typical* trial: the geometric mean of the trials' own percentiles.
+/// Returns the sample that confidence intervals and ratios come from; `None` if its value is 0 or
+/// unknown. A rate is pooled over all trials. A percentile is the geometric mean of the trials' own
+/// percentiles.
 pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
     let rate = |trial: &&TrialValue| match trial {
         TrialValue::Rate(per_s, seconds) => Some((per_s * seconds, *seconds)),
@@ -319,19 +325,23 @@ pub(crate) fn sample(trials: &[&TrialValue]) -> Option<Sample> {
     };
     match trials.iter().map(rate).collect::<Option<Vec<_>>>() {
         Some(rates) => Sample::rate(&rates),
-        None => Sample::geometric_mean(&Vec::from_iter(trials.iter().filter_map(|it| it.own()))),
+        None => {
+            let values: Vec<f64> = trials.iter().filter_map(|trial| trial.own()).collect();
+            Sample::geometric_mean(&values)
+        }
     }
 }
 
 /// Returns the histogram of an operation, or else the percentile in its row.
 fn percentile(run: &Run, op: &Op, at: Percentile) -> Option<TrialValue> {
     let Some(responses) = run.responses(op, "") else {
-        return TrialValue::of(recorded(run.row(op)?, at));
+        return TrialValue::from_latency(recorded(run.row(op)?, at));
     };
     Some(TrialValue::of_histogram(Arc::new(responses), at))
 }
 
-/// Returns a counter's growth per second, as the mean over the replicas. Returns `None` if it is unknown for one of them.
+/// Returns a counter's growth per second, as the mean over the replicas. Returns `None` if it is
+/// unknown for one of them.
 pub(crate) fn replica_rate(run: &Run, counter: fn(&ReplicaTotals) -> Option<Rate>) -> Option<f64> {
     let replicas = run.cluster.as_ref()?.replicas.values();
     let scraped = replicas.filter(|replica| replica.seconds > 0);

@@ -1,4 +1,5 @@
-//! The results table: a row for each configuration, with typed keys and metrics. Reports and comparisons are projections of it.
+//! The results table: a row for each configuration, with typed keys and metrics. Reports and
+//! comparisons are projections of it.
 //!
 //! | file | contents |
 //! |---|---|

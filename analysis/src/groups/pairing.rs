@@ -2,9 +2,10 @@
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
-//! A row shows all its trials that count, and a ratio uses the trials that both rows have ([`Shared`]).
+//! A row shows all its valid trials, and a ratio uses the trials that both rows have ([`Shared`]).
 //!
-//! A difference is seen exactly if its interval excludes 1 and does not lie wholly within the noise.
+//! A difference is significant exactly if its confidence interval excludes 1 and does not lie
+//! wholly within the noise.
 
 use std::collections::BTreeSet;
 
@@ -22,20 +23,22 @@ const INVISIBLE: f64 = 5e-4;
 
 /// Compares a metric of `op` in the group `of` with the same in the group `to`.
 ///
-/// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials, or if a figure is 0,
-/// unknown or beyond the timeout.
+/// Returns `None` if there is no ratio: for the throughput of an open loop, without shared trials,
+/// or if a figure is 0, unknown or beyond the timeout.
 pub(crate) fn difference(
     of: &Group<'_>,
     to: &Group<'_>,
     op: &Op,
     metric: Metric,
 ) -> Option<Difference> {
-    let rows = of.figure(op, metric).known()?.value / to.figure(op, metric).known()?.value;
-    let sides = [of, to].map(|it| it.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
+    let quotient_of_rows =
+        of.figure(op, metric).known()?.value / to.figure(op, metric).known()?.value;
+    let sides =
+        [of, to].map(|group| group.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
     let shared = Shared::of(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
         spans_directories: !share_directory(&of.valid_runs, &to.valid_runs),
-        ..shared.difference(Some(rows), metric, NOISE)?
+        ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
     })
 }
 
@@ -43,18 +46,53 @@ pub(crate) fn share_directory(one: &[&Run], other: &[&Run]) -> bool {
     (one.iter()).any(|a| other.iter().any(|b| a.source == b.source))
 }
 
-/// Returns the groups with only the valid trials that all of them have. Returns `None` if there is no such trial.
+/// Returns the groups with only the valid trials that all of them have. Returns `None` if there is
+/// no such trial.
 pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>> {
-    let has = |group: &Group<'_>, turn: Turn| group.valid_runs.iter().any(|it| it.turn() == turn);
-    let is_shared = |run: &&Run| groups.iter().all(|group| has(group, run.turn()));
-    let shared = |group: &&Group<'a>| {
-        let runs = Vec::from_iter(group.valid_runs.iter().copied().filter(is_shared));
-        (!runs.is_empty()).then(|| Group::of(runs))
-    };
-    groups.iter().map(shared).collect()
+    let mut reduced = Vec::new();
+    for group in groups {
+        let mut runs = group.valid_runs.clone();
+        runs.retain(|run| {
+            groups
+                .iter()
+                .all(|other| has_valid_trial(other, run.turn()))
+        });
+        if runs.is_empty() {
+            return None;
+        }
+        reduced.push(Group::of(runs));
+    }
+    Some(reduced)
 }
 
-/// The trials that two rows both have, in the order of their turns.
+fn has_valid_trial(group: &Group<'_>, turn: Turn) -> bool {
+    group.valid_runs.iter().any(|run| run.turn() == turn)
+}
+
+/// Returns the trials that have a value. A percentile beyond the timeout has no logarithm. If at
+/// most one trial in five has such a value, those are dropped, so that the others still give a
+/// ratio.
+fn usable_trials(side: &[(Turn, TrialValue)]) -> Vec<&(Turn, TrialValue)> {
+    let timeouts = side
+        .iter()
+        .filter(|(_, value)| value.own() == Some(f64::INFINITY))
+        .count();
+    let keeps_timeouts = timeouts * 5 > side.len();
+    let is_kept = |value: f64| value.is_finite() || keeps_timeouts;
+    side.iter()
+        .filter(|(_, value)| value.own().is_some_and(is_kept))
+        .collect()
+}
+
+fn turns(side: &[&(Turn, TrialValue)]) -> BTreeSet<Turn> {
+    side.iter().map(|(turn, _)| *turn).collect()
+}
+
+fn directories(turns: &BTreeSet<Turn>) -> BTreeSet<usize> {
+    turns.iter().map(|(directory, _)| *directory).collect()
+}
+
+/// The trials that two rows both have, by directory and trial number.
 pub(crate) struct Shared<'a> {
     pub(crate) sides: [Vec<&'a TrialValue>; 2],
     /// Whether trials with the same index ran side by side.
@@ -62,33 +100,23 @@ pub(crate) struct Shared<'a> {
 }
 
 impl<'a> Shared<'a> {
-    /// Rows from different directories have no turns in common, and keep all their trials.
-    /// A suite that lists a configuration twice has two trials in a turn, which make no independent pairs.
+    /// Rows from different directories have no turns in common, and keep all their trials. A suite
+    /// that lists a configuration twice has two trials in a turn, which make no independent pairs.
     pub(crate) fn of(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
-        let with_value = |side: &'a [(Turn, TrialValue)]| -> Vec<_> {
-            // A percentile beyond the timeout has no logarithm. A few such trials must not cost the others their ratio.
-            let unknown = side.iter().filter(|it| it.1.own() == Some(f64::INFINITY));
-            let are_few = unknown.count() * 5 <= side.len();
-            let is_kept = |own: f64| own.is_finite() || !are_few;
-            side.iter()
-                .filter(|it| it.1.own().is_some_and(is_kept))
-                .collect()
-        };
-        let mut sides = sides.map(with_value);
-        let [one, other] = sides
-            .each_ref()
-            .map(|side| -> BTreeSet<Turn> { side.iter().map(|it| it.0).collect() });
-        let directories =
-            |turns: &BTreeSet<Turn>| -> BTreeSet<usize> { turns.iter().map(|it| it.0).collect() };
-        let took_turns = !directories(&one).is_disjoint(&directories(&other));
+        let mut sides = sides.map(usable_trials);
+        let one = turns(&sides[0]);
+        let other = turns(&sides[1]);
+        let interleaved = !directories(&one).is_disjoint(&directories(&other));
         let common = &one & &other;
-        for side in sides.iter_mut().filter(|_| took_turns) {
-            side.retain(|it| common.contains(&it.0));
-            side.sort_by_key(|it| it.0);
+        if interleaved {
+            for side in &mut sides {
+                side.retain(|(turn, _)| common.contains(turn));
+                side.sort_by_key(|(turn, _)| *turn);
+            }
         }
         Shared {
-            is_paired: took_turns && sides.iter().all(|side| side.len() == common.len()),
-            sides: sides.map(|side| side.into_iter().map(|it| &it.1).collect()),
+            is_paired: interleaved && sides.iter().all(|side| side.len() == common.len()),
+            sides: sides.map(|side| side.into_iter().map(|(_, value)| value).collect()),
         }
     }
 
@@ -97,16 +125,19 @@ impl<'a> Shared<'a> {
         self.sides[0].len().min(self.sides[1].len())
     }
 
-    /// Divides the first side by the second; `None` if a figure is 0 or unknown. `quotient_of_rows` is what a reader gets
-    /// from the figures of all trials, if a table has them.
+    /// Divides the first side by the second; `None` if a value is 0 or unknown. `quotient_of_rows`
+    /// is the ratio of the pooled values, if a table shows them.
     pub(crate) fn difference(
         &self,
         quotient_of_rows: Option<f64>,
         metric: Metric,
         noise: f64,
     ) -> Option<Difference> {
-        let (of, to) = (sample(&self.sides[0])?, sample(&self.sides[1])?);
-        let (a, b, mean) = (of.value(), to.value(), of.divided_by(&to, self.is_paired));
+        let numerator = sample(&self.sides[0])?;
+        let denominator = sample(&self.sides[1])?;
+        let mean = numerator.divided_by(&denominator, self.is_paired);
+        let a = numerator.value();
+        let b = denominator.value();
         Some(Difference {
             ratio: mean.estimate(1.0),
             mean,
@@ -116,7 +147,7 @@ impl<'a> Shared<'a> {
             is_paired: self.is_paired,
             is_typical: self.count() > 1 && !matches!(self.sides[0][0], TrialValue::Rate(..)),
             has_own_figures: quotient_of_rows
-                .is_some_and(|it| (a / b / it - 1.0).abs() > INVISIBLE),
+                .is_some_and(|quotient| (a / b / quotient - 1.0).abs() > INVISIBLE),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
             metric,
         })
@@ -126,8 +157,8 @@ impl<'a> Shared<'a> {
 /// How two configurations differ in one metric.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Difference {
-    /// The ratio with the interval that decides. `ratio.trials` is the number of pairs, or without pairs
-    /// the number of trials on the smaller side.
+    /// The ratio with its confidence interval. `ratio.trials` is the number of pairs, or without
+    /// pairs the number of trials on the smaller side.
     pub(crate) ratio: Estimate,
     pub(crate) mean: LogMean,
     /// The number of tests for which the interval is widened. With 1, it is the 95 % interval.
@@ -135,9 +166,10 @@ pub(crate) struct Difference {
     /// The ratio's numerator and denominator.
     pub(crate) figures: [f64; 2],
     pub(crate) is_paired: bool,
-    /// Whether two groups of a report were measured by different commands, so that the machine may have changed in between.
+    /// Whether two groups of a report were measured by different commands, so that the machine may
+    /// have changed in between.
     pub(crate) spans_directories: bool,
-    /// Whether the figures are those of a typical trial, and not of all trials together.
+    /// Whether `figures` are geometric means over trials, and not pooled values.
     pub(crate) is_typical: bool,
     /// Whether the ratio is not the quotient of its rows. Its figures must then be shown with it.
     pub(crate) has_own_figures: bool,
@@ -147,7 +179,7 @@ pub(crate) struct Difference {
 }
 
 impl Difference {
-    /// Says which trials the figures have: `9 paired trials`, or `the geometric mean of 9 trials`.
+    /// Names the basis of the ratio: `9 paired trials`, or `the geometric mean of 9 trials`.
     pub(crate) fn trials(&self) -> String {
         let kind = if self.is_paired { "paired " } else { "" };
         match (self.ratio.trials, self.is_typical) {
@@ -157,7 +189,7 @@ impl Difference {
         }
     }
 
-    /// Widens the interval, so that those of so many `tests` hold together.
+    /// Widens the confidence interval to correct for this many `tests`.
     pub(crate) fn among(self, tests: usize) -> Difference {
         let tests = tests.max(1) as f64;
         Difference {
@@ -173,10 +205,15 @@ impl Difference {
     }
 
     pub(crate) fn p(&self) -> Option<f64> {
-        self.mean.p().filter(|_| self.is_tested())
+        if self.is_tested() {
+            self.mean.p()
+        } else {
+            None
+        }
     }
 
-    /// The p-value that matches the interval: it is below [`stats::ALPHA`] exactly if the interval excludes 1.
+    /// The p-value that matches the interval: it is below [`stats::ALPHA`] exactly if the interval
+    /// excludes 1.
     pub(crate) fn adjusted_p(&self) -> Option<f64> {
         Some((self.p()? * self.tests).min(1.0))
     }

@@ -40,21 +40,24 @@ pub(crate) fn capacities(data: &Data) -> Vec<Capacity<'_>> {
         .collect()
 }
 
+/// Counts the probes that belong to finished searches. An audit violation invalidates all.
+fn finished_probes(source: &Source, runs: &[&Run]) -> usize {
+    if runs.iter().any(|run| is_violation(&run.config().audit)) {
+        return 0;
+    }
+    if let Some(count) = source.finished_probes {
+        return count;
+    }
+    // Earlier versions did not record an interruption, but they mostly left a run without a probe.
+    let count = source.probes.len();
+    let was_interrupted = runs.iter().any(|run| run.config().trial as usize > count);
+    if was_interrupted { 0 } else { count }
+}
+
 impl<'a> Capacity<'a> {
     fn new(source: &'a Source, runs: Vec<&'a Run>) -> Self {
         let probes = &source.probes;
-        let finished = match source.finished_probes {
-            _ if runs.iter().any(|run| is_violation(&run.config().audit)) => 0,
-            Some(count) => count,
-            // Earlier versions did not note an interruption, but they mostly left a run without a probe.
-            None if runs
-                .iter()
-                .any(|run| run.config().trial as usize > probes.len()) =>
-            {
-                0
-            }
-            None => probes.len(),
-        };
+        let finished = finished_probes(source, &runs);
         let searches = searches::ranked(probes.get(..finished).unwrap_or_default());
         Capacity {
             source,

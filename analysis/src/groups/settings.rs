@@ -8,7 +8,8 @@ use telegraft_formats::workload::AS_NEEDED;
 
 use crate::number::all_digits;
 
-/// Something that describes a configuration, besides its workload, system and replicas. It is displayed as its name.
+/// Something that describes a configuration, besides its workload, system and replicas. It is
+/// displayed as its name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Aspect {
     Of(Setting),
@@ -47,7 +48,8 @@ impl Aspect {
         }
     }
 
-    /// Returns its name for prose. [`Aspect::name`] is part of the ids of rows, so it never changes.
+    /// Returns its name for prose. [`Aspect::name`] is part of the ids of rows, so it never
+    /// changes.
     pub(crate) fn title(self) -> &'static str {
         match self {
             Aspect::Of(Setting::Rtt) => "added RTT",
@@ -90,7 +92,8 @@ impl Aspect {
         self.is_optional() && self.is(|setting| setting.is_usual_text(value))
     }
 
-    /// Whether the other aspects imply it: each client has its own connection, unless the workload says otherwise.
+    /// Whether the other aspects imply it: each client has its own connection, unless the workload
+    /// says otherwise.
     pub(crate) fn is_implied(self, row: &RunLine) -> bool {
         self == Aspect::Connections && row.connections == row.clients
     }
@@ -117,8 +120,11 @@ impl fmt::Display for Aspect {
 
 /// Returns the settings of a configuration, without workload, system and replicas.
 pub(crate) fn settings(row: &RunLine) -> Settings {
-    Aspect::all().map(|it| (it, it.value(row))).collect()
+    Aspect::all()
+        .map(|aspect| (aspect, aspect.value(row)))
+        .collect()
 }
 
-/// The arrival of a closed loop, whose throughput depends on the system. Other loads have a given rate.
+/// The arrival of a closed loop, whose throughput depends on the system. Other loads have a given
+/// rate.
 pub(crate) const CLOSED: ArrivalModel = ArrivalModel::Closed;

@@ -18,24 +18,29 @@ const STALL_MEDIANS: u64 = 20;
 pub(crate) struct Waits {
     /// The median of the slowest kind of operation; `None` if it is unknown.
     median_us: Option<u64>,
-    /// `None` if a closed loop got no answer at all.
+    /// `None` if a closed loop got no response at all.
     pub(crate) longest_us: Option<u64>,
 }
 
 impl Waits {
-    /// Returns `None` if the run has faults or an overload, because these are meant to cause long waits.
+    /// Returns `None` if the run has faults or an overload, because these are meant to cause long
+    /// waits.
     pub(crate) fn of(run: &Run, data: &Data) -> Option<Waits> {
-        let is_overload = data.workload_of(run).is_some_and(|it| it.overload);
+        let is_overload = data
+            .workload_of(run)
+            .is_some_and(|workload| workload.overload);
         if is_overload || run.is_stress() || run.has_faults() {
             return None;
         }
-        let longest = |of: fn(&RunRow) -> LatencyUs| {
-            run.operations().filter_map(|row| known_us(of(row))).max()
+        let longest = |column: fn(&RunRow) -> LatencyUs| {
+            run.operations()
+                .filter_map(|row| known_us(column(row)))
+                .max()
         };
-        // The row has no longest time if an operation got no answer.
+        // The row has no maximum if an operation got no response, so also read the histogram.
         let answered = run
             .latencies_of(ALL, "")
-            .and_then(|it| known_us(it.at(1000, 0)));
+            .and_then(|latencies| known_us(latencies.at(1000, 0)));
         let longest_us = longest(|row| row.response_max_us).max(answered);
         let stood_still = run.config().arrival == CLOSED && run.total(|row| row.ok) == 0;
         Some(Waits {
@@ -46,7 +51,10 @@ impl Waits {
 
     /// Returns the shortest wait that is a stall among these trials.
     pub(crate) fn stall_us(trials: impl Iterator<Item = Waits>) -> u64 {
-        let best_us = trials.filter_map(|it| it.median_us).min().unwrap_or(0);
+        let best_us = trials
+            .filter_map(|waits| waits.median_us)
+            .min()
+            .unwrap_or(0);
         STALL_US.max(best_us.saturating_mul(STALL_MEDIANS))
     }
 

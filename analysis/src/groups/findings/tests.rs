@@ -29,7 +29,8 @@ enum Truth {
 
 struct Experiment {
     data: Data,
-    /// The true throughput, or the true median of an open loop. A run's `seed` is the index of its cell.
+    /// The true throughput, or the true median of an open loop. A run's `seed` is the index of its
+    /// cell.
     cells: Vec<(Levels, f64)>,
     metric: Metric,
     trials: u32,
@@ -37,11 +38,9 @@ struct Experiment {
 
 fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
     let mut random = Random(seed);
-    let (swept, trials, is_open) = (
-        1 + random.below(3),
-        [1, 2, 3, 4, 5][random.below(5)],
-        random.below(2) == 0,
-    );
+    let swept = 1 + random.below(3);
+    let trials = [1, 2, 3, 4, 5][random.below(5)];
+    let is_open = random.below(2) == 0;
     let counts = [0, 1, 2].map(|nth| {
         if nth < swept {
             2 + random.below(5 - swept)
@@ -55,11 +54,9 @@ fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
     });
     let interaction = [0.2, 5.0][random.below(2)];
     let drift = [(); 6].map(|()| random.log_normal(0.1));
-    let (template, mut cells, mut runs) = (
-        run("", &[1_000; 200], 0).rows.remove(0),
-        Vec::new(),
-        Vec::new(),
-    );
+    let template = run("", &[1_000; 200], 0).rows.remove(0);
+    let mut cells = Vec::new();
+    let mut runs = Vec::new();
     for cell in 0..counts.iter().product() {
         let levels = [
             cell % counts[0],
@@ -71,25 +68,35 @@ fn draw(seed: u64, truth: Truth, noise: f64) -> Experiment {
             value *= interaction;
         }
         cells.push((levels, value));
-        let (is_missing, is_invalid) = (random.below(12) == 0, random.below(12) == 0);
-        for trial in (1..=trials).filter(|_| !is_missing) {
+        let is_missing = random.below(12) == 0;
+        let is_invalid = random.below(12) == 0;
+        if is_missing {
+            continue;
+        }
+        for trial in 1..=trials {
             let mut row = template.clone();
             row.op = ALL.clone();
-            (row.trial, row.seed, row.config_hash) = (trial, cell as u64, cell.to_string());
-            (row.clients, row.connections) = (1 << levels[0], 1 << levels[0]);
-            (row.rtt_us, row.replicas) = (Some(5_000 * levels[1] as u64), 1 + 2 * levels[2]);
+            row.trial = trial;
+            row.seed = cell as u64;
+            row.config_hash = cell.to_string();
+            row.clients = 1 << levels[0];
+            row.connections = row.clients;
+            row.rtt_us = Some(5_000 * levels[1] as u64);
+            row.replicas = 1 + 2 * levels[2];
             let mut measured = value * drift[trial as usize] * random.log_normal(noise);
             // Some cells lose their fifth trial. An invalid run's value is far off.
             if is_invalid || trial == 5 && random.below(4) == 0 {
-                (row.verdict, measured) = ("invalid:generator-saturated".into(), measured * 100.0);
+                row.verdict = "invalid:generator-saturated".into();
+                measured *= 100.0;
             }
             if is_open {
                 row.response_p50_us = LatencyUs::Known(measured as u64);
                 row.response_p99_us =
                     LatencyUs::Known((3.0 * measured * random.log_normal(noise)) as u64);
             } else {
-                (row.arrival, row.target_rate_per_s, row.ok_per_s) =
-                    (CLOSED.into(), None, measured);
+                row.arrival = CLOSED.into();
+                row.target_rate_per_s = None;
+                row.ok_per_s = measured;
             }
             runs.push(Run::new(vec![row]));
         }
@@ -140,13 +147,17 @@ fn the_first_curve_alone_misses_planted_effects() {
 }
 
 fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effect<'c>>) {
-    let (mut planted, mut interactions, mut dependent) = (0, 0, 0);
+    let mut planted = 0;
+    let mut interactions = 0;
+    let mut dependent = 0;
     for seed in 0..300 {
         let experiment = draw(seed, Truth::Interacting, 0.01);
         let context = Context::new(&experiment.data);
-        let (groups, is_tested) = (&context.groups, experiment.trials >= 3);
+        let groups = &context.groups;
+        let is_tested = experiment.trials >= 3;
         for (nth, setting) in SETTINGS.into_iter().enumerate() {
-            let (effects, case) = (find(&context, setting), format!("seed {seed}, {setting:?}"));
+            let effects = find(&context, setting);
+            let case = format!("seed {seed}, {setting:?}");
             let truth = |step: &Step<'_>| experiment.ratio(step.from, step.to, nth).expect(&case);
             for step in effects
                 .iter()
@@ -193,7 +204,8 @@ fn check_planted_effects(find: for<'c> fn(&'c Context<'c>, Setting) -> Vec<Effec
 
 /// Returns the share of the tested settings with an effect that `is_claimed`.
 fn false_alarms(truth: Truth, is_claimed: fn(&Effect<'_>) -> bool) -> f64 {
-    let (mut settings, mut claims) = (0, 0);
+    let mut settings = 0;
+    let mut claims = 0;
     for seed in 0..600 {
         let experiment = draw(seed, truth, 0.1);
         if experiment.trials >= 3 {
