@@ -62,8 +62,10 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
         self.column += 1;
         let text = place.map_or("", |at| self.fields.text(at));
         if is_formula_error(text) {
-            let (column, cause) = (Some(*column), Cause::FormulaError(shown(text)));
-            return Err(CsvError { column, cause });
+            return Err(CsvError {
+                column: Some(*column),
+                cause: Cause::FormulaError(shown(text)),
+            });
         }
         let value = seed.deserialize(Field {
             text,
@@ -77,15 +79,18 @@ impl<'de> SeqAccess<'de> for FieldCursor<'de> {
     }
 }
 
-/// Whether a spreadsheet has saved the error of a formula. In any language that is `#`, one word in capitals, and `!` or `?`:
-/// `#REF!`, `#¿NOMBRE?`, `#ДЕЛ/0!`. Only the names of a missing value may lack the last sign.
+/// Whether a spreadsheet has saved the error of a formula. In any language that is `#`, one word in
+/// capitals, and `!` or `?`: `#REF!`, `#¿NOMBRE?`, `#ДЕЛ/0!`. Only the names of a missing value may
+/// lack the last sign.
 pub(crate) fn is_formula_error(text: &str) -> bool {
     const MISSING: [&str; 5] = ["NV", "YOK", "HIÁNYZIK", "NEDOSTUPNÝ", "NENÍ_K_DISPOZICI"];
     let Some(name) = text.strip_prefix('#') else {
         return false;
     };
     let is_word = |word: &str| {
-        let mut letters = word.chars().filter(|it| !"¡¿/0._".contains(*it));
+        let mut letters = word
+            .chars()
+            .filter(|character| !"¡¿/0._".contains(*character));
         letters.clone().count() > 1 && letters.all(char::is_uppercase)
     };
     match name.strip_suffix(['!', '?']) {

@@ -13,7 +13,8 @@ const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 /// The most lines above the column names, such as a title and a date.
 const MAX_TITLE_LINES: usize = 10;
 
-/// Rates the cells of a line as a header: the number of known names, and a number that decides between equal lines.
+/// Rates the cells of a line as a header: the number of known names, and a number that decides
+/// between equal lines.
 pub(crate) type Score<'a> = dyn Fn(&[String]) -> (usize, usize) + 'a;
 
 /// The line with the column names, and the format of the rows below it.
@@ -71,12 +72,12 @@ impl Head {
         }
         let names: Vec<String> = self.names.iter().map(|name| normal_name(name)).collect();
         for column in columns {
-            let mut there = (0..names.len()).filter(|at| names[*at] == *column);
-            let place = there.next();
+            let mut positions = (0..names.len()).filter(|at| names[*at] == *column);
+            let place = positions.next();
             if place.is_none() && !optional.contains(column) {
                 return Err(Cause::NoColumn(column));
             }
-            if there.next().is_some() {
+            if positions.next().is_some() {
                 return Err(Cause::TwoColumns(column));
             }
             self.places.push((column, place));

@@ -1,10 +1,10 @@
-//! Reads CSV files: recordings and result files, also after somebody has edited them by hand or in a
-//! spreadsheet.
+//! Reads CSV files: recordings and result files, also after somebody has edited them by hand or in
+//! a spreadsheet.
 //!
 //! A row is read field by field, or as a struct whose fields are in the order of the columns. The
-//! reader detects the encoding (UTF-8, Windows-1252, or that of a byte-order mark), the line with the
-//! column names, the separator (comma, semicolon or tab) and the decimal mark. It never guesses: an
-//! ambiguous value is an error with its line and column.
+//! reader detects the encoding (UTF-8, Windows-1252, or that of a byte-order mark), the line with
+//! the column names, the separator (comma, semicolon or tab) and the decimal mark. It never
+//! guesses: an ambiguous value is an error with its line and column.
 //!
 //! | file | subject |
 //! |---|---|
@@ -45,8 +45,9 @@ pub(crate) fn decoded(input: impl Read) -> impl Read {
         .build(input)
 }
 
-/// Decodes text as UTF-8, or else as Windows-1252, which Excel and Notepad write in Western countries.
-/// Different bytes stay different letters, so names in other old encodings remain distinct.
+/// Decodes text as UTF-8, or else as Windows-1252, which Excel and Notepad write in Western
+/// countries. Different bytes stay different letters, so names in other old encodings remain
+/// distinct.
 pub(crate) fn utf8_or_windows_1252(bytes: &[u8]) -> Cow<'_, str> {
     match str::from_utf8(bytes) {
         Ok(text) => Cow::Borrowed(text),
@@ -75,8 +76,8 @@ pub(crate) struct CsvFile<R> {
     head: Head,
 }
 
-/// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file may lack the columns
-/// that are listed in `optional`.
+/// Opens a CSV file. `columns` names the columns in the order of the row type's fields. The file
+/// may lack the columns that are listed in `optional`.
 ///
 /// # Errors
 /// The file cannot be read or lacks a column.
@@ -91,8 +92,8 @@ pub(crate) fn open<R: Read>(
     Ok(sheet)
 }
 
-/// Opens a CSV file whose rows are read field by field. The header is the line that has the most of the `known` column
-/// names. These names must be in the form that [`normal_name`] returns.
+/// Opens a CSV file whose rows are read field by field. The header is the line that has the most of
+/// the `known` column names. These names must be in the form that [`normal_name`] returns.
 ///
 /// # Errors
 /// The file cannot be read or has no text.
@@ -143,7 +144,8 @@ impl<R: Read> CsvFile<R> {
                 return Ok(Some((line, Err(cause.into()))));
             }
             if !self.records.record().is_blank_from(0) {
-                let (record, head) = (self.records.record(), &self.head);
+                let record = self.records.record();
+                let head = &self.head;
                 return Ok(Some((line, Ok(RawRow(Fields { record, head })))));
             }
         }
@@ -170,11 +172,12 @@ impl<'r> RawRow<'r> {
         })
     }
 
-    /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have more
-    /// blank fields than the head.
+    /// Checks the number of fields. A row may lack the unnamed columns at its end, and may have
+    /// more blank fields than the head.
     pub(crate) fn check_width(&self) -> Result<(), Cause> {
         let Fields { record, head } = self.0;
-        let (found, named) = (record.len(), head.names.len());
+        let found = record.len();
+        let named = head.names.len();
         if found < named && !record.closed {
             return Err(Cause::HalfWritten);
         }
@@ -203,8 +206,15 @@ impl<'r> RawRow<'r> {
 
     /// Returns the field of one of the row type's columns; an empty one if the file lacks it.
     pub(crate) fn column(&self, name: &str) -> &'r str {
-        let found = self.0.head.places.iter().find(|(it, _)| *it == name);
-        found.and_then(|it| it.1).map_or("", |at| self.text(at))
+        let found = self
+            .0
+            .head
+            .places
+            .iter()
+            .find(|(column, _)| *column == name);
+        found
+            .and_then(|(_, position)| *position)
+            .map_or("", |at| self.text(at))
     }
 
     /// Parses a text from this row as a number that may have a fraction.

@@ -15,14 +15,17 @@ const MARKS: [char; 2] = ['.', ','];
 /// The separators between thousands: marks and spaces, some of them non-breaking.
 const SEPARATORS: [char; 5] = ['.', ',', ' ', '\u{a0}', '\u{202f}'];
 
-/// Returns the decimal mark that a field reveals. `1,234` reveals none, because it may also mean 1234.
+/// Returns the decimal mark that a field reveals. `1,234` reveals none, because it may also
+/// mean 1234.
 pub(crate) fn shown_mark(field: &str) -> DecimalMark {
     let field = field.trim();
     let (whole, fraction) = field.split_once(MARKS)?;
-    let digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let whole = whole.trim_start_matches('-');
-    let number = digits(whole) && digits(fraction) && !is_thousands(whole, fraction);
-    number.then(|| field.chars().find(|c| MARKS.contains(c)))?
+    if !is_digits(whole) || !is_digits(fraction) || is_thousands(whole, fraction) {
+        return None;
+    }
+    field.chars().find(|c| MARKS.contains(c))
 }
 
 /// Returns the only decimal mark with which a text is a number. Unlike [`shown_mark`], it trusts
@@ -51,7 +54,8 @@ fn split_fraction(text: &str, decimal: DecimalMark) -> Result<(&str, &str), Caus
     let Some(last) = text.rfind(MARKS) else {
         return Ok((text, ""));
     };
-    let (whole, fraction) = (&text[..last], &text[last + 1..]);
+    let whole = &text[..last];
+    let fraction = &text[last + 1..];
     let mark = if text[last..].starts_with('.') {
         '.'
     } else {

@@ -145,8 +145,8 @@ impl<R: Read> Records<R> {
         None
     }
 
-    /// Decodes the current record. Each field has its own encoding, so that a damaged message does not
-    /// change the name beside it.
+    /// Decodes the current record. Each field has its own encoding, so that a damaged message does
+    /// not change the name beside it.
     fn decode(&mut self) {
         let ends = &mut self.ends[..self.count];
         let bytes = &self.fields[..ends.last().copied().unwrap_or(0)];
@@ -165,12 +165,15 @@ impl<R: Read> Records<R> {
         }
     }
 
-    /// Parses the record at `next` and returns its length in bytes. Stops early if the record exceeds a limit.
+    /// Parses the record at `next` and returns its length in bytes. Stops early if the record
+    /// exceeds a limit.
     fn parse(&mut self) -> io::Result<usize> {
-        let (mut read, mut written) = (0, 0);
+        let mut read = 0;
+        let mut written = 0;
         self.count = 0;
         while read <= MAX_RECORD_BYTES && self.count < MAX_FIELDS {
-            // Read more if necessary, because the parser takes an empty input for the end of the file.
+            // Read more if necessary, because the parser takes an empty input for the end of the
+            // file.
             self.peek(read)?;
             let input = &self.text[self.next + read..];
             // The fields are never longer than their source.

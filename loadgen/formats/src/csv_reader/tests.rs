@@ -29,7 +29,8 @@ fn line(name: &str, count: u64, share: f64, note: &str) -> Line {
 
 /// Returns the good rows with their lines, and the errors of the others.
 fn read(bytes: &[u8]) -> (Vec<(u64, Line)>, Vec<String>) {
-    let (mut rows, mut wrong) = (Vec::new(), Vec::new());
+    let mut rows = Vec::new();
+    let mut wrong = Vec::new();
     let mut sheet = match open(bytes, COLUMNS, &["note"]) {
         Ok(sheet) => sheet,
         Err(Failure::Line(line, cause)) => return (rows, vec![format!("{line}: {cause}")]),
@@ -206,7 +207,8 @@ fn empty_rows_and_columns_of_a_spreadsheet_are_ignored() {
 
 #[test]
 fn quotation_marks_that_are_not_doubled_are_refused() {
-    // MySQL writes `\"`. The mark would end the field, and the next fields would become a part of it.
+    // MySQL writes `\"`. The mark would end the field, and the next fields would become a part of
+    // it.
     let mysql = "name,count,share,note\n\"Jo\\\"\",1,1,a\nada,2,1,a\n\"Al\\\"\",3,1,a\n";
     let (rows, wrong) = read(mysql.as_bytes());
     assert_eq!(rows, [(3, line("ada", 2, 1.0, "a"))]);
@@ -366,8 +368,8 @@ fn texts() -> impl Strategy<Value = String> {
         any::<char>().prop_map(String::from)
     ];
     let texts = prop::collection::vec(piece, 0..6).prop_map(|pieces| pieces.concat());
-    texts.prop_filter("a text such as #REF! is refused", |it| {
-        !is_formula_error(it)
+    texts.prop_filter("a text such as #REF! is refused", |text| {
+        !is_formula_error(text)
     })
 }
 

@@ -23,7 +23,8 @@ impl Percentile {
         Percentile { per_million }
     }
 
-    /// The fewest samples among which one is above the percentile: 100 for the p99. The maximum needs one.
+    /// The fewest samples among which one is above the percentile: 100 for the p99. The maximum
+    /// needs one.
     #[doc(hidden)]
     pub fn min_samples(self) -> u64 {
         match self.per_million {
@@ -45,7 +46,8 @@ impl Percentile {
         }
     }
 
-    /// Returns the name for a column's key: `p999`. The p9.9 becomes `p9_9`, because it would otherwise pass for the p99.
+    /// Returns the name for a column's key: `p999`. The p9.9 becomes `p9_9`, because it would
+    /// otherwise pass for the p99.
     pub fn key(self) -> String {
         let point = if self.per_million < 100_000 { "_" } else { "" };
         self.name().replace('.', point)

@@ -51,7 +51,8 @@ pub(super) fn read(
     choices: &Choices,
 ) -> Result<Cells, Refusal> {
     let mut cells = Cells::new(sources, columns);
-    let (mut rows, mut bytes) = (0, 0);
+    let mut rows = 0;
+    let mut bytes = 0;
     for source in sources {
         let first = rows;
         source.for_each_row(&mut cells.skipped, |row, line| {
@@ -73,7 +74,7 @@ pub(super) fn read(
         let ends_with_total = |column: &Column| {
             let total = column.texts[first..].iter().position(is_total);
             total.is_some_and(|at| at > 0 && first + at + 1 == rows)
-                && choices.of(&column.name) != Some(Meaning::Label)
+                && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
         };
         if cells.columns.iter().any(ends_with_total) {
             rows -= 1;
@@ -125,5 +126,5 @@ pub(super) fn is_time(text: &str) -> bool {
 }
 
 pub(super) fn begins_number(text: &str) -> bool {
-    text.starts_with(|it: char| it.is_numeric() || it == '.')
+    text.starts_with(|first: char| first.is_numeric() || first == '.')
 }

@@ -49,7 +49,9 @@ impl FromStr for Choices {
             let (key, name) = pair.split_once('=').ok_or_else(bad)?;
             match (key.trim(), normal_name(name)) {
                 ("unit", name) => choices.unit = Some(unit(&name).ok_or_else(bad)?),
-                (_, name) if choices.of(&name).is_some() => Err(Refusal::SameName(name))?,
+                (_, name) if choices.explicit_meaning(&name).is_some() => {
+                    Err(Refusal::SameName(name))?
+                }
                 (key, name) => choices.names.push((key.parse().map_err(|_| bad())?, name)),
             }
         }
@@ -89,15 +91,19 @@ impl Choices {
     }
 
     /// Returns the meaning that the user has given to a column.
-    pub(super) fn of(&self, name: &str) -> Option<Meaning> {
-        let mut named = self.names.iter().filter(|it| !it.1.is_empty());
-        Some(named.find(|it| it.1 == normal_name(name))?.0)
+    pub(super) fn explicit_meaning(&self, name: &str) -> Option<Meaning> {
+        self.names
+            .iter()
+            .find(|(_, chosen)| !chosen.is_empty() && *chosen == normal_name(name))
+            .map(|(meaning, _)| *meaning)
     }
 
-    /// Returns the chosen meaning of a column, or else its usual one unless the user has given that to another column.
+    /// Returns the chosen meaning of a column, or else its usual one unless the user has given that
+    /// to another column.
     pub(super) fn meaning(&self, name: &str) -> Option<Meaning> {
-        let is_free = |usual: &Meaning| self.names.iter().all(|it| it.0 != *usual);
-        self.of(name).or(Words::of(name).meaning().filter(is_free))
+        let is_free = |usual: &Meaning| self.names.iter().all(|(chosen, _)| chosen != usual);
+        self.explicit_meaning(name)
+            .or(Words::split(name).meaning().filter(is_free))
     }
 }
 

@@ -105,7 +105,8 @@ impl Column {
         }
     }
 
-    /// Returns a sort key for each row of a setting. Words have equal keys, and so keep their order.
+    /// Returns a sort key for each row of a setting. Words have equal keys, and so keep their
+    /// order.
     pub fn ranks(&self) -> Vec<f64> {
         // A shell lists `run_1000_rps` before `run_500_rps`.
         let has_numbered_paths = self.is_from_path
@@ -152,7 +153,7 @@ impl Column {
     }
 
     pub(super) fn words(&self) -> Words {
-        Words::of(&self.name)
+        Words::split(&self.name)
     }
 
     /// Says how the column was understood.
@@ -181,13 +182,13 @@ impl Column {
 
     /// Whether two rows differ in this column.
     pub fn varies(&self) -> bool {
-        self.texts.iter().any(|it| *it != self.texts[0])
+        self.texts.iter().any(|text| *text != self.texts[0])
     }
 
     /// Whether the rows of one of the groups differ in this column.
     pub fn varies_in(&self, groups: &[Vec<usize>]) -> bool {
         let mut neighbours = groups.iter().flat_map(|rows| rows.windows(2));
-        neighbours.any(|it| self.texts[it[0]] != self.texts[it[1]])
+        neighbours.any(|pair| self.texts[pair[0]] != self.texts[pair[1]])
     }
 
     /// Whether several rows have the same value, which is neither a figure nor a failure.
@@ -204,7 +205,7 @@ impl Column {
 
     /// Whether a cell is neither a number nor missing.
     pub fn has_text(&self) -> bool {
-        zip(&self.texts, &self.numbers).any(|it| it.1.is_none() && !is_missing(it.0))
+        zip(&self.texts, &self.numbers).any(|(text, number)| number.is_none() && !is_missing(text))
     }
 
     /// Whether the column has no meaning, although the user has not said so.
@@ -224,9 +225,11 @@ impl Column {
         is_free && self.varies() && !self.has_text() && !is_index && !is_timestamp
     }
 
-    /// Whether a cell says that its run or request failed: by a word, a truth value or an HTTP status.
+    /// Whether a cell says that its run or request failed: by a word, a truth value or an HTTP
+    /// status.
     pub fn says_failed(&self, row: usize) -> bool {
-        let (text, words) = (self.texts[row].to_lowercase(), self.words());
+        let text = self.texts[row].to_lowercase();
+        let words = self.words();
         let counts_errors =
             self.is_flag || [Some(self.meaning), words.meaning()].contains(&Some(Meaning::Errors));
         let is_verdict = is_in(
@@ -255,11 +258,12 @@ impl Column {
         self.words().has_other_scale()
     }
 
-    /// Whether the column is not used, although it may be the rate or a latency, whichever `meaning` is.
+    /// Whether the column is not used, although it may be the rate or a latency, whichever
+    /// `meaning` is.
     pub fn may_be(&self, meaning: Meaning) -> bool {
         let words = self.words();
         // Seconds may be those of a rate, or the length of a run.
-        let is_short_time = words.unit().is_some_and(|it| it != Unit::S);
+        let is_short_time = words.unit().is_some_and(|unit| unit != Unit::S);
         let is_possible = if meaning.is_latency() {
             is_short_time
         } else {
@@ -284,14 +288,15 @@ impl Column {
         rows.iter().filter_map(|at| self.numbers[*at]).collect()
     }
 
-    /// Returns how many times the greatest number of some rows is their least. It is infinite if only the least is 0.
+    /// Returns the ratio of maximum to minimum in some rows; infinite if only the minimum is 0.
     pub fn spread_in(&self, rows: &[usize]) -> f64 {
         let numbers = self.numbers_in(rows).into_iter();
         let least = numbers.clone().fold(f64::INFINITY, f64::min);
         (numbers.fold(0.0, f64::max) / least).max(1.0)
     }
 
-    /// Reads the cells as the meaning demands. A bad cell has no number, and the first one is the error.
+    /// Reads the cells as the meaning demands. A bad cell has no number, and the first one is the
+    /// error.
     pub(super) fn parse(&mut self) -> Result<(), Refusal> {
         let mut first_error = None;
         let number = |(text, line): (&String, &Line)| {
@@ -411,19 +416,19 @@ pub(super) fn groups<'c>(
     rows: usize,
     keys: impl IntoIterator<Item = &'c Column>,
 ) -> Vec<Vec<usize>> {
-    let keys = Vec::from_iter(keys.into_iter().filter(|it| it.varies()));
+    let keys: Vec<&Column> = keys.into_iter().filter(|column| column.varies()).collect();
     let mut groups: HashMap<Vec<&String>, Vec<usize>> = HashMap::new();
     for row in 0..rows {
-        let key = keys.iter().map(|it| &it.texts[row]);
+        let key = keys.iter().map(|column| &column.texts[row]);
         groups.entry(key.collect()).or_default().push(row);
     }
-    let mut groups = Vec::from_iter(groups.into_values());
+    let mut groups: Vec<Vec<usize>> = groups.into_values().collect();
     groups.sort();
     groups
 }
 
 /// Groups the rows that agree in the columns whose meaning `is_key`.
 pub(super) fn groups_by(columns: &[Column], is_key: impl Fn(Meaning) -> bool) -> Vec<Vec<usize>> {
-    let keys = columns.iter().filter(|it| is_key(it.meaning));
+    let keys = columns.iter().filter(|column| is_key(column.meaning));
     groups(columns[0].texts.len(), keys)
 }

@@ -1,4 +1,5 @@
-//! Reads the rows of one or more files as if they were one, with further columns for what differs in the paths.
+//! Reads the rows of one or more files as if they were one, with further columns for what differs
+//! in the paths.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -85,7 +86,9 @@ pub(super) fn open<'a>(
     paths: &'a [PathBuf],
     choices: &'a Choices,
 ) -> Result<(Vec<Source<'a>>, Vec<Column>), Refusal> {
-    let (mut sources, mut columns, mut seen) = (Vec::new(), Vec::new(), HashSet::new());
+    let mut sources = Vec::new();
+    let mut columns = Vec::new();
+    let mut seen = HashSet::new();
     let find = |columns: &[Column], name: &str| {
         columns
             .iter()
@@ -101,11 +104,12 @@ pub(super) fn open<'a>(
             ..Line::default()
         };
         let file = open_file(path, &mut header_line, choices)?;
-        if is_data(file.head().1, choices) {
+        let (_, header) = file.head();
+        if is_data(header, choices) {
             return Err(Refusal::NoHeader(header_line));
         }
         let mut positions = Vec::new();
-        for (name, nth) in file.head().1.iter().zip(1..) {
+        for (name, nth) in header.iter().zip(1..) {
             // A column without a name gets one, so that messages and `--columns` can refer to it.
             let name = if name.is_empty() {
                 format!("{UNNAMED}{nth}")
@@ -177,9 +181,9 @@ fn open_file(
             Ok(file)
         }
         Err(Failure::Io(error)) => Err(unreadable(error)),
-        Err(Failure::Line(number, wrong)) => {
+        Err(Failure::Line(number, error)) => {
             line.number = number;
-            Err(Refusal::Line(line.clone(), wrong.cause))
+            Err(Refusal::Line(line.clone(), error.cause))
         }
     }
 }
@@ -194,7 +198,8 @@ fn names_figure(cell: &str, choices: &Choices) -> bool {
     choices.meaning(cell).is_some_and(Meaning::is_figure)
 }
 
-/// A title may have a known word too, but it has fewer cells than the header. So may a row of data, but it has numbers.
+/// Scores a line as a header: by its known names, and then by its width. A title may have a known
+/// name too, but has fewer cells. A row of data is recognized by its numbers.
 fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     // With the wrong separator, a whole line is one cell.
     let is_unsplit = matches!(cells, [only] if only.contains([',', ';', '\t']));
@@ -209,8 +214,13 @@ fn header_score(cells: &[String], choices: &Choices) -> (usize, usize) {
     if choices.each_row == Some(RowKind::Request) && !cells.iter().any(names_values) {
         return (0, cells.len());
     }
-    // Below `metric,value`, a row without a value has no number, and all its other cells may be known names.
-    let least = long_form::value_column(cells, choices).map_or(0, |_| cells.len() - 1);
+    // Below `metric,value`, a row without a value has no number, and all its other cells may be
+    // known names.
+    let least = if long_form::value_column(cells, choices).is_some() {
+        cells.len() - 1
+    } else {
+        0
+    };
     (
         cells.iter().filter(is_known).count().max(least),
         cells.len(),
@@ -245,8 +255,8 @@ impl Source<'_> {
             line.number = number;
             let row = match row {
                 Ok(row) => row,
-                Err(wrong) => {
-                    skipped.add_if_cut_off(&line, wrong.cause)?;
+                Err(error) => {
+                    skipped.add_if_cut_off(&line, error.cause)?;
                     continue;
                 }
             };
@@ -318,7 +328,7 @@ impl<'s> RemarkFinder<'s> {
             figures: Vec::new(),
         };
         for (name, &position) in zip(header, &source.positions) {
-            if source.choices.of(name) != Some(Meaning::Label) {
+            if source.choices.explicit_meaning(name) != Some(Meaning::Label) {
                 finder.may_have_totals.push(position);
             }
             if names_figure(name, source.choices) {
@@ -368,7 +378,7 @@ fn is_total(cell: &str, is_long_form: bool) -> bool {
     }) {
         return false;
     }
-    let words = Words::of(cell);
+    let words = Words::split(cell);
     let is_total = words
         .without(&TOTALS)
         .trim_start_matches("grand")

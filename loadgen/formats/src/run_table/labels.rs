@@ -1,12 +1,16 @@
-//! Finds the settings among the columns that have no meaning yet. The order of the columns decides nothing.
+//! Finds the settings among the columns that have no meaning yet. The order of the columns decides
+//! nothing.
 //!
 //! 1. A usual name, such as `threads`, is a setting.
-//! 2. While rows agree in all settings and in the number of their trial, a column that tells them apart becomes a label.
-//!    Columns with few values come first, because a setting has fewer than a measurement that follows from it.
+//! 2. While rows agree in all settings and in the number of their trial, a column that tells them
+//!    apart becomes a label. Columns with few values come first, because a setting has fewer than a
+//!    measurement that follows from it.
 //! 3. A label that the later ones have made needless is dropped.
-//! 4. A column that halves the trials of every configuration, or splits them into other equal parts, is a label.
-//!    Numbers do not split trials whose numbering starts again in each configuration.
-//! 5. A column that changes only where the settings do is a label too, so that no effect is given to the wrong one.
+//! 4. A column that halves the trials of every configuration, or splits them into other equal
+//!    parts, is a label. Numbers do not split trials whose numbering starts again in each
+//!    configuration.
+//! 5. A column that changes only where the settings do is a label too, so that no effect is given
+//!    to the wrong one.
 
 use std::collections::BTreeSet;
 
@@ -25,55 +29,79 @@ const FILE_ENDINGS: [&str; 6] = [".json", ".csv", ".txt", ".log", ".out", ".dat"
 /// From this factor on, rates are not trials of one configuration.
 pub const RATES_APART: f64 = 2.0;
 
-/// The same for latencies, whose tails vary more.
+/// From this factor on, latencies are not trials of one configuration. Tails vary more than rates.
 pub const LATENCIES_APART: f64 = 3.0;
 
-/// The same for rates beside latencies that are far apart.
+/// Replaces `RATES_APART` if the latencies are far apart too.
 const STEEP_RATES_APART: f64 = 1.3;
 
-/// The same for whole numbers that do not look planned.
+/// From this factor on, whole numbers may be a setting although they do not look planned.
 const COUNTS_APART: f64 = 2.0;
 
 /// A column that may be a setting.
 struct Candidate {
-    at: usize,
+    position: usize,
     is_text: bool,
     /// Whether it names a file, or spells out other columns.
     is_name: bool,
     /// Whether its numbers may be a person's choice.
     is_planned: bool,
-    values: usize,
+    distinct_values: usize,
 }
 
 pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
+    columns.iter_mut().for_each(classify_by_name);
+    let candidates = candidates(columns);
+    let has_trial_numbers = columns.iter().any(is_restarting_trial_number);
+    let guessed_value_counts = label_distinguishing_columns(columns, &candidates)?;
+    let configurations = label_even_splits(columns, &candidates, has_trial_numbers);
+    label_dependent_columns(columns, &candidates, &configurations, &guessed_value_counts);
+    let varied = columns
+        .iter()
+        .filter(|column| column.meaning.is_setting() && column.varies());
+    check_settings(varied.count())
+}
+
+fn is_trial_number(column: &Column) -> bool {
+    column.meaning == Meaning::Trial && column.varies()
+}
+
+/// A number that hardly ever starts again may count the runs of different configurations.
+fn is_restarting_trial_number(column: &Column) -> bool {
+    is_trial_number(column) && 3 * column.frequencies().len() <= 2 * column.texts.len()
+}
+
+/// Applies rules 2 and 3. Returns the number of distinct values of each new numeric label.
+fn label_distinguishing_columns(
+    columns: &mut [Column],
+    candidates: &[Candidate],
+) -> Result<Vec<usize>, Refusal> {
     let rows = columns[0].texts.len();
-    columns.iter_mut().for_each(by_name);
-    // A number that hardly ever starts again may count the runs of different configurations.
-    let is_trial = |it: &Column| it.meaning == Meaning::Trial && it.varies();
-    let restarts = |it: &Column| is_trial(it) && 3 * it.frequencies().len() <= 2 * rows;
-    let numbering = columns.iter().position(restarts);
-    let has_running_number = columns.iter().any(is_trial) && numbering.is_none();
-    let is_known = |it: &&Column| it.meaning.is_setting() || restarts(it);
-    let known = Vec::from_iter(columns.iter().filter(is_known));
+    let numbering = columns.iter().position(is_restarting_trial_number);
+    let has_running_number = columns.iter().any(is_trial_number) && numbering.is_none();
+    let known: Vec<&Column> = columns
+        .iter()
+        .filter(|column| column.meaning.is_setting() || is_restarting_trial_number(column))
+        .collect();
     let grouped = |labels: &[&Candidate]| {
-        let labels = labels.iter().map(|it| &columns[it.at]);
+        let labels = labels.iter().map(|candidate| &columns[candidate.position]);
         groups(rows, labels.chain(known.iter().copied()))
     };
-    let candidates = candidates(columns);
-    let (mut needed, mut runs) = (Vec::new(), grouped(&[]));
-    for it in &candidates {
-        let column = &columns[it.at];
+    let mut needed = Vec::new();
+    let mut runs = grouped(&[]);
+    for candidate in candidates {
+        let column = &columns[candidate.position];
         // A counter is often small, and so looks round.
         let may_split = match numbering {
-            _ if it.is_text => !has_running_number || recurs(column) || !it.is_name,
+            _ if candidate.is_text => !has_running_number || recurs(column) || !candidate.is_name,
             _ if column.words().suggests_setting() => true,
             Some(trial) => recurs(column) || starts_with_first_trial(column, &columns[trial]),
             None => !has_running_number || is_designed(column, &runs),
         };
         let is_apart = |rows: &Vec<usize>| column.spread_in(rows) >= COUNTS_APART;
-        let is_likely = it.is_text || it.is_planned || runs.iter().any(is_apart);
+        let is_likely = candidate.is_text || candidate.is_planned || runs.iter().any(is_apart);
         if is_likely && may_split && column.varies_in(&runs) {
-            needed.push(it);
+            needed.push(candidate);
             check_settings(needed.len())?;
             runs = grouped(&needed);
         }
@@ -84,56 +112,87 @@ pub(super) fn find(columns: &mut [Column]) -> Result<(), Refusal> {
             needed = others;
         }
     }
-    let guessed = Vec::from_iter(needed.iter().filter(|it| !it.is_text).map(|it| it.values));
-    let has_several = needed.len() + known.iter().filter(|it| it.varies()).count() > 1;
-    for it in needed {
-        columns[it.at].meaning = Meaning::Label;
-        if !it.is_text || it.is_name || has_several && it.values == rows {
-            columns[it.at].basis = Basis::Guessed;
+    let guessed_value_counts: Vec<usize> = needed
+        .iter()
+        .filter(|label| !label.is_text)
+        .map(|label| label.distinct_values)
+        .collect();
+    let has_several = needed.len() + known.iter().filter(|column| column.varies()).count() > 1;
+    for candidate in needed {
+        columns[candidate.position].meaning = Meaning::Label;
+        if !candidate.is_text
+            || candidate.is_name
+            || has_several && candidate.distinct_values == rows
+        {
+            columns[candidate.position].basis = Basis::Guessed;
         }
     }
+    Ok(guessed_value_counts)
+}
+
+/// Applies rule 4. Returns the rows of each resulting configuration.
+fn label_even_splits(
+    columns: &mut [Column],
+    candidates: &[Candidate],
+    has_trial_numbers: bool,
+) -> Vec<Vec<usize>> {
     let mut configurations = groups_by(columns, Meaning::is_setting);
     // A rate of failures may be one that the experiment has injected.
-    let may_be_faults = |at: &usize| {
-        columns[*at].meaning == Meaning::Errors
-            && columns[*at].basis == Basis::Usual
-            && is_round(&columns[*at])
+    let may_be_faults = |position: &usize| {
+        columns[*position].meaning == Meaning::Errors
+            && columns[*position].basis == Basis::Usual
+            && is_round(&columns[*position])
     };
-    let faults = Vec::from_iter((0..columns.len()).filter(may_be_faults));
-    for at in candidates.iter().map(|it| it.at).chain(faults) {
-        let may_split = numbering.is_none()
-            || columns[at].has_text()
-            || columns[at].words().suggests_setting()
-            || columns[at].varies_in(&groups_by(columns, |meaning| meaning <= Meaning::Trial));
-        if may_split && splits_evenly(&columns[at], &configurations) {
-            (columns[at].meaning, columns[at].basis) = (Meaning::Label, Basis::Guessed);
+    let faults: Vec<usize> = (0..columns.len()).filter(may_be_faults).collect();
+    for position in candidates
+        .iter()
+        .map(|candidate| candidate.position)
+        .chain(faults)
+    {
+        let may_split = !has_trial_numbers
+            || columns[position].has_text()
+            || columns[position].words().suggests_setting()
+            || columns[position]
+                .varies_in(&groups_by(columns, |meaning| meaning <= Meaning::Trial));
+        if may_split && splits_evenly(&columns[position], &configurations) {
+            columns[position].meaning = Meaning::Label;
+            columns[position].basis = Basis::Guessed;
             configurations = groups_by(columns, Meaning::is_setting);
         }
     }
-    let has_trials = 2 * configurations.len() <= rows;
-    for it in &candidates {
-        let column = &mut columns[it.at];
+    configurations
+}
+
+/// Applies rule 5, and marks the names that only repeat other columns.
+fn label_dependent_columns(
+    columns: &mut [Column],
+    candidates: &[Candidate],
+    configurations: &[Vec<usize>],
+    guessed_value_counts: &[usize],
+) {
+    let has_trials = 2 * configurations.len() <= columns[0].texts.len();
+    for candidate in candidates {
+        let column = &mut columns[candidate.position];
         if column.meaning == Meaning::Label {
             continue;
-        } else if it.is_name
+        } else if candidate.is_name
             && column.varies()
-            && !(recurs(column) && column.varies_in(&configurations))
+            && !(recurs(column) && column.varies_in(configurations))
         {
             column.basis = Basis::Repeats;
-        } else if column.varies_in(&configurations) {
+        } else if column.varies_in(configurations) {
             continue;
-        } else if it.is_text && (recurs(column) || !column.words().has_per_second("per")) {
+        } else if candidate.is_text && (recurs(column) || !column.words().has_per_second("per")) {
             // `Transfer/sec` is measured, also if its cells are `1.2MB`.
             column.meaning = Meaning::Label;
-        } else if !it.is_text && column.varies() && is_planned_beside(column, &guessed, has_trials)
+        } else if !candidate.is_text
+            && column.varies()
+            && is_dependent_setting(column, guessed_value_counts, has_trials)
         {
-            (column.meaning, column.basis) = (Meaning::Label, Basis::Follows);
+            column.meaning = Meaning::Label;
+            column.basis = Basis::Follows;
         }
     }
-    let varied = columns
-        .iter()
-        .filter(|it| it.meaning.is_setting() && it.varies());
-    check_settings(varied.count())
 }
 
 /// Whether each value occurs in the first trial, as the values of a setting do.
@@ -152,7 +211,8 @@ fn is_designed(column: &Column, runs: &[Vec<usize>]) -> bool {
     is_in_blocks || is_stepped || splits_evenly(column, runs)
 }
 
-/// Whether the values count up without a gap, as those of requests and clients do: `0, 1, 2, 3` or `c1, c2, c3, c4`.
+/// Whether the values count up without a gap, as those of requests and clients do: `0, 1, 2, 3` or
+/// `c1, c2, c3, c4`.
 pub(super) fn is_counter(column: &Column) -> bool {
     let number = |text: &String| {
         text.rsplit(|c: char| !c.is_ascii_digit())
@@ -188,11 +248,11 @@ fn check_settings(count: usize) -> Result<(), Refusal> {
     Ok(())
 }
 
-fn by_name(column: &mut Column) {
+fn classify_by_name(column: &mut Column) {
     if column.meaning == Meaning::Trial && column.basis != Basis::Chosen && column.has_text() {
         // A column `run` may name the runs. `run1` and `run2` number them if they come again.
         let first = letters(&column.texts[0]);
-        if !recurs(column) || column.texts.iter().any(|it| letters(it) != first) {
+        if !recurs(column) || column.texts.iter().any(|text| letters(text) != first) {
             column.meaning = Meaning::Ignore;
         }
     } else if column.is_unknown()
@@ -209,48 +269,61 @@ fn by_name(column: &mut Column) {
     }
 }
 
+/// Whether the cells look like the values of a setting, and not like measurements.
+fn has_setting_values(column: &Column, has_words: bool) -> bool {
+    let words = column.words();
+    let is_text = column.has_text();
+    if words.is_amount() && !has_words {
+        !is_text && is_round(column) && (recurs(column) || is_wide_sweep(column))
+    } else if is_text {
+        recurs(column) || !is_measured_text(column)
+    } else if words.meaning().is_some_and(Meaning::is_figure) {
+        // A second rate, or a latency without a statistic in its name.
+        recurs(column) || is_round(column) && spread(column) >= COUNTS_APART
+    } else {
+        // The index that pandas and R write has no name.
+        !column.name.starts_with(UNNAMED) && (is_whole(column) || is_planned(column))
+    }
+}
+
+fn may_be_setting(column: &Column) -> bool {
+    let words = column.words();
+    let is_word = |text: &String| text.starts_with(char::is_alphabetic) && !is_missing(text);
+    let has_words = column.texts.iter().any(is_word) && !(words.has("id") && is_serial(column));
+    let is_free = column.is_unknown() && column.basis == Basis::Usual && !column.is_metric;
+    is_free && has_setting_values(column, has_words) && !words.is_incidental(has_words)
+}
+
 /// Returns the columns that may be settings, the most likely first.
 fn candidates(columns: &[Column]) -> Vec<Candidate> {
-    let candidate = |(at, column): (usize, &Column)| {
-        let (words, is_text) = (column.words(), column.has_text());
-        let is_word = |it: &String| it.starts_with(char::is_alphabetic) && !is_missing(it);
-        let has_words = column.texts.iter().any(is_word) && !(words.has("id") && is_serial(column));
-        let is_possible = match (is_text, words.is_amount() && !has_words) {
-            (_, true) => !is_text && is_round(column) && (recurs(column) || is_wide_sweep(column)),
-            (true, _) => recurs(column) || !is_measured_text(column),
-            // A second rate or a bare latency.
-            _ if words.meaning().is_some_and(Meaning::is_figure) => {
-                recurs(column) || is_round(column) && spread(column) >= COUNTS_APART
-            }
-            // The index that pandas and R write has no name.
-            (false, _) => {
-                !column.name.starts_with(UNNAMED) && (is_whole(column) || is_planned(column))
-            }
-        };
-        let is_free = column.is_unknown() && column.basis == Basis::Usual && !column.is_metric;
-        (is_free && is_possible && !words.is_incidental(has_words)).then(|| Candidate {
-            at,
+    let mut found = Vec::new();
+    for (position, column) in columns.iter().enumerate() {
+        if !may_be_setting(column) {
+            continue;
+        }
+        let is_text = column.has_text();
+        found.push(Candidate {
+            position,
             is_text,
-            is_name: is_text && (is_file_name(column) || spells_out(column, columns)),
+            is_name: is_text && (is_file_name(column) || is_composed_of_others(column, columns)),
             is_planned: is_planned(column),
-            values: column.frequencies().len(),
-        })
-    };
-    let mut found = Vec::from_iter(columns.iter().enumerate().filter_map(candidate));
-    found.sort_by_cached_key(|it| {
-        let column = &columns[it.at];
+            distinct_values: column.frequencies().len(),
+        });
+    }
+    found.sort_by_cached_key(|candidate| {
+        let column = &columns[candidate.position];
         let signs = [
-            it.is_text,
-            it.is_planned,
+            candidate.is_text,
+            candidate.is_planned,
             column.words().suggests_setting(),
             is_round(column),
             is_sweep(column),
         ];
         let length: usize = column.texts.iter().map(String::len).sum();
         (
-            it.is_name,
-            it.values,
-            signs.map(|it| !it),
+            candidate.is_name,
+            candidate.distinct_values,
+            signs.map(|is_present| !is_present),
             length,
             &column.name,
         )
@@ -259,45 +332,52 @@ fn candidates(columns: &[Column]) -> Vec<Candidate> {
 }
 
 fn letters(text: &str) -> String {
-    text.chars().filter(|it| it.is_alphabetic()).collect()
+    text.chars()
+        .filter(|character| character.is_alphabetic())
+        .collect()
 }
 
 /// Whether the cells are hashes, or the same letters with other numbers.
 pub(super) fn is_serial(column: &Column) -> bool {
     const SHORTEST_HASH: usize = 6;
     let is_hash = |text: &String| {
-        text.len() >= SHORTEST_HASH && text.chars().all(|it| it.is_ascii_hexdigit() || it == '-')
+        text.len() >= SHORTEST_HASH
+            && text
+                .chars()
+                .all(|character| character.is_ascii_hexdigit() || character == '-')
     };
     let first = letters(&column.texts[0]);
     column.texts.iter().all(is_hash)
-        || !recurs(column) && column.texts.iter().all(|it| letters(it) == first)
+        || !recurs(column) && column.texts.iter().all(|text| letters(text) == first)
 }
 
 fn is_file_name(column: &Column) -> bool {
-    let is_file = |text: &String| FILE_ENDINGS.iter().any(|it| text.ends_with(it));
+    let is_file = |text: &String| FILE_ENDINGS.iter().any(|ending| text.ends_with(ending));
     column.texts.iter().all(is_file)
 }
 
-/// Whether the cells have the values of other columns, and otherwise the same letters, as `n3-cache-on` has.
-fn spells_out(column: &Column, columns: &[Column]) -> bool {
+/// Whether the cells have the values of other columns, and otherwise the same letters, as
+/// `n3-cache-on` has.
+fn is_composed_of_others(column: &Column, columns: &[Column]) -> bool {
     /// So many rows, from all parts of the table, are compared.
     const SAMPLE: usize = 200;
     let rows = || (0..column.texts.len()).step_by(column.texts.len().div_ceil(SAMPLE).max(1));
     let is_part = |other: &&Column| {
         let is_inside = |row: usize| {
-            let (whole, part) = (&column.texts[row], &other.texts[row]);
+            let whole = &column.texts[row];
+            let part = &other.texts[row];
             (1..whole.len()).contains(&part.len()) && whole.contains(part.as_str())
         };
         other.meaning <= Meaning::Ignore && rows().all(is_inside) && other.varies()
     };
-    let parts = Vec::from_iter(columns.iter().filter(is_part).take(MAX_SETTINGS));
+    let parts: Vec<&Column> = columns.iter().filter(is_part).take(MAX_SETTINGS).collect();
     let rest = |row: usize| {
         let words = parts
             .iter()
-            .map(|it| &it.texts[row])
-            .filter(|it| !is_number(it));
-        letters(&words.fold(column.texts[row].clone(), |rest, it| {
-            rest.replacen(it, "", 1)
+            .map(|part| &part.texts[row])
+            .filter(|word| !is_number(word));
+        letters(&words.fold(column.texts[row].clone(), |rest, word| {
+            rest.replacen(word, "", 1)
         }))
     };
     !parts.is_empty() && rows().all(|row| rest(row) == rest(0))
@@ -305,24 +385,25 @@ fn spells_out(column: &Column, columns: &[Column]) -> bool {
 
 /// Whether the numbers may be a person's choice.
 fn is_planned(column: &Column) -> bool {
-    let is_short = |it: &f64| it.fract() == 0.0 || digits(*it).len() <= 3;
+    let is_short = |number: &f64| number.fract() == 0.0 || digits(*number).len() <= 3;
     is_round(column)
         || recurs(column)
         || spelling::has_names(column)
         || is_sweep(column) && column.numbers.iter().flatten().all(is_short)
 }
 
-/// Whether numbers that tell no rows apart are a setting all the same. The guessed labels have `guessed` values each.
-fn is_planned_beside(column: &Column, guessed: &[usize], has_trials: bool) -> bool {
-    // It could have been guessed instead of that label.
-    let is_rival =
-        guessed.contains(&column.frequencies().len()) && is_whole(column) && is_sweep(column);
+/// Whether numbers that tell no rows apart are still a setting.
+fn is_dependent_setting(column: &Column, guessed_value_counts: &[usize], has_trials: bool) -> bool {
+    // The column could have been guessed instead of a label with equally many values.
+    let is_rival = guessed_value_counts.contains(&column.frequencies().len())
+        && is_whole(column)
+        && is_sweep(column);
     is_rival || is_round(column) && (has_trials || recurs(column))
 }
 
 /// Whether each value is in several rows.
 fn recurs(column: &Column) -> bool {
-    column.frequencies().iter().all(|it| *it > 1)
+    column.frequencies().iter().all(|count| *count > 1)
 }
 
 fn is_round(column: &Column) -> bool {
@@ -330,7 +411,7 @@ fn is_round(column: &Column) -> bool {
         .numbers
         .iter()
         .flatten()
-        .all(|it| is_round_number(*it))
+        .all(|number| is_round_number(*number))
 }
 
 /// Whether people would choose the number: 0.5, 64, 125, 1,500 or 4,096.
@@ -347,7 +428,11 @@ fn digits(number: f64) -> String {
 }
 
 fn is_whole(column: &Column) -> bool {
-    column.numbers.iter().flatten().all(|it| it.fract() == 0.0)
+    column
+        .numbers
+        .iter()
+        .flatten()
+        .all(|number| number.fract() == 0.0)
 }
 
 /// Whether the numbers rise or fall at least tenfold. Those of `id` only count the rows.
@@ -356,13 +441,14 @@ fn is_wide_sweep(column: &Column) -> bool {
 }
 
 fn spread(column: &Column) -> f64 {
-    column.spread_in(&Vec::from_iter(0..column.texts.len()))
+    let all_rows: Vec<usize> = (0..column.texts.len()).collect();
+    column.spread_in(&all_rows)
 }
 
 /// Whether the cells begin with numbers that nobody would choose, as `1.23MB` and time stamps do.
 fn is_measured_text(column: &Column) -> bool {
     let number = |text: &String| {
-        text.split(|it: char| !it.is_ascii_digit() && it != '.')
+        text.split(|character: char| !character.is_ascii_digit() && character != '.')
             .next()?
             .parse()
             .ok()
@@ -371,18 +457,19 @@ fn is_measured_text(column: &Column) -> bool {
     numbers.is_some_and(|all| !all.into_iter().all(is_round_number))
 }
 
-/// Whether each group of rows falls into equal parts, each with several rows. A counter hardly does that.
+/// Whether each group of rows falls into equal parts, each with several rows. A counter hardly does
+/// that.
 fn splits_evenly(column: &Column, groups: &[Vec<usize>]) -> bool {
     groups.iter().all(|rows| {
-        let mut texts = Vec::from_iter(rows.iter().map(|row| &column.texts[*row]));
+        let mut texts: Vec<&String> = rows.iter().map(|row| &column.texts[*row]).collect();
         texts.sort();
-        let sizes = Vec::from_iter(texts.chunk_by(PartialEq::eq).map(<[_]>::len));
-        sizes.len() > 1 && sizes.iter().all(|it| *it == sizes[0] && *it > 1)
+        let sizes: Vec<usize> = texts.chunk_by(PartialEq::eq).map(<[_]>::len).collect();
+        sizes.len() > 1 && sizes.iter().all(|size| *size == sizes[0] && *size > 1)
     })
 }
 
 fn is_sweep(column: &Column) -> bool {
-    is_ordered(Vec::from_iter(column.numbers.iter().flatten().copied()))
+    is_ordered(column.numbers.iter().flatten().copied().collect())
 }
 
 /// Whether at least three different numbers only rise or only fall.
@@ -391,16 +478,19 @@ fn is_ordered(mut numbers: Vec<f64>) -> bool {
     numbers.len() > 2 && (numbers.is_sorted() || numbers.iter().rev().is_sorted())
 }
 
-/// Makes a setting of the rate, if the rows of a configuration are a curve of latency over throughput.
+/// Makes a setting of the rate, if the rows of a configuration are a curve of latency over
+/// throughput.
 pub(super) fn find_load(columns: &mut [Column]) {
-    let rates =
-        Vec::from_iter((0..columns.len()).filter(|at| columns[*at].meaning == Meaning::Rate));
+    let rates: Vec<usize> = (0..columns.len())
+        .filter(|at| columns[*at].meaning == Meaning::Rate)
+        .collect();
     let [at] = rates[..] else { return };
     let rate = &columns[at];
     let is_curve = |rows: &&Vec<usize>| {
-        let (rates, spread) = (rate.numbers_in(rows), rate.spread_in(rows));
-        let is_planned = rates.iter().all(|it| is_round_number(*it)) || is_ordered(rates);
-        let mut latencies = columns.iter().filter(|it| it.meaning.is_latency());
+        let rates = rate.numbers_in(rows);
+        let spread = rate.spread_in(rows);
+        let is_planned = rates.iter().all(|number| is_round_number(*number)) || is_ordered(rates);
+        let mut latencies = columns.iter().filter(|column| column.meaning.is_latency());
         latencies.any(|latency| {
             let times = latency.numbers_in(rows);
             let is_steep = is_planned
@@ -410,13 +500,14 @@ pub(super) fn find_load(columns: &mut [Column]) {
                 && (is_steep || spread >= RATES_APART && (is_planned || is_ordered(times)))
         })
     };
-    let mut runs = groups_by(columns, |it| it <= Meaning::Trial);
+    let mut runs = groups_by(columns, |meaning| meaning <= Meaning::Trial);
     runs.retain(|rows| rows.len() > 1);
     let curves = runs.iter().filter(is_curve).count();
-    let is_open = rate.basis == Basis::Usual && !rate.numbers.contains(&Some(0.0));
-    let has_load = columns.iter().any(|it| it.meaning == Meaning::Load);
+    let may_be_load = rate.basis == Basis::Usual && !rate.numbers.contains(&Some(0.0));
+    let has_load = columns.iter().any(|column| column.meaning == Meaning::Load);
     // One configuration with an outlier makes no curves of the others.
-    if is_open && !has_load && curves > 0 && 2 * curves >= runs.len() {
-        (columns[at].meaning, columns[at].basis) = (Meaning::Load, Basis::Guessed);
+    if may_be_load && !has_load && curves > 0 && 2 * curves >= runs.len() {
+        columns[at].meaning = Meaning::Load;
+        columns[at].basis = Basis::Guessed;
     }
 }

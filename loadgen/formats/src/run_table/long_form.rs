@@ -1,4 +1,5 @@
-//! Turns a table with one figure in each row (`setup,metric,value`) into one with a column for each metric.
+//! Turns a table with one figure in each row (`setup,metric,value`) into one with a column for each
+//! metric.
 
 use std::collections::HashMap;
 
@@ -20,7 +21,11 @@ const SAMPLE: usize = 100;
 /// Returns the words of a cell that names a statistic.
 fn statistic(cell: &str) -> Option<Words> {
     let is_word = cell.starts_with(char::is_alphabetic) && !is_too_long(cell);
-    is_word.then(|| Words::of(cell)).filter(Words::is_statistic)
+    if !is_word {
+        return None;
+    }
+    let words = Words::split(cell);
+    words.is_statistic().then_some(words)
 }
 
 pub(super) fn is_value(name: &str) -> bool {
@@ -29,9 +34,11 @@ pub(super) fn is_value(name: &str) -> bool {
 
 /// Returns the position of the values, if the header names no figure itself.
 pub(super) fn value_column(header: &[String], choices: &Choices) -> Option<usize> {
-    let mut meanings = header.iter().filter_map(|it| choices.meaning(it));
-    let has_figure = meanings.any(Meaning::is_figure);
-    header.iter().position(|it| !has_figure && is_value(it))
+    let mut meanings = header.iter().filter_map(|name| choices.meaning(name));
+    if meanings.any(Meaning::is_figure) {
+        return None;
+    }
+    header.iter().position(|name| is_value(name))
 }
 
 /// Returns the column whose cells name the figures.
@@ -39,16 +46,41 @@ pub(super) fn metric_column(columns: &[Column], choices: &Choices) -> Option<usi
     let evidence = |at: &usize| {
         let cells = columns[*at].texts.iter().take(SAMPLE);
         let meanings = cells
-            .filter(|it| !is_too_long(it))
-            .filter_map(|it| choices.meaning(it));
+            .filter(|cell| !is_too_long(cell))
+            .filter_map(|cell| choices.meaning(cell));
         let is_named = METRICS.contains(&&*normal_name(&columns[*at].name));
-        (is_named, meanings.filter(|it| it.is_figure()).count())
+        (
+            is_named,
+            meanings.filter(|meaning| meaning.is_figure()).count(),
+        )
     };
     let best = (0..columns.len()).max_by_key(evidence);
     best.filter(|at| evidence(at) > (false, 0))
 }
 
-/// Gathers the rows that agree in all but their metric. A metric that comes again begins a further row.
+/// Whether a column identifies the run. Each metric of a run may have its own timestamp, remark,
+/// deviation or index.
+fn is_key_column(column: &Column, choices: &Choices) -> bool {
+    let has_words = column
+        .texts
+        .iter()
+        .any(|text| text.starts_with(char::is_alphabetic));
+    let describes_value =
+        column.words().is_statistic() || column.name.starts_with(UNNAMED) && !has_words;
+    column.is_from_path
+        || choices.meaning(&column.name).is_some()
+        || !describes_value && !column.words().is_incidental(has_words)
+}
+
+/// Whether a column holds the statistic, as in `latency_ms,p99`. `low` and `high` alone are labels.
+fn is_statistic_column(column: &Column, choices: &Choices) -> bool {
+    let is_usual = |cell: &String| statistic(cell).is_some_and(|words| words.meaning().is_some());
+    choices.explicit_meaning(&column.name).is_none()
+        && column.texts.iter().take(SAMPLE).any(is_usual)
+}
+
+/// Gathers the rows that agree in all but their metric. A metric that comes again begins a further
+/// row.
 pub(super) fn widen(
     columns: Vec<Column>,
     value: usize,
@@ -57,37 +89,35 @@ pub(super) fn widen(
     let Some(metric) = metric_column(&columns, choices).filter(|at| *at != value) else {
         return Ok(columns);
     };
-    let is_unit = |it: &Column| UNITS.contains(&&*normal_name(&it.name));
+    let is_unit = |column: &Column| UNITS.contains(&&*normal_name(&column.name));
     let unit = columns.iter().position(is_unit);
     let is_kept = |at: &usize| ![Some(value), Some(metric), unit].contains(&Some(*at));
-    let kept = Vec::from_iter((0..columns.len()).filter(is_kept).map(|at| &columns[at]));
-    // Each metric may have its own time stamp, remark, deviation or index.
-    let is_key = Vec::from_iter(kept.iter().map(|it| {
-        let has_words = it
-            .texts
-            .iter()
-            .any(|it| it.starts_with(char::is_alphabetic));
-        let is_of_value = it.words().is_statistic() || it.name.starts_with(UNNAMED) && !has_words;
-        it.is_from_path
-            || choices.meaning(&it.name).is_some()
-            || !is_of_value && !it.words().is_incidental(has_words)
-    }));
-    // A further column may hold the statistic, as in `latency_ms,p99`. `low` and `high` alone are labels.
-    let has_statistics = Vec::from_iter(kept.iter().map(|it| {
-        let is_usual = |cell: &String| statistic(cell).is_some_and(|it| it.meaning().is_some());
-        choices.of(&it.name).is_none() && it.texts.iter().take(SAMPLE).any(is_usual)
-    }));
+    let kept: Vec<&Column> = (0..columns.len())
+        .filter(is_kept)
+        .map(|at| &columns[at])
+        .collect();
+    let is_key: Vec<bool> = kept
+        .iter()
+        .map(|column| is_key_column(column, choices))
+        .collect();
+    let has_statistics: Vec<bool> = kept
+        .iter()
+        .map(|column| is_statistic_column(column, choices))
+        .collect();
     let mut targets: HashMap<String, usize> = HashMap::new();
-    let mut wide = Vec::from_iter(kept.iter().map(|column| Column {
-        is_from_path: column.is_from_path,
-        ..Column::new(column.name.clone())
-    }));
-    // Such a column keeps only the cell of a row's first metric.
+    let mut wide: Vec<Column> = kept
+        .iter()
+        .map(|column| Column {
+            is_from_path: column.is_from_path,
+            ..Column::new(column.name.clone())
+        })
+        .collect();
+    // A column that is not a key keeps only the cell of a row's first metric.
     for (column, is_key) in wide.iter_mut().zip(&is_key) {
         column.is_partial = !is_key;
     }
     let mut rows_of_key: HashMap<Vec<&str>, Vec<usize>> = HashMap::new();
-    let mut earlier: HashMap<(Vec<&str>, usize), usize> = HashMap::new();
+    let mut occurrences: HashMap<(Vec<&str>, usize), usize> = HashMap::new();
     let mut first_lines: Vec<&Line> = Vec::new();
     for (row, line) in columns[value].lines.iter().enumerate() {
         let mut name = columns[metric].texts[row].clone();
@@ -98,7 +128,10 @@ pub(super) fn widen(
                 Cause::Blank,
             ));
         }
-        let mut cells = Vec::from_iter(kept.iter().map(|it| it.texts[row].as_str()));
+        let mut cells: Vec<&str> = kept
+            .iter()
+            .map(|column| column.texts[row].as_str())
+            .collect();
         for (cell, has_statistics) in cells.iter_mut().zip(&has_statistics) {
             if *has_statistics && statistic(cell).is_some() {
                 name += &format!(" {}", std::mem::take(cell));
@@ -123,8 +156,13 @@ pub(super) fn widen(
             column.is_metric = true;
             wide.push(column);
         }
-        let key = Vec::from_iter(cells.iter().zip(&is_key).filter(|it| *it.1).map(|it| *it.0));
-        let nth = earlier.entry((key.clone(), target)).or_default();
+        let key: Vec<&str> = cells
+            .iter()
+            .zip(&is_key)
+            .filter(|(_, is_key)| **is_key)
+            .map(|(cell, _)| *cell)
+            .collect();
+        let nth = occurrences.entry((key.clone(), target)).or_default();
         let rows = rows_of_key.entry(key).or_default();
         if *nth == rows.len() {
             rows.push(first_lines.len());

@@ -1,4 +1,5 @@
-//! Gives each column the meaning that `--columns` or its name suggests, and settles between columns that compete.
+//! Gives each column the meaning that `--columns` or its name suggests, and settles between columns
+//! that compete.
 
 use std::collections::HashSet;
 
@@ -13,12 +14,13 @@ use super::paths::are_trial_numbers;
 use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
-/// The most rates with further words that are series, such as those of reads and writes. More are variants of one rate.
+/// The most rates with further words that are series, such as those of reads and writes. More are
+/// variants of one rate.
 const MOST_RATES: usize = 3;
 
 pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal> {
     let columns = &mut cells.columns;
-    let all = list_names(columns);
+    let listed_names = list_names(columns);
     let mut names = HashSet::from([String::new()]);
     for column in columns.iter_mut() {
         if !names.insert(normal_name(&column.name)) {
@@ -26,10 +28,10 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
         } else if is_too_long(&column.name) {
             return Err(Refusal::TooLong(cells.header_line.clone(), MAX_LABEL_CHARS));
         }
-        name_alone(column, choices)?;
+        assign_by_name(column, choices)?;
     }
-    if let Some((_, name)) = choices.names.iter().find(|it| !names.contains(&it.1)) {
-        return Err(Refusal::NoColumn(name.clone(), all));
+    if let Some((_, name)) = choices.names.iter().find(|(_, name)| !names.contains(name)) {
+        return Err(Refusal::NoColumn(name.clone(), listed_names));
     }
     settle_paths(columns);
     settle_counts(columns)?;
@@ -39,26 +41,29 @@ pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal
     }
     name_series(columns);
     check_units(columns)?;
-    if columns.iter().any(|it| it.meaning.is_figure()) {
+    if columns.iter().any(|column| column.meaning.is_figure()) {
         Ok(())
     } else {
-        let has_metrics = columns.iter().any(|it| it.is_metric);
-        Err(match metric_column(columns, choices) {
-            Some(0) if !has_metrics && choices.each_row != Some(RowKind::Request) => {
-                Refusal::Transposed(columns[0].name.clone())
-            }
-            _ => match columns.iter().rfind(|it| {
-                it.words().unit().is_some() && !it.words().has("per")
-                    || choices.each_row == Some(RowKind::Request)
-                        && VALUES.iter().any(|word| it.words().has(word))
-            }) {
-                Some(time) => Refusal::OnlyTimes(time.name.clone(), all),
-                None if choices.each_row == Some(RowKind::Request) => {
-                    Refusal::NoRequestLatency(all)
-                }
-                None => Refusal::NoFigure(all),
-            },
-        })
+        Err(explain_missing_figures(columns, choices, listed_names))
+    }
+}
+
+/// Returns the most specific error for a table without a rate or a latency.
+fn explain_missing_figures(columns: &[Column], choices: &Choices, listed_names: String) -> Refusal {
+    let is_request_log = choices.each_row == Some(RowKind::Request);
+    let has_metrics = columns.iter().any(|column| column.is_metric);
+    if metric_column(columns, choices) == Some(0) && !has_metrics && !is_request_log {
+        return Refusal::Transposed(columns[0].name.clone());
+    }
+    let time_column = columns.iter().rfind(|column| {
+        let words = column.words();
+        let has_time_unit = words.unit().is_some() && !words.has("per");
+        has_time_unit || is_request_log && VALUES.iter().any(|word| words.has(word))
+    });
+    match time_column {
+        Some(time) => Refusal::OnlyTimes(time.name.clone(), listed_names),
+        None if is_request_log => Refusal::NoRequestLatency(listed_names),
+        None => Refusal::NoFigure(listed_names),
     }
 }
 
@@ -69,15 +74,19 @@ pub(super) fn list_names(columns: &[Column]) -> String {
 }
 
 /// Gives a column the meaning that it has without regard to the others.
-fn name_alone(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
+fn assign_by_name(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
     let words = column.words();
     column.meaning = choices.meaning(&column.name).unwrap_or(Meaning::Ignore);
     column.unit = words.unit().or(choices.unit);
-    let mut given = column.texts.iter().filter(|it| !is_missing(it)).peekable();
+    let mut given = column
+        .texts
+        .iter()
+        .filter(|text| !is_missing(text))
+        .peekable();
     let is_blank = given.peek().is_none() && !column.texts.is_empty();
     let has_only_words =
-        given.peek().is_some() && given.all(|it| it.starts_with(char::is_alphabetic));
-    if choices.of(&column.name).is_some() {
+        given.peek().is_some() && given.all(|text| text.starts_with(char::is_alphabetic));
+    if choices.explicit_meaning(&column.name).is_some() {
         column.basis = Basis::Chosen;
     } else if column.is_from_path {
         if choices.meaning(column.name.trim_start_matches(PATH_PREFIX)) == Some(Meaning::Trial) {
@@ -109,7 +118,10 @@ fn name_alone(column: &mut Column, choices: &Choices) -> Result<(), Refusal> {
 }
 
 fn with_meaning(columns: &mut [Column], is_wanted: impl Fn(Meaning) -> bool) -> Vec<&mut Column> {
-    let mut found = Vec::from_iter(columns.iter_mut().filter(|it| is_wanted(it.meaning)));
+    let mut found: Vec<&mut Column> = columns
+        .iter_mut()
+        .filter(|column| is_wanted(column.meaning))
+        .collect();
     // The order of the file must not decide anything.
     found.sort_by(|one, other| one.name.cmp(&other.name));
     found
@@ -132,19 +144,22 @@ fn settle_paths(columns: &mut [Column]) {
             if same.is_unknown() {
                 same.meaning = path.meaning;
             }
-            (path.meaning, path.basis) = (Meaning::Ignore, Basis::Repeats);
+            path.meaning = Meaning::Ignore;
+            path.basis = Basis::Repeats;
         }
     }
 }
 
-/// Of `nodes` and `replicas`, neither is the number of replicas. Both are labels.
+/// Columns that compete for one meaning, such as `nodes` and `replicas`, all become labels.
 fn settle_counts(columns: &mut [Column]) -> Result<(), Refusal> {
     for meaning in [Meaning::Replicas, Meaning::Clients, Meaning::Load] {
-        let found = with_meaning(columns, |it| it == meaning);
+        let found = with_meaning(columns, |other| other == meaning);
         if found.len() > 1 && found[0].basis == Basis::Chosen {
             return Err(Refusal::TwoChosen(meaning));
         } else if found.len() > 1 {
-            found.into_iter().for_each(|it| it.meaning = Meaning::Label);
+            for column in found {
+                column.meaning = Meaning::Label;
+            }
         }
     }
     Ok(())
@@ -152,13 +167,16 @@ fn settle_counts(columns: &mut [Column]) -> Result<(), Refusal> {
 
 /// A plain name such as `tps` wins over `write_tps`, and that over `aborts_per_s`.
 fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
-    let mut rates = with_meaning(columns, |it| it == Meaning::Rate);
-    if rates.iter().any(|it| it.basis != Basis::Guessed) {
-        for it in rates.extract_if(.., |it| it.basis == Basis::Guessed) {
-            (it.meaning, it.basis) = (Meaning::Ignore, Basis::Usual);
+    let mut rates = with_meaning(columns, |meaning| meaning == Meaning::Rate);
+    if rates.iter().any(|column| column.basis != Basis::Guessed) {
+        for column in rates.extract_if(.., |column| column.basis == Basis::Guessed) {
+            column.meaning = Meaning::Ignore;
+            column.basis = Basis::Usual;
         }
     }
-    let (plain, longer): (Vec<_>, Vec<_>) = rates.into_iter().partition(|it| it.series.is_empty());
+    let (plain, longer): (Vec<_>, Vec<_>) = rates
+        .into_iter()
+        .partition(|column| column.series.is_empty());
     match (&plain[..], &longer[..]) {
         ([one, other, ..], _) if one.basis != Basis::Chosen => {
             Err(Refusal::TwoRates(one.name.clone(), other.name.clone()))
@@ -168,46 +186,51 @@ fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
         }
         ([], _) => Ok(()),
         _ => {
-            longer
-                .into_iter()
-                .for_each(|it| it.meaning = Meaning::Ignore);
+            for column in longer {
+                column.meaning = Meaning::Ignore;
+            }
             Ok(())
         }
     }
 }
 
+/// Ignores columns that are named like latencies, but are copies, added delays or not times.
 fn settle_latencies(columns: &mut [Column]) {
     let has_plain = columns
         .iter()
-        .any(|it| it.meaning.is_figure() && it.series.is_empty());
+        .any(|column| column.meaning.is_figure() && column.series.is_empty());
     let mut latencies = with_meaning(columns, Meaning::is_latency);
     let is_plain_statistic =
-        |it: &&mut Column| it.meaning > Meaning::Latency && it.series.is_empty();
+        |column: &&mut Column| column.meaning > Meaning::Latency && column.series.is_empty();
     let has_statistic = latencies.iter().any(is_plain_statistic);
-    let names_units = latencies.iter().any(|it| it.words().unit().is_some());
+    let names_units = latencies
+        .iter()
+        .any(|column| column.words().unit().is_some());
     for at in 0..latencies.len() {
-        let it = &latencies[at];
-        // A bare latency may be a delay that the experiment has added: beside percentiles, or in round steps.
-        let may_be_delay = it.meaning == Meaning::Latency
-            && if it.series.is_empty() {
+        let column = &latencies[at];
+        // A bare latency may be a delay that the experiment has added: beside percentiles, or in
+        // round steps.
+        let may_be_delay = column.meaning == Meaning::Latency
+            && if column.series.is_empty() {
                 has_statistic
             } else {
-                it.has_round_steps()
+                column.has_round_steps()
             };
         // Beside `p99_ms`, `queue_p99` is not a time.
-        let is_bare = it
+        let is_bare = column
             .texts
             .iter()
-            .all(|it| is_number(it) || !begins_number(it));
-        let is_optional = names_units || has_plain && it.meaning == Meaning::Mean;
-        let lacks_unit = is_optional && !it.series.is_empty() && it.unit.is_none() && is_bare;
+            .all(|text| is_number(text) || !begins_number(text));
+        let is_optional = names_units || has_plain && column.meaning == Meaning::Mean;
+        let lacks_unit =
+            is_optional && !column.series.is_empty() && column.unit.is_none() && is_bare;
         let is_copy = latencies[..at].iter().any(|other| {
             (other.meaning, other.unit, &other.series, &other.texts)
-                == (it.meaning, it.unit, &it.series, &it.texts)
+                == (column.meaning, column.unit, &column.series, &column.texts)
         });
-        if it.basis != Basis::Chosen && is_copy {
+        if column.basis != Basis::Chosen && is_copy {
             latencies[at].basis = Basis::Repeats;
-        } else if it.basis == Basis::Chosen || !may_be_delay && !lacks_unit {
+        } else if column.basis == Basis::Chosen || !may_be_delay && !lacks_unit {
             continue;
         }
         latencies[at].meaning = Meaning::Ignore;
@@ -236,23 +259,29 @@ fn name_series(columns: &mut [Column]) {
     }
 }
 
-/// Refuses a column of units that contradicts how a figure is read. It does not say which figure it belongs to.
+/// Refuses a column of units that contradicts how a figure is read. It does not say which figure it
+/// belongs to.
 fn check_units(columns: &[Column]) -> Result<(), Refusal> {
-    let has_rate = columns.iter().any(|it| it.meaning == Meaning::Rate);
-    let latencies = Vec::from_iter(columns.iter().filter(|it| it.meaning.is_latency()));
-    let bare = latencies.iter().find(|it| it.words().unit().is_none());
-    let chosen = bare.and_then(|it| it.unit);
+    let has_rate = columns.iter().any(|column| column.meaning == Meaning::Rate);
+    let latencies: Vec<&Column> = columns
+        .iter()
+        .filter(|column| column.meaning.is_latency())
+        .collect();
+    let bare = latencies
+        .iter()
+        .find(|column| column.words().unit().is_none());
+    let chosen = bare.and_then(|column| column.unit);
     let contradicts = |cell: &&String| {
-        let words = Words::of(cell);
+        let words = Words::split(cell);
         if unit(cell).is_some() || cell.ends_with("/op") {
             has_rate && latencies.is_empty() || chosen.is_some() && chosen != words.unit()
         } else {
             has_rate && words.has_other_scale()
         }
     };
-    let is_units = |it: &&Column| it.is_unknown() && it.words().has("unit units");
+    let is_units = |column: &&Column| column.is_unknown() && column.words().has("unit units");
     for column in columns.iter().filter(is_units) {
-        let mut cells = column.texts.iter().filter(|it| !is_too_long(it));
+        let mut cells = column.texts.iter().filter(|text| !is_too_long(text));
         if let Some(cell) = cells.find(contradicts) {
             return Err(Refusal::OtherUnit(column.name.clone(), cell.clone()));
         }

@@ -1,4 +1,5 @@
-//! A log with a row for each metric is no request log until `--where` selects one metric.
+//! Detects logs with a row for each metric. They are read as request logs only if `--where` selects
+//! one metric.
 
 use super::cells::{is_time, is_too_long};
 use super::choices::Choices;
@@ -40,7 +41,7 @@ impl<'c> MetricRows<'c> {
         }
         let position = columns.iter().position(|column| {
             let has_metrics = METRICS.contains(&&*normal_name(&column.name))
-                && choices.of(&column.name) != Some(Meaning::Label)
+                && choices.explicit_meaning(&column.name) != Some(Meaning::Label)
                 || is_value(&values) && has_metric_names(column, choices);
             column.name != values.name && column.varies() && has_metrics
         })?;
@@ -70,24 +71,26 @@ impl<'c> MetricRows<'c> {
         let metric = self.selected(choices).map(|selected| selected.name);
         let likely = metrics.iter().find(|name| names_time(name));
         let metric = metric.as_ref().or(likely).unwrap_or(&metrics[0]);
-        let unit = Words::of(metric)
+        let unit = Words::split(metric)
             .unit()
             .or(choices.unit)
             .unwrap_or(Unit::Ms);
 
-        let mut cure = choices.clone();
+        let mut suggested = choices.clone();
         let own = [&self.names.name, &self.values.name].map(|name| normal_name(name));
-        cure.names
+        suggested
+            .names
             .retain(|(meaning, name)| !meaning.is_figure() && !own.contains(name));
-        cure.names
+        suggested
+            .names
             .push((Meaning::Latency, self.values.name.clone()));
-        cure.unit = Some(unit);
-        cure.each_row = Some(super::RowKind::Request);
+        suggested.unit = Some(unit);
+        suggested.each_row = Some(super::RowKind::Request);
         let mut words: Vec<String> = sources
             .iter()
             .map(|source| source.path.display().to_string())
             .collect();
-        words.extend(cure.arguments());
+        words.extend(suggested.arguments());
         words.extend([
             "--where".to_owned(),
             format!("{}={metric}", self.names.name),
@@ -112,7 +115,7 @@ impl<'c> MetricRows<'c> {
 }
 
 fn has_metric_names(column: &Column, choices: &Choices) -> bool {
-    choices.of(&column.name).is_none()
+    choices.explicit_meaning(&column.name).is_none()
         && !column.is_from_path
         && column
             .texts
@@ -126,7 +129,7 @@ fn is_identifier(text: &str) -> bool {
 }
 
 fn names_time(name: &str) -> bool {
-    let words = Words::of(name);
+    let words = Words::split(name);
     words.meaning() == Some(Meaning::Latency)
         || words.has("latency duration")
         || words.unit().is_some()

@@ -1,4 +1,5 @@
-//! Reads a table of results that Telegraft has not written: CSV files with one row per run or per request.
+//! Reads a table of results that Telegraft has not written: CSV files with one row per run or per
+//! request.
 //!
 //! | file | subject |
 //! |---|---|
@@ -68,7 +69,8 @@ pub struct RunTable {
     pub skipped: Skipped,
     /// Present if the files are request logs. The table then has one row per configuration.
     pub requests: Option<Requests>,
-    /// Whether the rows are read as trials, although they have bare latencies and the user has not said so.
+    /// Whether the rows are read as trials, although they have bare latencies and the user has not
+    /// said so.
     pub may_be_requests: bool,
 }
 
@@ -97,23 +99,24 @@ impl RunTable {
                 column.numbers.fill(None);
             }
         }
-        if columns
+        let metrics = columns
             .iter()
-            .filter(|it| it.meaning > Meaning::Ignore)
-            .count()
-            > MAX_FIGURES
-        {
+            .filter(|column| column.meaning > Meaning::Ignore);
+        if metrics.count() > MAX_FIGURES {
             return Err(Refusal::TooWide(MAX_FIGURES, "metrics"));
         }
         let configurations = groups_by(&columns, Meaning::is_setting);
-        let figures = columns.iter().filter(|it| it.meaning.is_figure());
-        let labels = columns.iter().filter(|it| it.meaning.is_setting());
-        let mut labels = labels.flat_map(|it| zip(&it.texts, &it.lines));
-        if figures.flat_map(|it| &it.numbers).all(Option::is_none) {
+        let figures = columns.iter().filter(|column| column.meaning.is_figure());
+        let labels = columns.iter().filter(|column| column.meaning.is_setting());
+        let mut labels = labels.flat_map(|column| zip(&column.texts, &column.lines));
+        if figures
+            .flat_map(|column| &column.numbers)
+            .all(Option::is_none)
+        {
             return Err(Refusal::NoRows);
         } else if configurations.len() > MAX_CONFIGURATIONS {
             return Err(Refusal::TooMany(MAX_CONFIGURATIONS, "configurations"));
-        } else if let Some((_, line)) = labels.find(|it| is_too_long(it.0)) {
+        } else if let Some((_, line)) = labels.find(|(text, _)| is_too_long(text)) {
             return Err(Refusal::TooLong(line.clone(), MAX_LABEL_CHARS));
         }
         Ok(RunTable {
@@ -148,7 +151,8 @@ impl RunTable {
         }
     }
 
-    /// Returns the rows that have the same settings and the same trial number, in groups of several.
+    /// Returns the rows that have the same settings and the same trial number, in groups of
+    /// several.
     pub fn repeated_trials(&self) -> Vec<Vec<usize>> {
         let is_numbered = self
             .columns
@@ -241,7 +245,8 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         return Ok(());
     };
     let is_chosen = latency.basis == Basis::Chosen;
-    // `--columns latency=latency_ms` says nothing new about the column. It is an older way to say `--each-row trial`.
+    // `--columns latency=latency_ms` says nothing new about the column. It is an older way to say
+    // `--each-row trial`.
     if is_chosen && latency.words().meaning() == Some(Meaning::Latency) {
         return Ok(());
     }
@@ -270,26 +275,39 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
 
 /// Refuses a time series. Its rows are not independent trials.
 fn refuse_time_series(columns: &[Column]) -> Result<(), Refusal> {
-    let mut runs = groups_by(columns, |it| it <= Meaning::Trial);
-    let is_count = |it: &Column| (Meaning::Replicas..=Meaning::Trial).contains(&it.meaning);
+    let mut runs = groups_by(columns, |meaning| meaning <= Meaning::Trial);
+    let is_count = |column: &Column| (Meaning::Replicas..=Meaning::Trial).contains(&column.meaning);
     if !columns.iter().any(is_count) {
         // An unknown measurement may have become a label, and so have split a series.
-        runs.push(Vec::from_iter(0..columns[0].texts.len()));
+        runs.push((0..columns[0].texts.len()).collect());
     }
-    let is_clock = |it: &&Column| it.is_unknown() && Words::of(&it.name).is_clock();
+    let is_clock = |column: &&Column| column.is_unknown() && Words::split(&column.name).is_clock();
     for clock in columns.iter().filter(is_clock) {
-        // Of a time of day, the seconds are enough to show even steps.
-        let seconds = |row: usize| clock.texts[row].split([':', 'Z', '+']).nth(2)?.parse().ok();
-        let time = |row: usize| clock.numbers[row].or_else(|| seconds(row));
-        let is_series = |rows: &Vec<usize>| {
-            let step = |it: &[usize]| Some(time(it[1])? - time(it[0])?);
-            let steps = Vec::from_iter(rows.windows(2).filter_map(step).take(4));
-            let is_even = |it: &f64| (it - steps[0]).abs() < steps[0] / 10.0;
-            steps.len() > 1 && steps.iter().all(is_even)
-        };
-        if runs.iter().any(is_series) {
+        if runs.iter().any(|rows| advances_evenly(clock, rows)) {
             return Err(Refusal::TimeSeries(clock.name.clone()));
         }
     }
     Ok(())
+}
+
+/// Whether the first few steps of a time column are within 10 % of the first step.
+fn advances_evenly(clock: &Column, rows: &[usize]) -> bool {
+    let steps: Vec<f64> = rows
+        .windows(2)
+        .filter_map(|pair| Some(time_at(clock, pair[1])? - time_at(clock, pair[0])?))
+        .take(4)
+        .collect();
+    steps.len() > 1
+        && steps
+            .iter()
+            .all(|step| (step - steps[0]).abs() < steps[0] / 10.0)
+}
+
+/// Returns a cell's number, or the seconds of a time of day, which are enough to show even steps.
+fn time_at(clock: &Column, row: usize) -> Option<f64> {
+    if let Some(number) = clock.numbers[row] {
+        return Some(number);
+    }
+    let seconds = clock.texts[row].split([':', 'Z', '+']).nth(2)?;
+    seconds.parse().ok()
 }

@@ -1,5 +1,6 @@
-//! What the names of columns usually mean. A figure's name may have further words, as in `p99_read_ms`, unless one of them
-//! makes something else of it: neither `target_tps` nor `throughput (MB/s)` is the rate.
+//! What the names of columns usually mean. A figure's name may have further words, as in
+//! `p99_read_ms`, unless one of them makes something else of it: neither `target_tps` nor
+//! `throughput (MB/s)` is the rate.
 
 use strum::{Display, EnumString, VariantNames};
 
@@ -114,54 +115,66 @@ const AMOUNTS: &str = "operations ops requests messages duration second seconds 
 const MEASURED: &str = "total errors failed failures elapsed index min max avg mean median std stdev stddev latency lat \
     throughput tps p50 p75 p90 p95 p99";
 
-/// The same for columns that may have words.
+/// Words for outcomes, timestamps and notes, which differ between trials and may hold text.
 const REMARKS: &str = "error success successful ok time timestamp date datetime started created finished note notes comment comments remark remarks";
 
 /// The words of a name, in lower case: `Requests/sec` has `requests`, `per` and `sec`.
 pub(super) struct Words(Vec<String>);
 
 pub(super) fn is_in(list: &str, word: &str) -> bool {
-    list.split(' ').any(|it| it == word)
+    list.split(' ').any(|entry| entry == word)
 }
 
 impl Words {
-    pub(super) fn of(name: &str) -> Words {
+    pub(super) fn split(name: &str) -> Words {
         let mut spaced = String::new();
         let name = name.replace("99.9", "999").replace("99_9", "999");
         for c in name.replace('/', " per ").chars() {
             let begins_word = c.is_uppercase()
-                && spaced.ends_with(|it: char| it.is_ascii_lowercase())
+                && spaced.ends_with(|last: char| last.is_ascii_lowercase())
                 || c.is_alphabetic() && spaced.ends_with(char::is_numeric);
-            spaced.extend(begins_word.then_some(' ').into_iter().chain([c]));
+            if begins_word {
+                spaced.push(' ');
+            }
+            spaced.push(c);
         }
         let words = spaced.split(|c: char| !c.is_alphanumeric() && c != '%');
-        let words = words.filter(|it| !it.is_empty());
+        let words = words.filter(|word| !word.is_empty());
         Words(words.map(str::to_lowercase).collect())
     }
 
-    /// Whether one of the words is in a list with spaces.
+    /// Whether one of the words is in a space-separated list.
     pub(super) fn has(&self, list: &str) -> bool {
         self.0.iter().any(|word| is_in(list, word))
     }
 
     /// Joins the words that are in none of the lists, and are not a unit of time.
     pub(super) fn without(&self, lists: &[&str]) -> String {
-        let is_kept = |word: &&str| unit(word).is_none() && !lists.iter().any(|it| is_in(it, word));
+        let is_kept =
+            |word: &&str| unit(word).is_none() && !lists.iter().any(|list| is_in(list, word));
         self.0.iter().map(String::as_str).filter(is_kept).collect()
     }
 
-    /// Returns the unit, unless there are two. The `s` of `last_10s` and the `us` of `us_east` are none.
+    /// Returns the unit of time, unless the name has two different ones.
     pub(super) fn unit(&self) -> Option<Unit> {
-        let is_amount = |it: &String| it.parse::<u32>().is_ok() && !is_in("50 90 95 99 999", it);
-        let at_word = |(at, word): (usize, &String)| {
-            let is_region = self
-                .0
-                .get(at + 1)
-                .is_some_and(|it| is_in("east west central", it));
-            unit(word).filter(|_| !is_region && !self.0[..at].last().is_some_and(is_amount))
-        };
-        let mut units = self.0.iter().enumerate().filter_map(at_word);
-        units.next().filter(|first| units.all(|it| it == *first))
+        let mut units = (0..self.0.len()).filter_map(|position| self.unit_at(position));
+        let first = units.next()?;
+        units.all(|other| other == first).then_some(first)
+    }
+
+    /// Reads one word as a unit. The `s` of `last_10s` and the `us` of `us_east` are not units.
+    fn unit_at(&self, position: usize) -> Option<Unit> {
+        let is_region = self
+            .0
+            .get(position + 1)
+            .is_some_and(|next| is_in("east west central", next));
+        let follows_amount = self.0[..position]
+            .last()
+            .is_some_and(|word| word.parse::<u32>().is_ok() && !is_in("50 90 95 99 999", word));
+        if is_region || follows_amount {
+            return None;
+        }
+        unit(&self.0[position])
     }
 
     /// Whether the column may say when something happened.
@@ -172,7 +185,7 @@ impl Words {
 
     /// Whether a rate of this name counts something else than single operations in a second.
     pub(super) fn has_other_scale(&self) -> bool {
-        self.has(SCALES) || self.unit().map_or(self.has("per"), |it| it != Unit::S)
+        self.has(SCALES) || self.unit().map_or(self.has("per"), |unit| unit != Unit::S)
     }
 
     /// Whether the name is that of a usual setting, such as `num_threads` or `target_rps`.
@@ -192,9 +205,11 @@ impl Words {
         self.has(AMOUNTS) && !self.suggests_setting()
     }
 
-    /// Whether the column probably has no setting. `max` is a measurement if it has numbers, and a setting if it `has_words`.
+    /// Whether the column probably has no setting. `max` is a measurement if it has numbers, and a
+    /// setting if it `has_words`.
     pub(super) fn is_incidental(&self, has_words: bool) -> bool {
-        // A second rate may be the offered one, and a bare latency a delay that the experiment has added.
+        // A second rate may be the offered one, and a bare latency a delay that the experiment has
+        // added.
         let may_be_set = matches!(self.meaning(), Some(Meaning::Rate | Meaning::Latency));
         let is_measured = self.has(MEASURED) || self.meaning().is_some_and(Meaning::is_figure);
         let is_incidental = self.has(REMARKS) || is_measured && !has_words && !may_be_set;
@@ -212,7 +227,11 @@ impl Words {
 
     /// Whether the words name a statistic and nothing else, such as `p75` or `stddev`.
     pub(super) fn is_statistic(&self) -> bool {
-        let is_word = |it: &String| [MEANS, MEDIANS, DERIVED].iter().any(|list| is_in(list, it));
+        let is_word = |word: &String| {
+            [MEANS, MEDIANS, DERIVED]
+                .iter()
+                .any(|list| is_in(list, word))
+        };
         self.0.len() == 1 && (is_word(&self.0[0]) || self.percentile().is_some())
     }
 
@@ -226,19 +245,23 @@ impl Words {
         if self.plain_meaning().is_some() {
             return String::new();
         }
-        let percentile = self.percentile().map(|it| it.0);
-        let is_further = |(at, word): &(usize, &String)| {
-            let lists = [LATENCIES, FILLERS, MEANS, MEDIANS, "th %"];
-            let is_usual = unit(word).is_some() || lists.iter().any(|it| is_in(it, word));
-            !is_usual && percentile != Some(*at)
-        };
-        let further = self.0.iter().enumerate().filter(is_further);
-        Vec::from_iter(further.map(|it| it.1.as_str())).join(" ")
+        let percentile_position = self.percentile().map(|(position, _)| position);
+        let lists = [LATENCIES, FILLERS, MEANS, MEDIANS, "th %"];
+        let mut further = Vec::new();
+        for (position, word) in self.0.iter().enumerate() {
+            let is_usual = unit(word).is_some() || lists.iter().any(|list| is_in(list, word));
+            if !is_usual && percentile_position != Some(position) {
+                further.push(word.as_str());
+            }
+        }
+        further.join(" ")
     }
 
-    /// Whether two neighbours say "a second". `ops_s` is a rate, but `op_s` and `s/op` are times.
+    /// Whether a word of the list `first` is followed by the unit of seconds. `ops_s` is a rate,
+    /// but `op_s` and `s/op` are times.
     pub(super) fn has_per_second(&self, first: &str) -> bool {
-        let is_divided = |it: &[String]| is_in(first, &it[0]) && unit(&it[1]) == Some(Unit::S);
+        let is_divided =
+            |pair: &[String]| is_in(first, &pair[0]) && unit(&pair[1]) == Some(Unit::S);
         self.0.windows(2).any(is_divided)
     }
 
@@ -271,7 +294,7 @@ impl Words {
 
     /// Whether the number is asked for or derived, and so is not a measurement of its own.
     pub(super) fn is_secondary(&self) -> bool {
-        let is_derived = |it: &String| is_in(DERIVED, it.trim_end_matches(char::is_numeric));
+        let is_derived = |word: &String| is_in(DERIVED, word.trim_end_matches(char::is_numeric));
         self.has(TARGETS) || self.0.iter().any(is_derived)
     }
 
@@ -297,7 +320,7 @@ impl Words {
             let digits = word.trim_start_matches('p').trim_end_matches('%');
             let next = self.0.get(at + 1);
             let is_marked = digits.len() < word.len()
-                || next.is_some_and(|it| is_in("th % percentile pct", it));
+                || next.is_some_and(|word| is_in("th % percentile pct", word));
             (is_marked && digits.parse::<u32>().is_ok()).then_some((at, digits))
         })
     }
@@ -308,16 +331,20 @@ impl Words {
             return None;
         } else if self.is_rate() || self.has_per_second("per") {
             let is_other = [LATENCIES, "time duration cpu ratio pct percent %"];
-            let is_other = is_other.iter().any(|it| self.has(it)) || self.has(ERROR);
+            let is_other = is_other.iter().any(|list| self.has(list)) || self.has(ERROR);
             return (!is_other && self.percentile().is_none()).then_some(Meaning::Rate);
         } else if self.has(RATES) || self.has(NO_TIMES) {
             return None;
         }
         // `writes_s` may be a rate.
-        let is_plural_s = |it: &[String]| it[0].ends_with('s') && it[1] == "s";
+        let is_plural_s = |pair: &[String]| pair[0].ends_with('s') && pair[1] == "s";
         let has_unit = self.unit().is_some() && !self.0.windows(2).any(is_plural_s);
         let is_time = has_unit || self.has(LATENCIES) || self.has("rtt time");
-        let is_digits = |at: usize| self.0.get(at).is_some_and(|it| it.parse::<u32>().is_ok());
+        let is_digits = |at: usize| {
+            self.0
+                .get(at)
+                .is_some_and(|word| word.parse::<u32>().is_ok())
+        };
         match self.percentile() {
             // `p99.5` is not a p99.
             Some((at, _)) if is_digits(at + 1) => None,
@@ -356,5 +383,5 @@ pub(super) fn unit(word: &str) -> Option<Unit> {
 /// Whether a cell has what people and programs write for a missing value.
 pub(super) fn is_missing(cell: &str) -> bool {
     let missing = ["", "-", "–", "—", "na", "n/a", "nan", "null", "none"];
-    missing.iter().any(|it| it.eq_ignore_ascii_case(cell)) || is_formula_error(cell)
+    missing.iter().any(|word| word.eq_ignore_ascii_case(cell)) || is_formula_error(cell)
 }

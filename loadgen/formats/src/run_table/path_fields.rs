@@ -175,7 +175,7 @@ impl<'p> Token<'p> {
     }
 
     fn is_trial(&self) -> bool {
-        Words::of(self.text).meaning() == Some(Meaning::Trial)
+        Words::split(self.text).meaning() == Some(Meaning::Trial)
     }
 
     /// Whether it names a number after it, and never one before it.
@@ -184,11 +184,11 @@ impl<'p> Token<'p> {
     }
 
     fn is_setting(&self) -> bool {
-        Words::of(self.text).is_setting()
+        Words::split(self.text).is_setting()
     }
 
     fn may_name_number(&self) -> bool {
-        let words = Words::of(self.text);
+        let words = Words::split(self.text);
         words.is_setting() || words.suggests_setting() || words.is_rate()
     }
 }

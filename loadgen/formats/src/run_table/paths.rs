@@ -1,4 +1,5 @@
-//! Turns what differs in the paths of several files into columns: `raft/nodes3.csv` has `nodes` 3 and `file` raft.
+//! Turns what differs in the paths of several files into columns: `raft/nodes3.csv` has `nodes` 3
+//! and `file` raft.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -16,7 +17,7 @@ pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
     let names: Vec<String> = settings.map(|(name, _)| name).collect();
     let mut columns = Vec::new();
     for name in names {
-        let value = |field: &Field| Some(field.setting.clone().filter(|own| own.0 == name)?.1);
+        let value = |field: &Field| setting_value(field, &name);
         let occurs_once = |fields: &Vec<Field>| fields.iter().filter_map(value).count() == 1;
         if name != REST && rests.iter().all(occurs_once) {
             columns.push((
@@ -28,34 +29,11 @@ pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
             }
         }
     }
-    // Remove the common end, and then the common beginning.
-    for _ in 0..2 {
-        while rests
-            .iter()
-            .all(|rest| rest.len() > 1 && rest.last() == rests[0].last())
-        {
-            rests.iter_mut().for_each(|rest| drop(rest.pop()));
-        }
-        rests.iter_mut().for_each(|rest| rest.reverse());
-    }
-    let join = |rest: &Vec<Field>| {
-        let texts: Vec<&str> = rest.iter().map(|field| field.text.as_str()).collect();
-        if texts.is_empty() {
-            "-".to_owned()
-        } else {
-            texts.join("-")
-        }
-    };
-    let rests: Vec<String> = rests.iter().map(join).collect();
-    // In `raft_1` and `paxos_1`, the number has no name.
-    let split = |rest: &String| {
-        let (word, number) = rest.rsplit_once('-')?;
-        let is_numbered = !word.contains(char::is_numeric) && number.parse::<u64>().is_ok();
-        is_numbered.then(|| (word.to_owned(), number.to_owned()))
-    };
+    remove_common_ends(&mut rests);
+    let rests: Vec<String> = rests.iter().map(|rest| join_fields(rest)).collect();
     match rests
         .iter()
-        .map(split)
+        .map(|rest| split_trailing_number(rest))
         .collect::<Option<(Vec<_>, Vec<_>)>>()
     {
         Some((words, numbers)) => columns.extend([
@@ -74,6 +52,46 @@ pub(super) fn columns(paths: &[PathBuf]) -> Vec<(String, Vec<String>)> {
     columns
 }
 
+fn setting_value(field: &Field, name: &str) -> Option<String> {
+    let (setting, value) = field.setting.as_ref()?;
+    (setting == name).then(|| value.clone())
+}
+
+/// Removes the common suffix, and then the common prefix. No path loses its last field.
+fn remove_common_ends(paths: &mut [Vec<Field>]) {
+    while paths
+        .iter()
+        .all(|fields| fields.len() > 1 && fields.last() == paths[0].last())
+    {
+        for fields in paths.iter_mut() {
+            fields.pop();
+        }
+    }
+    while paths
+        .iter()
+        .all(|fields| fields.len() > 1 && fields.first() == paths[0].first())
+    {
+        for fields in paths.iter_mut() {
+            fields.remove(0);
+        }
+    }
+}
+
+fn join_fields(fields: &[Field]) -> String {
+    if fields.is_empty() {
+        return "-".to_owned();
+    }
+    let texts: Vec<&str> = fields.iter().map(|field| field.text.as_str()).collect();
+    texts.join("-")
+}
+
+/// Splits `raft-1` into a word and a number. Beside `paxos-1`, the word does not name the number.
+fn split_trailing_number(text: &str) -> Option<(String, String)> {
+    let (word, number) = text.rsplit_once('-')?;
+    let is_numbered = !word.contains(char::is_numeric) && number.parse::<u64>().is_ok();
+    is_numbered.then(|| (word.to_owned(), number.to_owned()))
+}
+
 /// Splits each path. `run_1_nodes_3` has 3 nodes only if the runs are numbered like trials.
 fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
     let last_numbers: Vec<String> = paths.iter().filter_map(|path| last_number(path)).collect();
@@ -90,7 +108,7 @@ fn split_all(paths: &[PathBuf]) -> Vec<Vec<Field>> {
     let trials: Vec<String> = split(true)
         .flatten()
         .filter_map(|field| field.setting)
-        .filter(|(name, _)| Words::of(name).meaning() == Some(Meaning::Trial))
+        .filter(|(name, _)| Words::split(name).meaning() == Some(Meaning::Trial))
         .map(|(_, number)| number)
         .collect();
     split(are_trial_numbers(&trials)).collect()

@@ -33,7 +33,9 @@ pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices)
             column.is_flag = named == Some(Meaning::Errors) && can_be_flag(column);
             column.meaning = Meaning::Label;
         } else if is_numbered {
-            pooled.extend(column.varies().then_some(at));
+            if column.varies() {
+                pooled.push(at);
+            }
         } else if !column.meaning.is_setting() && column.meaning != Meaning::Latency {
             if column.meaning != Meaning::Ignore {
                 column.meaning = Meaning::Ignore;

@@ -58,7 +58,7 @@ struct Group {
 
 /// The state of the second pass.
 struct Grouping {
-    /// They get one row for each group.
+    /// The output columns, with one row for each group.
     columns: Vec<Column>,
     /// Whether a column has the same value in all requests of a group.
     is_kept: Vec<bool>,

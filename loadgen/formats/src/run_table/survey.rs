@@ -21,7 +21,7 @@ pub(super) struct Survey {
     pub(super) cells: Cells,
     pub(super) tallies: Vec<Tally>,
     pub(super) files: Vec<SurveyedFile>,
-    /// Without it, all rows are requests.
+    /// The metric whose rows are requests; `None` if all rows are.
     pub(super) metric: Option<SelectedMetric>,
     /// Last lines that end with a latency and without a line break.
     pub(super) unterminated: Vec<Line>,

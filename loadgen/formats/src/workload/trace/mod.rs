@@ -1,7 +1,7 @@
 //! Recordings of chat traffic and exports of other chats, which can be replayed.
 //!
-//! Both are CSV files; `docs/replay.md` has their format. A [`Recording`] writes these columns while a load
-//! runs:
+//! Both are CSV files; `docs/replay.md` has their format. A [`Recording`] writes these columns
+//! while a load runs:
 //!
 //! ```text
 //! offset,user,operation,room,size
@@ -54,12 +54,13 @@ use crate::workload::{Kind, Step};
 pub const MAX_LINES: u64 = 50_000_000;
 /// The largest number of users, and of rooms. Each costs a write before the load begins.
 pub const MAX_NAMES: usize = 100_000;
-/// The longest name of a user or a room, in bytes. Longer ones come from a quotation mark that is not
-/// closed.
+/// The longest name of a user or a room, in bytes. Longer ones come from a quotation mark that is
+/// not closed.
 pub const MAX_NAME_BYTES: usize = 1024;
 /// The largest offset, in seconds: a year. Larger numbers are Unix times, such as 1772368205.
 pub const MAX_OFFSET_S: u64 = 366 * 24 * 3600;
-/// The largest message, in bytes. A request, which may have 64 KiB, must hold it and the JSON around it.
+/// The largest message, in bytes. A request, which may have 64 KiB, must hold it and the JSON
+/// around it.
 pub const MAX_SEND_BYTES: u32 = 60 << 10;
 /// The size of a send without a size, in bytes.
 pub const DEFAULT_SEND_BYTES: u32 = 128;
@@ -73,11 +74,12 @@ pub struct Trace {
     pub steps: Vec<Step>,
     /// The names of the users, in the order of their first lines.
     pub users: Vec<String>,
-    /// The names of the rooms, in the order of their first lines. Rooms that appear only in `create-room`
-    /// lines are not included.
+    /// The names of the rooms, in the order of their first lines. Rooms that appear only in
+    /// `create-room` lines are not included.
     pub rooms: Vec<String>,
-    /// The number of sends that were raised to [`MIN_BODY_BYTES`](crate::workload::bounds::MIN_BODY_BYTES), because a message
-    /// must hold its id.
+    /// The number of sends that were raised to
+    /// [`MIN_BODY_BYTES`](crate::workload::bounds::MIN_BODY_BYTES), because a message must hold its
+    /// id.
     pub raised: u64,
     /// The XXH3 hash of the file.
     pub hash: u64,
@@ -93,8 +95,8 @@ impl Trace {
         Ok(trace)
     }
 
-    /// Returns the rooms that each user sends to or reads, in ascending order. The user must be a member of
-    /// them before the load begins. Rooms that a user only joins are not included.
+    /// Returns the rooms that each user sends to or reads, in ascending order. The user must be a
+    /// member of them before the load begins. Rooms that a user only joins are not included.
     pub fn memberships(&self) -> Vec<Vec<u32>> {
         let mut rooms = vec![Vec::new(); self.users.len()];
         for (user, room) in self.first_visits() {
@@ -106,8 +108,8 @@ impl Trace {
         rooms
     }
 
-    /// Returns the creator of each room: the first user who sends to it or reads it. For a room that users
-    /// only join, this is the recording's first user.
+    /// Returns the creator of each room: the first user who sends to it or reads it. For a room
+    /// that users only join, this is the recording's first user.
     pub fn creators(&self) -> Vec<u32> {
         let mut creators = vec![None; self.rooms.len()];
         for (user, room) in self.first_visits() {
@@ -116,7 +118,8 @@ impl Trace {
         creators.iter().map(|user| user.unwrap_or(0)).collect()
     }
 
-    /// Returns each pair of a user and a room that the user sends to or reads, once, in order of time.
+    /// Returns each pair of a user and a room that the user sends to or reads, once, in order of
+    /// time.
     fn first_visits(&self) -> impl Iterator<Item = (u32, u32)> {
         let mut seen = HashSet::new();
         self.steps.iter().filter_map(move |step| {

@@ -45,8 +45,8 @@ impl OtherFormat {
         }
     }
 
-    /// Recognizes JSON, markup or a chat transcript by its start. ⚠ The title above a table may begin in the same way,
-    /// so call this only for a file in which no table was found.
+    /// Recognizes JSON, markup or a chat transcript by its start. ⚠ The title above a table may
+    /// begin in the same way, so call this only for a file in which no table was found.
     pub(super) fn of_text(start: &[u8]) -> Option<OtherFormat> {
         let mut text = Vec::new();
         csv_reader::decoded(start).read_to_end(&mut text).ok()?;
@@ -56,13 +56,16 @@ impl OtherFormat {
         let is_time_before = |mark| {
             let time = text.split_once(mark).map(|(time, _)| time);
             time.and_then(local_time::parse)
-                .is_some_and(|it| it.time.is_some())
+                .is_some_and(|parsed| parsed.time.is_some())
         };
-        if after('{').is_some_and(|it| it.starts_with(['"', '}']))
-            || after('[').is_some_and(|it| it.starts_with(['"', '{', '[', ']']))
+        if after('{').is_some_and(|rest| rest.starts_with(['"', '}']))
+            || after('[').is_some_and(|rest| rest.starts_with(['"', '{', '[', ']']))
         {
             Some(OtherFormat::Json)
-        } else if ["<!", "<?", "<html"].iter().any(|it| text.starts_with(it)) {
+        } else if ["<!", "<?", "<html"]
+            .iter()
+            .any(|prefix| text.starts_with(prefix))
+        {
             Some(OtherFormat::Markup)
         } else {
             (is_time_before("] ") || is_time_before(" - ")).then_some(OtherFormat::Transcript)
