@@ -1,4 +1,5 @@
-//! The report of figures that another program has measured: a user's table, or criterion's directory.
+//! The report of figures that another program has measured: a user's table, or criterion's
+//! directory.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -78,10 +79,11 @@ impl ForeignReport {
     /// Writes the report's files into `out`.
     ///
     /// # Errors
-    /// A file cannot be written, or the input or another file that is not from a report is in the way.
+    /// A file cannot be written, or the input or another file that is not from a report is in the
+    /// way.
     pub fn write(&self, out: &Path) -> Result<(), AnalysisError> {
         let tables = out.join("tables").canonicalize();
-        let existing = out.ancestors().find_map(|it| it.canonicalize().ok());
+        let existing = out.ancestors().find_map(|path| path.canonicalize().ok());
         let is_in_the_way = |input: &&PathBuf| {
             existing.as_ref().is_some_and(|out| out.starts_with(input))
                 || tables
@@ -114,9 +116,14 @@ impl ForeignReport {
 
     /// Returns the sentences of the summary and the tables as JSON, in one line.
     pub fn json(&self) -> String {
-        let findings = Vec::from_iter(self.document.summary().sentences().map(Text::terminal));
+        let findings: Vec<_> = self
+            .document
+            .summary()
+            .sentences()
+            .map(Text::terminal)
+            .collect();
         let tables = self.document.tables().into_iter();
-        let tables = BTreeMap::from_iter(tables.map(|it| (it.name, it.json())));
+        let tables: BTreeMap<_, _> = tables.map(|table| (table.name, table.json())).collect();
         let all = serde_json::json!({"schema_version": SCHEMA_VERSION, "findings": {"findings": findings}, "tables": tables});
         format!("{all}\n")
     }

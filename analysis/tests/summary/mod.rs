@@ -15,11 +15,14 @@ fn draft(path: &Path) -> Draft {
 
 fn printed(draft: &Draft) -> String {
     let text = anstream::adapter::strip_str(&draft.styled_summary("Page: p")).to_string();
-    assert!(text.lines().all(|it| it.chars().count() <= 80), "{text}");
+    assert!(
+        text.lines().all(|line| line.chars().count() <= 80),
+        "{text}"
+    );
     text
 }
 
-fn of_trials(trials: u32, variants: &[Variant]) -> Draft {
+fn sweep_draft(trials: u32, variants: &[Variant]) -> Draft {
     let dir = tempfile::tempdir().unwrap();
     sweep(dir.path(), trials, variants);
     draft(dir.path())
@@ -27,7 +30,7 @@ fn of_trials(trials: u32, variants: &[Variant]) -> Draft {
 
 /// Checks that the text has these parts in this order, whatever the spaces and line breaks.
 fn assert_order(text: &str, parts: &[&str]) {
-    let words = Vec::from_iter(text.split_whitespace()).join(" ");
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut rest = words.as_str();
     for part in parts {
         rest = rest
@@ -52,7 +55,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
             row.machine_stolen = Some(0.5);
         })
     });
-    let draft = of_trials(3, &variants);
+    let draft = sweep_draft(3, &variants);
     let parts = [
         "Consistent",
         "a 1 27,500 (",
@@ -83,12 +86,12 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
     let draft = draft(&committed("exam"));
     let text = printed(&draft);
     let lines = draft.report().markdown.lines();
-    let tables = String::from_iter(lines.filter(|it| it.starts_with("| ")));
+    let tables: String = lines.filter(|line| line.starts_with("| ")).collect();
     for answer in &draft.summary().answers {
         assert_order(&text, &[&answer.text]);
         assert!(answer.text.matches(". ").count() <= 1, "{}", answer.text);
-        let words = Vec::from_iter(answer.text.split(' '));
-        let has_unit = |it: &&[&str]| it[1].starts_with("ms") || it[1].starts_with("ops/s");
+        let words: Vec<&str> = answer.text.split(' ').collect();
+        let has_unit = |pair: &&[&str]| pair[1].starts_with("ms") || pair[1].starts_with("ops/s");
         for pair in words.windows(2).filter(has_unit) {
             let is_figure = pair[0].starts_with(char::is_numeric);
             assert!(!is_figure || tables.contains(pair[0]), "{pair:?}");
@@ -103,7 +106,7 @@ fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
     ];
     assert_order(&text, &parts);
     // The loss with CPU limits is the table's estimate, and no bound.
-    let words = Vec::from_iter(text.split_whitespace()).join(" ");
+    let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let (_, limited) = words.split_once("CPU per replica, throughput is ").unwrap();
     let loss = limited.split_whitespace().next().unwrap();
     let row = text.lines().find(|line| line.contains("cpus 0.1")).unwrap();
@@ -131,7 +134,7 @@ fn a_disturbance_is_a_note_only_if_enough_other_trials_confirm_the_figures() {
                     (Some(0.3), ok, Some(median_us));
             }
         });
-        let text = printed(&of_trials(trials, &[variant]));
+        let text = printed(&sweep_draft(trials, &[variant]));
         let count = format!("{disturbed} of {trials} runs");
         assert_order(&text, &[if warns { "⚠ In" } else { "Noise" }, &count]);
         assert_eq!(
@@ -152,9 +155,9 @@ fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
     // Other programs disturb every trial of `a`, and one trial of `b`, which does no harm.
     let path = dir.path().join("runs.csv");
     let text = fs::read_to_string(&path).unwrap();
-    let mut rows = Vec::from_iter(text.lines().map(|it| Vec::from_iter(it.split(','))));
-    let [id, others] =
-        ["run_id", "machine_others"].map(|key| rows[0].iter().position(|it| *it == key).unwrap());
+    let mut rows: Vec<Vec<&str>> = text.lines().map(|line| line.split(',').collect()).collect();
+    let [id, others] = ["run_id", "machine_others"]
+        .map(|key| rows[0].iter().position(|name| *name == key).unwrap());
     for row in &mut rows[1..] {
         row[others] = match row[id] {
             "variant-1-t1" => "0.31",
@@ -164,7 +167,9 @@ fn two_levels_of_foreign_load_give_one_warning_that_names_the_distorted_rows() {
     }
     fs::write(
         &path,
-        String::from_iter(rows.iter().map(|it| it.join(",") + "\n")),
+        rows.iter()
+            .map(|row| row.join(",") + "\n")
+            .collect::<String>(),
     )
     .unwrap();
 
@@ -199,7 +204,7 @@ fn chosen_percentiles_reach_every_format() {
     let paths = [dir.path().join("results")];
     // Each of the three times has a third of the operations.
     crate::fixtures::trials(&paths[0], &[1_000, 2_000, 100_000], 0);
-    let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|it| it.parse().unwrap());
+    let chosen = ["66.67", "p9.9", "66.66%", "9.90"].map(|name| name.parse().unwrap());
     let draft = report::draft_with(&paths, &chosen).unwrap();
     let parts = [
         "p9.9 ms p66.66 ms p66.67 ms",
@@ -249,7 +254,7 @@ fn the_percentiles_of_a_suite_apply_unless_others_are_chosen() {
 #[test]
 fn an_interrupted_run_shows_its_figures_and_does_not_count() {
     let interrupted: Variant = Box::new(|row| row.verdict = "invalid:interrupted".into());
-    let draft = of_trials(1, &[interrupted]);
+    let draft = sweep_draft(1, &[interrupted]);
     let text = printed(&draft);
     assert_order(
         &text,
@@ -267,7 +272,7 @@ fn an_interrupted_run_shows_its_figures_and_does_not_count() {
     );
 
     let failed: Variant = Box::new(|row| row.verdict = "invalid:errors".into());
-    assert!(!printed(&of_trials(1, &[failed])).contains("2,750"));
+    assert!(!printed(&sweep_draft(1, &[failed])).contains("2,750"));
 }
 
 #[test]

@@ -24,7 +24,8 @@ fn assert_has(text: &str, values: &[&str]) {
     }
 }
 
-/// Three replicas lose 20 % without a round trip, and 90 % with one. The slow network is listed first.
+/// Three replicas lose 20 % without a round trip, and 90 % with one. The slow network is listed
+/// first.
 fn replicas_by_rtt() -> [Variant; 4] {
     [
         (1, 20_000, 930),

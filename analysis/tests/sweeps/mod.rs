@@ -108,7 +108,8 @@ fn names_without_the_swept_setting_mean_its_first_value() {
 
 #[test]
 fn the_terminal_has_every_row() {
-    let (_dir, draft) = reported(1, &clients(&Vec::from_iter(1..=20), &[1, 3, 5]));
+    let counts: Vec<usize> = (1..=20).collect();
+    let (_dir, draft) = reported(1, &clients(&counts, &[1, 3, 5]));
     let text = draft.summary().terminal("");
     assert_eq!(text.matches("  ok\n").count(), 60, "{text}");
 }
@@ -148,7 +149,8 @@ fn a_comparison_of_systems_begins_with_their_picture() {
     assert_eq!(draft.summary().answers[0].question, Question::Systems);
 }
 
-/// Returns the summary of ten trials of one and three replicas. `first` changes the first trial of three.
+/// Returns the summary of ten trials of one and three replicas. `first` changes the first trial of
+/// three.
 fn with_first_trial(first: fn(&mut RunRow)) -> report::Summary {
     let three = variant(move |row| {
         row.ok = 744;
@@ -170,7 +172,7 @@ fn a_disturbed_trial_counts_and_gets_one_note() {
     assert_eq!(trials(&summary), [10, 10]);
     let expected = "Noise: 1 of 20 runs had CPU steal; results agree with undisturbed runs.";
     assert!(summary.warnings.is_empty(), "{summary:?}");
-    assert!(summary.notes.iter().any(|it| it.starts_with(expected)));
+    assert!(summary.notes.iter().any(|note| note.starts_with(expected)));
     // The intervals of both clusters are wide, but the pairs agree.
     let expected =
         "Compared with 1 replica, throughput is 20 % lower with 3 (write-heavy, 64 clients).";
@@ -261,7 +263,10 @@ fn speed_and_latency_describe_the_users_program() {
     let (_dir, draft) = reported(3, &[variant(|_| {}), own]);
     for question in [Question::Speed, Question::Latency] {
         let mut answers = draft.summary().answers.iter();
-        let text = &answers.find(|it| it.question == question).unwrap().text;
+        let text = &answers
+            .find(|answer| answer.question == question)
+            .unwrap()
+            .text;
         assert!(text.contains("replicas of mine"), "{text}");
     }
 }

@@ -12,7 +12,7 @@ fn report(table: &str) -> Result<String, AnalysisError> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("mine.csv");
     fs::write(&path, table).unwrap();
-    ForeignReport::of_tables(&[path], &Choices::default()).map(|it| it.json())
+    ForeignReport::of_tables(&[path], &Choices::default()).map(|report| report.json())
 }
 
 #[test]

@@ -188,7 +188,8 @@ fn empty_cells_make_no_rate_and_no_header() {
 
 #[test]
 fn an_ambiguous_decimal_mark_can_be_chosen() {
-    let (files, mut choices) = ([("t.tsv", "nodes\tp99_ms\n3\t2.451\n")], Choices::default());
+    let files = [("t.tsv", "nodes\tp99_ms\n3\t2.451\n")];
+    let mut choices = Choices::default();
     assert!(report(&files, &choices).unwrap_err().contains("--decimal"));
     for (mark, expected) in [('.', "2.451"), (',', "2451")] {
         choices.decimal = Some(mark);

@@ -18,7 +18,8 @@ pub(crate) trait Dataset {
     fn row_count(&self) -> usize;
     fn dimensions(&self) -> Vec<Dimension>;
     fn metrics(&self) -> Vec<MetricInfo>;
-    /// Finds a metric by its name. It may be one that [`Dataset::metrics`] does not list, such as a rare percentile.
+    /// Finds a metric by its name. It may be one that [`Dataset::metrics`] does not list, such as a
+    /// rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
     /// Returns `None` if the metric does not apply to the row.
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading>;

@@ -8,7 +8,8 @@ use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 use super::figures::{columns, varied};
 use crate::lists::grouped_by;
 
-/// The rows of each configuration that differs from the others only along one axis, in the order of the axis.
+/// The rows of each configuration that differs from the others only along one axis, in the order of
+/// the axis.
 pub(super) type Curve<'t> = Vec<&'t Vec<usize>>;
 
 /// A setting with its curves.
@@ -16,7 +17,8 @@ pub(super) struct Axis<'t> {
     pub(super) setting: &'t Column,
     /// The settings whose values match this one's, one to one.
     pub(super) twins: Vec<&'t Column>,
-    /// The settings that may change along a curve: this one first, then its twins and what follows from it.
+    /// The settings that may change along a curve: this one first, then its twins and what follows
+    /// from it.
     pub(super) changing: Vec<&'t Column>,
     /// The settings that tell the curves apart.
     pub(super) others: Vec<&'t Column>,
@@ -36,20 +38,24 @@ fn determines(one: &Column, other: &Column) -> bool {
     zip(&one.texts, &other.texts).all(|(key, value)| *seen.entry(key).or_insert(value) == value)
 }
 
-/// Returns the axes that have a curve. If none has, the first is returned, so that each configuration is in a plot.
+/// Returns the axes that have a curve. If none has, the first is returned, so that each
+/// configuration is in a plot.
 pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
     let varied = varied(table);
     let mut axes: Vec<Axis<'_>> = Vec::new();
-    for setting in varied.iter().filter(|it| it.basis != Basis::Follows) {
+    for setting in varied
+        .iter()
+        .filter(|column| column.basis != Basis::Follows)
+    {
         if axes
             .iter()
-            .flat_map(|it| &it.twins)
-            .all(|it| it.name != setting.name)
+            .flat_map(|axis| &axis.twins)
+            .all(|twin| twin.name != setting.name)
         {
             axes.push(axis(table, setting, &varied));
         }
     }
-    let has_curve = |it: &Axis<'_>| it.curves.iter().any(|curve| curve.len() > 1);
+    let has_curve = |axis: &Axis<'_>| axis.curves.iter().any(|curve| curve.len() > 1);
     if axes.iter().any(has_curve) {
         axes.retain(has_curve);
     } else {
@@ -59,8 +65,14 @@ pub(super) fn axes(table: &RunTable) -> Vec<Axis<'_>> {
 }
 
 fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> Axis<'t> {
-    let (mut twins, mut changing, mut others) = (Vec::new(), vec![setting], Vec::new());
-    for other in varied.iter().copied().filter(|it| it.name != setting.name) {
+    let mut twins = Vec::new();
+    let mut changing = vec![setting];
+    let mut others = Vec::new();
+    for other in varied
+        .iter()
+        .copied()
+        .filter(|column| column.name != setting.name)
+    {
         let follows = determines(setting, other);
         if follows && determines(other, setting) {
             twins.push(other);
@@ -68,33 +80,34 @@ fn axis<'t>(table: &'t RunTable, setting: &'t Column, varied: &[&'t Column]) -> 
         } else if other.basis == Basis::Follows || follows && setting.has_text() {
             changing.push(other);
         } else {
-            // Each system may have been measured at its own numbers of clients, and still has its own curve.
+            // Each system may have been measured at its own numbers of clients, and still has its
+            // own curve.
             others.push(other);
         }
     }
-    let mut ordered = Vec::from_iter(&table.configurations);
+    let mut ordered: Vec<_> = table.configurations.iter().collect();
     ordered.retain(|rows| !is_numeric(setting) || setting.numbers[rows[0]].is_some());
     // Words have the same order in every curve: that of their first rows.
     let mut ordered = grouped_by(ordered, |rows| &setting.texts[rows[0]]).concat();
     let ranks = setting.ranks();
     ordered.sort_by(|one, other| ranks[one[0]].total_cmp(&ranks[other[0]]));
     let curves = grouped_by(ordered, |rows| {
-        Vec::from_iter(others.iter().map(|it| &it.texts[rows[0]]))
+        others
+            .iter()
+            .map(|column| &column.texts[rows[0]])
+            .collect::<Vec<_>>()
     });
     // Labels are numbered in the order of the file, after the other settings.
     let mut numbered = columns(table, Meaning::is_setting);
-    numbered.retain(|it| it.varies() && it.basis != Basis::Follows);
-    numbered.sort_by_key(|it| it.meaning == Meaning::Label);
-    let is_this = |it: &&Column| {
-        [setting]
-            .iter()
-            .chain(&twins)
-            .any(|twin| twin.name == it.name)
+    numbered.retain(|column| column.varies() && column.basis != Basis::Follows);
+    numbered.sort_by_key(|column| column.meaning == Meaning::Label);
+    let is_on_axis = |column: &&Column| {
+        column.name == setting.name || twins.iter().any(|twin| twin.name == column.name)
     };
     let file = match setting.meaning {
         Meaning::Label => format!(
             "by-label{}",
-            numbered.iter().position(is_this).unwrap_or(0) + 1
+            numbered.iter().position(is_on_axis).unwrap_or(0) + 1
         ),
         other => format!("by-{other}"),
     };

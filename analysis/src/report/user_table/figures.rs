@@ -24,21 +24,26 @@ pub(super) struct Measure<'t> {
 
 /// Returns the columns whose meaning `is_wanted`, in the order of a report.
 pub(super) fn columns(table: &RunTable, is_wanted: fn(Meaning) -> bool) -> Vec<&Column> {
-    let mut found = Vec::from_iter(table.columns.iter().filter(|it| is_wanted(it.meaning)));
-    found.sort_by_key(|it| it.meaning);
+    let mut found: Vec<&Column> = table
+        .columns
+        .iter()
+        .filter(|column| is_wanted(column.meaning))
+        .collect();
+    found.sort_by_key(|column| column.meaning);
     found
 }
 
 /// Returns the figures that have a value. The first is the main one.
 pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     let mut figures = columns(table, Meaning::is_figure);
-    figures.retain(|it| it.numbers.iter().any(Option::is_some));
+    figures.retain(|column| column.numbers.iter().any(Option::is_some));
     figures.sort_by(|one, other| order(one).cmp(&order(other)));
-    let (latencies, rates): (Vec<&Column>, Vec<_>) =
-        figures.iter().partition(|it| it.meaning.is_latency());
+    let (latencies, rates): (Vec<&Column>, Vec<_>) = figures
+        .iter()
+        .partition(|column| column.meaning.is_latency());
     let times = latencies
         .iter()
-        .flat_map(|it| it.numbers.iter().flatten().copied());
+        .flat_map(|column| column.numbers.iter().flatten().copied());
     let time = Units::suiting(MS, &[NS, US, MS], times, LEAST_SHOWN);
     let measure = |column: &'t Column| {
         let own_name = one_line(&column.name);
@@ -128,28 +133,34 @@ impl Measure<'_> {
         }
     }
 
-    /// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no logarithm, and gets the plain mean.
+    /// Returns the mean of rates, and the geometric mean of latencies. A latency of 0 has no
+    /// logarithm, and gets the plain mean.
     pub(super) fn sample(&self, rows: &[usize]) -> Option<Sample> {
         let trials = self.column.numbers_in(rows);
-        let typical = Sample::geometric_mean(&trials).filter(|_| self.column.meaning.is_latency());
-        typical.or_else(|| Sample::rate(&Vec::from_iter(trials.iter().map(|it| (*it, 1.0)))))
+        if self.column.meaning.is_latency()
+            && let Some(sample) = Sample::geometric_mean(&trials)
+        {
+            return Some(sample);
+        }
+        let equally_weighted: Vec<_> = trials.iter().map(|value| (*value, 1.0)).collect();
+        Sample::rate(&equally_weighted)
     }
 
     /// Returns the figure of a configuration, in the stored unit; none if no trial has it.
     pub(super) fn estimate(&self, rows: &[usize]) -> Option<Estimate> {
+        if let Some(sample) = self.sample(rows) {
+            return Some(sample.estimate());
+        }
         // Zeros and negative numbers have a mean, but no interval.
         let trials = self.column.numbers_in(rows);
-        let plain = || {
-            Some(Estimate {
-                value: mean(&trials)?,
-                interval: None,
-                trials: trials.len(),
-            })
-        };
-        self.sample(rows).map(|it| it.estimate()).or_else(plain)
+        Some(Estimate {
+            value: mean(&trials)?,
+            interval: None,
+            trials: trials.len(),
+        })
     }
 
-    /// Returns the same in the unit that readers see.
+    /// Returns the estimate in the displayed unit.
     pub(super) fn shown(&self, rows: &[usize]) -> Option<Estimate> {
         Some(self.units.estimate(self.estimate(rows)?))
     }
@@ -166,13 +177,13 @@ pub(super) fn head(setting: &Column) -> String {
 /// Returns the settings that vary, in an order that is independent of the file's.
 pub(super) fn varied(table: &RunTable) -> Vec<&Column> {
     let mut varied = columns(table, Meaning::is_setting);
-    varied.retain(|it| it.varies());
-    varied.sort_by_cached_key(|it| {
+    varied.retain(|column| column.varies());
+    varied.sort_by_cached_key(|column| {
         (
-            it.meaning == Meaning::Label,
-            !it.has_text(),
-            it.meaning,
-            it.name.clone(),
+            column.meaning == Meaning::Label,
+            !column.has_text(),
+            column.meaning,
+            column.name.clone(),
         )
     });
     varied
@@ -180,20 +191,24 @@ pub(super) fn varied(table: &RunTable) -> Vec<&Column> {
 
 /// Returns some settings of a configuration: `3 replicas, batch 8`.
 pub(super) fn phrase(settings: &[&Column], rows: &[usize]) -> String {
-    let given = settings.iter().filter(|it| !it.texts[rows[0]].is_empty());
-    let phrases = given.map(|it| match (it.meaning, it.numbers[rows[0]]) {
+    let given = settings
+        .iter()
+        .filter(|column| !column.texts[rows[0]].is_empty());
+    let phrases = given.map(|column| match (column.meaning, column.numbers[rows[0]]) {
         (Meaning::Replicas, Some(count)) => pluralize(count as usize, "replica"),
         (Meaning::Clients, Some(count)) => pluralize(count as usize, "client"),
-        _ => format!("{} {}", it.name, it.texts[rows[0]]),
+        _ => format!("{} {}", column.name, column.texts[rows[0]]),
     });
-    match Vec::from_iter(phrases).join(", ") {
-        none if none.is_empty() && !settings.is_empty() => format!("no {}", settings[0].name),
-        all => all,
+    let text = phrases.collect::<Vec<_>>().join(", ");
+    if text.is_empty() && !settings.is_empty() {
+        format!("no {}", settings[0].name)
+    } else {
+        text
     }
 }
 
 pub(super) fn has_percentages(column: &Column) -> bool {
-    column.texts.iter().any(|it| it.ends_with('%'))
+    column.texts.iter().any(|text| text.ends_with('%'))
 }
 
 /// A whole count keeps all its digits.
@@ -208,10 +223,9 @@ pub(super) fn outcome_cell(outcome: Option<f64>) -> Cell {
 pub(super) fn has_failures(column: &Column, rows: &[usize]) -> bool {
     let trials = column.numbers_in(rows);
     if column.meaning == Meaning::Errors {
-        return trials.iter().any(|it| *it > 0.0);
+        return trials.iter().any(|number| *number > 0.0);
     }
-    let is_percent = column.numbers.iter().any(|it| *it > Some(1.0));
-    trials
-        .iter()
-        .any(|it| *it < if is_percent { 100.0 } else { 1.0 })
+    let is_percent = column.numbers.iter().any(|number| *number > Some(1.0));
+    let full_success = if is_percent { 100.0 } else { 1.0 };
+    trials.iter().any(|share| *share < full_success)
 }

@@ -41,7 +41,7 @@ const NAMES_WIDTH: usize = 38;
 
 /// Reads a user's CSV files as one table.
 pub(crate) fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, AnalysisError> {
-    if let Some(path) = paths.iter().find(|path| is_description(path)) {
+    if let Some(path) = paths.iter().find(|path| is_pandas_summary(path)) {
         let reason =
             "this is the output of pandas' describe(). Save the raw data, with one row per run";
         return Err(unreadable(path, reason.to_owned()).into());
@@ -54,14 +54,14 @@ pub(crate) fn read(paths: &[PathBuf], choices: &Choices) -> Result<RunTable, Ana
 }
 
 /// Whether the rows of a table are named like those of pandas' `describe()`.
-fn is_description(path: &Path) -> bool {
+fn is_pandas_summary(path: &Path) -> bool {
     let head = own_files::head(path).unwrap_or_default();
     let first_cells = head
         .lines()
-        .filter_map(|it| it.split([',', ';', '\t']).next());
-    let names = Vec::from_iter(first_cells.map(|it| it.trim_matches('"')));
+        .filter_map(|line| line.split([',', ';', '\t']).next());
+    let names: Vec<&str> = first_cells.map(|cell| cell.trim_matches('"')).collect();
     let statistics = ["count", "mean", "std", "min", "50%", "max"];
-    statistics.iter().all(|it| names.contains(it))
+    statistics.iter().all(|statistic| names.contains(statistic))
 }
 
 /// Returns the report of the table in the file `name`, and what a terminal shows of it. `inputs`
@@ -86,7 +86,7 @@ pub(super) fn compose(table: &RunTable, name: &str, inputs: Vec<String>) -> (Doc
     let mut printed = lead.blocks.clone();
     lead.figures(plots.drain(..plots.len().min(OPEN_PLOTS)));
     for results in tables::results(table, &view, &figures) {
-        printed.extend(narrow(&results));
+        printed.extend(terminal_tables(&results));
         lead.table(results);
     }
     add_effects(
@@ -160,15 +160,20 @@ fn add_effects(
     lead.table(whole);
 }
 
-/// Returns the results for a terminal. Settings that leave no room for the figures get a table of their own.
-fn narrow(results: &Table) -> Vec<Block> {
-    let mut table = results.clone().without_columns(|it, _| it.page_only);
-    let is_setting = |it: &Column| it.kind == ColumnKind::Text;
-    let settings = table.clone().without_columns(|it, _| !is_setting(it));
+/// Returns the results for a terminal. Settings that leave no room for the figures get a table of
+/// their own.
+fn terminal_tables(results: &Table) -> Vec<Block> {
+    let mut table = results
+        .clone()
+        .without_columns(|column, _| column.page_only);
+    let is_setting = |column: &Column| column.kind == ColumnKind::Text;
+    let settings = table
+        .clone()
+        .without_columns(|column, _| !is_setting(column));
     if settings.columns.len() < 2 || settings.unwrapped_width() <= WIDEST_SETTINGS {
         return vec![Block::Table(table)];
     }
-    table = table.without_columns(|it, _| is_setting(it));
+    table = table.without_columns(|column, _| is_setting(column));
     let numbered = |mut table: Table| {
         table.columns.insert(0, Column::text("row", "row"));
         for (row, nth) in table.rows.iter_mut().zip(1..) {
@@ -198,17 +203,16 @@ fn understood(rows: impl Iterator<Item = [String; 2]>) -> Table {
 
 /// Returns the names with one meaning together. The conditions have been listed before.
 fn understood_in_short(table: &RunTable) -> Table {
-    let columns = table.columns.iter().filter(|it| !it.is_condition());
+    let columns = table.columns.iter().filter(|column| !column.is_condition());
     let mut rows = Vec::new();
-    for same in grouped_by(columns, |it| it.understood()) {
-        let names = distinct(same.iter().map(|it| it.name.as_str())).join(", ");
-        let (names, mut meaning) = (shortened(&names, LONGEST_NAMES), same[0].understood());
-        let lines = textwrap::wrap(&names, NAMES_WIDTH);
-        rows.extend(
-            lines
-                .iter()
-                .map(|it| [it.to_string(), std::mem::take(&mut meaning)]),
-        );
+    for same in grouped_by(columns, |column| column.understood()) {
+        let names = distinct(same.iter().map(|column| column.name.as_str())).join(", ");
+        let names = shortened(&names, LONGEST_NAMES);
+        let mut meaning = same[0].understood();
+        for line in textwrap::wrap(&names, NAMES_WIDTH) {
+            // Only the first line shows the meaning.
+            rows.push([line.to_string(), std::mem::take(&mut meaning)]);
+        }
     }
     understood(rows.into_iter())
 }

@@ -1,4 +1,5 @@
-//! What a reader must know about a user's table: what is left out or doubtful, and which guesses an option can change.
+//! What a reader must know about a user's table: what is left out or doubtful, and which guesses an
+//! option can change.
 
 use telegraft_formats::run_table::{
     Basis, Column, LATENCIES_APART, Line, Meaning, RATES_APART, RunTable, option,
@@ -34,37 +35,40 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
 
 /// Returns the guesses, each with the option that changes it.
 pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
-    let together = axes.iter().filter(|it| !it.twins.is_empty()).map(|axis| {
-        let names = names(&[&[axis.setting][..], &axis.twins].concat());
-        Text::plain(format!(
-            "{names} change together, so their effects are confounded."
-        ))
-    });
-    let is_guess = |it: &&Column| matches!(it.basis, Basis::Guessed | Basis::Follows);
-    let guessed = table.columns.iter().filter(is_guess).map(|it| {
-        let (what, instead) = match it.meaning {
+    let together = axes
+        .iter()
+        .filter(|axis| !axis.twins.is_empty())
+        .map(|axis| {
+            let names = names(&[&[axis.setting][..], &axis.twins].concat());
+            Text::plain(format!(
+                "{names} change together, so their effects are confounded."
+            ))
+        });
+    let is_guess = |column: &&Column| matches!(column.basis, Basis::Guessed | Basis::Follows);
+    let guessed = table.columns.iter().filter(is_guess).map(|column| {
+        let (what, instead) = match column.meaning {
             Meaning::Load => (
                 "the x axis of a latency-throughput curve. If its rows are trials",
                 Meaning::Rate,
             ),
             Meaning::Rate => ("the throughput. If it is not", Meaning::Ignore),
             Meaning::Trial => ("the trial number. If it is a setting", Meaning::Label),
-            _ if it.is_from_path && it.basis == Basis::Guessed => (
+            _ if column.is_from_path && column.basis == Basis::Guessed => (
                 "a setting, because its numbers have gaps. If they number the trials",
                 Meaning::Trial,
             ),
             _ if table.requests.is_some() => ("a label. To pool its requests", Meaning::Ignore),
-            _ if counts_up(it) => ("a setting. If it numbers the trials", Meaning::Trial),
+            _ if counts_up(column) => ("a setting. If it numbers the trials", Meaning::Trial),
             _ => ("a setting. If it is not", Meaning::Ignore),
         };
         advice(
-            format!("{:?} is read as {what}", it.name),
-            option(instead, &it.name),
+            format!("{:?} is read as {what}", column.name),
+            option(instead, &column.name),
         )
     });
     let unknown = [Meaning::Rate, Meaning::Latency]
         .into_iter()
-        .filter_map(|it| unknown(table, it));
+        .filter_map(|meaning| unknown(table, meaning));
     together
         .chain(guessed)
         .chain(merged(table))
@@ -86,13 +90,22 @@ fn advice(condition: String, option: String) -> Text {
 
 /// Lists the columns that are the same in all rows.
 pub(super) fn conditions(table: &RunTable) -> String {
-    let constant = table.columns.iter().filter(|it| it.is_condition());
-    let named = constant.map(|it| format!("{} {}", it.name, shortened(&it.texts[0], LONGEST_LIST)));
-    Vec::from_iter(named).join(", ")
+    let constant = table.columns.iter().filter(|column| column.is_condition());
+    let named = constant.map(|column| {
+        format!(
+            "{} {}",
+            column.name,
+            shortened(&column.texts[0], LONGEST_LIST)
+        )
+    });
+    named.collect::<Vec<_>>().join(", ")
 }
 
 fn names(columns: &[&Column]) -> String {
-    let mut names = Vec::from_iter(columns.iter().map(|it| format!("{:?}", it.name)));
+    let mut names: Vec<String> = columns
+        .iter()
+        .map(|column| format!("{:?}", column.name))
+        .collect();
     if names.len() > MOST_NAMES {
         names.truncate(MOST_NAMES - 1);
         names.push(format!("{} more", columns.len() - names.len()));
@@ -101,61 +114,63 @@ fn names(columns: &[&Column]) -> String {
 }
 
 /// Returns `, with` and the settings of a configuration, if there are others.
-fn with(table: &RunTable, rows: &[usize]) -> String {
+fn settings_clause(table: &RunTable, rows: &[usize]) -> String {
     match phrase(&varied(table), rows).as_str() {
         "" => String::new(),
         settings => format!(", with {settings}"),
     }
 }
 
-fn errors(table: &RunTable) -> Vec<String> {
-    let warning = |column: &Column| {
-        let failed = table
-            .configurations
-            .iter()
-            .filter(|rows| has_failures(column, rows));
-        let failed = Vec::from_iter(failed);
-        let sign = if column.meaning == Meaning::Errors {
-            1.0
-        } else {
-            -1.0
-        };
-        let runs = failed.iter().flat_map(|rows| rows.iter());
-        let runs = runs.filter_map(|at| Some((*at, sign * column.numbers[*at]?)));
-        let (worst, _) = runs.max_by(|one, other| one.1.total_cmp(&other.1))?;
-        Some(format!(
-            "Operations failed in {} of {}, so their results may mislead. In the worst run, {:?} is {}{}.",
-            failed.len(),
-            pluralize(table.configurations.len(), "configuration"),
-            column.name,
-            shortened(&column.texts[worst], LONGEST_LIST),
-            with(table, &[worst])
-        ))
+/// Warns of the failures that an outcome column records, and names the worst run.
+fn failure_warning(table: &RunTable, column: &Column) -> Option<String> {
+    let failed: Vec<_> = table
+        .configurations
+        .iter()
+        .filter(|rows| has_failures(column, rows))
+        .collect();
+    // The worst run has the most errors, or the fewest successes.
+    let sign = if column.meaning == Meaning::Errors {
+        1.0
+    } else {
+        -1.0
     };
+    let runs = failed.iter().flat_map(|rows| rows.iter());
+    let runs = runs.filter_map(|at| Some((*at, sign * column.numbers[*at]?)));
+    let (worst, _) = runs.max_by(|(_, one), (_, other)| one.total_cmp(other))?;
+    Some(format!(
+        "Operations failed in {} of {}, so their results may mislead. In the worst run, {:?} is {}{}.",
+        failed.len(),
+        pluralize(table.configurations.len(), "configuration"),
+        column.name,
+        shortened(&column.texts[worst], LONGEST_LIST),
+        settings_clause(table, &[worst])
+    ))
+}
+
+fn errors(table: &RunTable) -> Vec<String> {
     // A second column usually counts the same failures in another way.
     let mut outcomes = columns(table, Meaning::is_outcome);
-    outcomes.sort_by_key(|it| &it.name);
-    let failed = |it: &&Column| {
-        Vec::from_iter(
-            table
-                .configurations
-                .iter()
-                .map(|rows| has_failures(it, rows)),
-        )
+    outcomes.sort_by_key(|column| &column.name);
+    let failed = |column: &&Column| {
+        table
+            .configurations
+            .iter()
+            .map(|rows| has_failures(column, rows))
+            .collect::<Vec<bool>>()
     };
     grouped_by(outcomes, failed)
         .iter()
-        .filter_map(|same| warning(same[0]))
+        .filter_map(|same| failure_warning(table, same[0]))
         .collect()
 }
 
 fn may_be_requests(table: &RunTable) -> Option<Text> {
     let text = cells::warning("Each row is read as a whole run (--each-row trial).".to_owned());
-    let cure = advice(
+    let remedy = advice(
         " If it is one request".to_owned(),
         "--each-row request".to_owned(),
     );
-    table.may_be_requests.then(|| text.then(cure))
+    table.may_be_requests.then(|| text.then(remedy))
 }
 
 /// Warns if the latency of a log may be read from the wrong column.
@@ -164,8 +179,8 @@ fn unused_elapsed(table: &RunTable) -> Option<Text> {
     let mut unused = table.columns.iter().filter(|column| column.is_unknown());
     let name = &unused.find(|column| column.name == "elapsed")?.name;
     let condition = " If it is the response time, as in JMeter's logs".to_owned();
-    let cure = advice(condition, option(Meaning::Latency, name));
-    Some(cells::warning(format!("{name:?} is not used.")).then(cure))
+    let remedy = advice(condition, option(Meaning::Latency, name));
+    Some(cells::warning(format!("{name:?} is not used.")).then(remedy))
 }
 
 /// Warns if a trial number repeats within a configuration, because a setting may have been missed.
@@ -179,7 +194,7 @@ fn repeated_trials(table: &RunTable) -> Option<Text> {
         trial.name,
         shortened(&trial.texts[rows[0]], LONGEST_LIST),
         counted_lines(&lines),
-        with(table, rows)
+        settings_clause(table, rows)
     ));
     let is_suspect =
         |column: &&Column| column.varies_in(&repeated) && !column.frequencies().contains(&1);
@@ -200,7 +215,7 @@ fn far_apart(table: &RunTable) -> Option<Text> {
     let figures = columns(table, Meaning::is_figure);
     let pairs = figures
         .iter()
-        .flat_map(|it| table.configurations.iter().map(move |rows| (*it, rows)));
+        .flat_map(|column| table.configurations.iter().map(move |rows| (*column, rows)));
     let is_far = |(figure, rows): &(&Column, &Vec<usize>)| {
         let limit = if figure.meaning.is_latency() {
             LATENCIES_APART
@@ -221,7 +236,7 @@ fn far_apart(table: &RunTable) -> Option<Text> {
     let mut text = cells::warning(format!(
         "Rows that are averaged as trials differ {how} in {:?}{}.",
         figure.name,
-        with(table, rows)
+        settings_clause(table, rows)
     ));
     let mut lines = rows.iter().map(|row| &figure.lines[*row]);
     if let Some(line) = lines.find(|line| line.lacks_line_break) {
@@ -229,7 +244,7 @@ fn far_apart(table: &RunTable) -> Option<Text> {
             " Line {line} has no line break, so it may be cut off."
         )));
     }
-    if let [rate] = columns(table, |it| it == Meaning::Rate)[..]
+    if let [rate] = columns(table, |meaning| meaning == Meaning::Rate)[..]
         && rate.spread_in(rows) >= RATES_APART
         && figures.len() > 1
     {
@@ -240,7 +255,12 @@ fn far_apart(table: &RunTable) -> Option<Text> {
 }
 
 fn counted_lines(lines: &[impl ToString]) -> String {
-    let list = Vec::from_iter(lines.iter().take(LONGEST_LIST).map(ToString::to_string)).join(", ");
+    let numbers: Vec<String> = lines
+        .iter()
+        .take(LONGEST_LIST)
+        .map(ToString::to_string)
+        .collect();
+    let list = numbers.join(", ");
     let list = shortened(&list, LONGEST_LIST);
     format!("{} (line {list})", pluralize(lines.len(), "line"))
 }
@@ -263,7 +283,7 @@ fn doubtful_outcomes(table: &RunTable) -> Vec<String> {
             return (count > 0)
                 .then(|| format!("{name:?} says that {} failed.", pluralize(count, "request")));
         }
-        let lines = Vec::from_iter(failed.map(|at| &column.lines[at]));
+        let lines: Vec<&Line> = failed.map(|row| &column.lines[row]).collect();
         ((column.is_unknown() || column.meaning.is_outcome()) && !lines.is_empty()).then(|| {
             let lines = counted_lines(&lines);
             format!("{name:?} says that the run failed in {lines}. The results include these runs.")
@@ -302,32 +322,33 @@ fn left_out(table: &RunTable) -> Vec<String> {
         }
         return found;
     }
-    let gaps = |it: &&Column| {
-        let lacks = |at: &usize| {
-            it.texts[*at].is_empty() || it.meaning.is_figure() && it.numbers[*at].is_none()
-        };
-        Vec::from_iter(
-            (0..table.runs())
-                .filter(lacks)
-                .map(|at| it.lines[at].to_string()),
-        )
-    };
-    let mut needed = columns(table, |it| it.is_figure() || it.is_setting());
-    needed.retain(|it| !gaps(it).is_empty());
-    for same in grouped_by(needed, gaps) {
+    let mut needed = columns(table, |meaning| meaning.is_figure() || meaning.is_setting());
+    needed.retain(|column| !lines_without_value(column).is_empty());
+    for same in grouped_by(needed, |column| lines_without_value(column)) {
         let verb = if same.len() == 1 { "has" } else { "have" };
-        let cure = " These lines count as one setting, so fill in merged cells.";
-        let cure = text_if(same[0].meaning.is_setting(), cure);
+        let remedy = " These lines count as one setting, so fill in merged cells.";
+        let remedy = text_if(same[0].meaning.is_setting(), remedy);
         found.push(format!(
-            "{} {verb} no value in {}.{cure}",
+            "{} {verb} no value in {}.{remedy}",
             names(&same),
-            counted_lines(&gaps(&same[0]))
+            counted_lines(&lines_without_value(same[0]))
         ));
     }
     found
 }
 
-/// Warns of labels that differ only in case, accents or a final point, and of equal numbers such as `4` and `4.0`.
+fn lines_without_value(column: &Column) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (row, text) in column.texts.iter().enumerate() {
+        if text.is_empty() || column.meaning.is_figure() && column.numbers[row].is_none() {
+            lines.push(column.lines[row].to_string());
+        }
+    }
+    lines
+}
+
+/// Warns of labels that differ only in case, accents or a final point, and of equal numbers such as
+/// `4` and `4.0`.
 fn misspelt(table: &RunTable) -> Vec<String> {
     let mut warnings = Vec::new();
     for setting in columns(table, Meaning::is_setting) {
@@ -368,18 +389,33 @@ fn merged(table: &RunTable) -> Option<Text> {
         );
         return (!pooled.is_empty()).then(|| advice(text, "--columns label=NAME".to_owned()));
     }
-    // Unless the trials are numbered, `failures` may count the faults that the experiment has injected.
-    let numbers_trials = |it: &Column| {
-        it.meaning == Meaning::Trial
-            || it.meaning == Meaning::Ignore && it.basis == Basis::Chosen && counts_up(it)
+    // Unless the trials are numbered, `failures` may count the faults that the experiment has
+    // injected.
+    let numbers_trials = |column: &Column| {
+        column.meaning == Meaning::Trial
+            || column.meaning == Meaning::Ignore
+                && column.basis == Basis::Chosen
+                && counts_up(column)
     };
     let is_numbered = table.columns.iter().any(numbers_trials);
-    let may_be_faults =
-        |it: &Column| it.meaning.is_outcome() && it.basis != Basis::Chosen && !is_numbered;
-    let is_open = |it: &&Column| it.is_unknown() && !it.is_from_path || may_be_faults(it);
-    let differing = table.columns.iter().filter(is_open);
-    let mut differing = Vec::from_iter(differing.filter(|it| it.varies_in(&table.configurations)));
-    differing.sort_by_cached_key(|it| (it.frequencies().len(), !it.has_text(), it.name.clone()));
+    let may_be_faults = |column: &Column| {
+        column.meaning.is_outcome() && column.basis != Basis::Chosen && !is_numbered
+    };
+    let may_be_setting =
+        |column: &&Column| column.is_unknown() && !column.is_from_path || may_be_faults(column);
+    let mut differing: Vec<&Column> = table
+        .columns
+        .iter()
+        .filter(may_be_setting)
+        .filter(|column| column.varies_in(&table.configurations))
+        .collect();
+    differing.sort_by_cached_key(|column| {
+        (
+            column.frequencies().len(),
+            !column.has_text(),
+            column.name.clone(),
+        )
+    });
     let option = option(Meaning::Label, &differing.first()?.name);
     let text = format!(
         "Rows that differ in {} were merged as trials. If such a column is a setting",
@@ -390,17 +426,21 @@ fn merged(table: &RunTable) -> Option<Text> {
 
 /// Names the columns among which the rate or a latency may be, if none is known as that.
 fn unknown(table: &RunTable, meaning: Meaning) -> Option<Text> {
-    let is_known = |it: &Column| match meaning {
-        Meaning::Rate => matches!(it.meaning, Meaning::Rate | Meaning::Load),
-        _ => it.meaning.is_latency(),
+    let is_known = |column: &Column| match meaning {
+        Meaning::Rate => matches!(column.meaning, Meaning::Rate | Meaning::Load),
+        _ => column.meaning.is_latency(),
     };
-    let open = Vec::from_iter(table.columns.iter().filter(|it| it.may_be(meaning)));
-    if open.is_empty() || table.requests.is_some() || table.columns.iter().any(is_known) {
+    let candidates: Vec<&Column> = table
+        .columns
+        .iter()
+        .filter(|column| column.may_be(meaning))
+        .collect();
+    if candidates.is_empty() || table.requests.is_some() || table.columns.iter().any(is_known) {
         return None;
     }
-    let (usable, scaled): (Vec<&Column>, Vec<_>) = open
+    let (usable, scaled): (Vec<&Column>, Vec<_>) = candidates
         .into_iter()
-        .partition(|it| meaning != Meaning::Rate || !it.has_other_scale());
+        .partition(|column| meaning != Meaning::Rate || !column.has_other_scale());
     let condition = |some: &[&Column]| {
         format!(
             " If it is {}{}",
@@ -420,8 +460,8 @@ fn unknown(table: &RunTable, meaning: Meaning) -> Option<Text> {
         }
     }
     if !scaled.is_empty() {
-        let cure = ", convert it to ops/s, and name it ops_per_s.";
-        text = text.then(Text::plain(condition(&scaled) + cure));
+        let remedy = ", convert it to ops/s, and name it ops_per_s.";
+        text = text.then(Text::plain(condition(&scaled) + remedy));
     }
     Some(text)
 }

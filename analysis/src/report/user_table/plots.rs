@@ -77,10 +77,10 @@ fn named_bars(
     let latencies = figures[1..]
         .iter()
         .rev()
-        .filter(|it| it.column.meaning.is_latency());
-    let tail = latencies.max_by_key(|it| it.column.meaning);
+        .filter(|figure| figure.column.meaning.is_latency());
+    let tail = latencies.max_by_key(|figure| figure.column.meaning);
     let mut others = varied(table);
-    others.retain(|it| it.name != axis.setting.name);
+    others.retain(|setting| setting.name != axis.setting.name);
     let name = |rows: &[usize]| {
         let parts = [axis.setting.texts[rows[0]].clone(), phrase(&others, rows)];
         join_filled(parts, ", ")
@@ -91,7 +91,7 @@ fn named_bars(
     let mut plots = Vec::new();
     for (figure, ending) in [(&figures[0], "")]
         .into_iter()
-        .chain(tail.map(|it| (it, "-latency")))
+        .chain(tail.map(|figure| (figure, "-latency")))
     {
         let bar = |rows: &Vec<usize>| Some((name(rows), DrawnEstimate::from(figure.shown(rows)?)));
         let all: Vec<_> = ordered.iter().filter_map(bar).collect();

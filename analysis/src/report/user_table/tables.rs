@@ -1,5 +1,6 @@
 //! The results of a user's table. The values are those of `telegraft table`, but programs rely on
-//! this layout: rows in the file's order, constant labels, settings as text, and latencies in ms too.
+//! this layout: rows in the file's order, constant labels, settings as text, and latencies in ms
+//! too.
 
 use std::iter::zip;
 
@@ -12,18 +13,19 @@ use crate::number::mean;
 use crate::report::document::{Cell, Column, Table, Text, interned};
 use crate::report::query::{TableLayout, View};
 
-const SINGLE: &str =
+const SINGLE_TRIAL_CAPTION: &str =
     "Each configuration has one trial. Confidence intervals and significance tests need three.";
 
-const REPEATED: &str = "\
+const TRIALS_CAPTION: &str = "\
 Rows with the same settings are trials. Latencies are geometric means over trials, and other metrics are means. Confidence \
 intervals (CI) and significance tests need three trials.";
 
-const LOGGED: &str = "\
+const REQUEST_LOG_CAPTION: &str = "\
 Mean and percentiles of all requests in a configuration. A p99 needs 100 requests, and a p99.9 needs 1,000. Requests are not \
 independent trials, so there are no confidence intervals.";
 
-const OTHERS: &str = "Numeric columns with an unknown meaning. Each value is the mean over trials.";
+const OTHER_METRICS_CAPTION: &str =
+    "Numeric columns with an unknown meaning. Each value is the mean over trials.";
 
 /// The most unknown metrics beside the results. More of them get a table of their own.
 const MOST_OTHERS: usize = 2;
@@ -39,9 +41,9 @@ struct Builder<'t> {
 /// Returns the summary, and a table of the unknown metrics if they are many.
 pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]) -> Vec<Table> {
     let caption = match table.requests {
-        Some(_) => LOGGED,
-        None if table.configurations.len() < table.runs() => REPEATED,
-        None => SINGLE,
+        Some(_) => REQUEST_LOG_CAPTION,
+        None if table.configurations.len() < table.runs() => TRIALS_CAPTION,
+        None => SINGLE_TRIAL_CAPTION,
     };
     let mut outcomes = outcome_measures(table);
     outcomes.retain(|outcome| !outcome.column.is_condition());
@@ -57,9 +59,9 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]
         summary.add_means(&others);
         return vec![summary.finish(view)];
     }
-    let mut own = Builder::new(table, "other-metrics", OTHERS);
-    own.add_means(&others);
-    vec![summary.finish(view), own.finish(view)]
+    let mut other_metrics = Builder::new(table, "other-metrics", OTHER_METRICS_CAPTION);
+    other_metrics.add_means(&others);
+    vec![summary.finish(view), other_metrics.finish(view)]
 }
 
 /// Returns the command for a table of these metrics.

@@ -38,7 +38,8 @@ pub(crate) struct Part {
     row_count: usize,
 }
 
-/// Whether two of a user's labels change together, so that a line for each value would be one point.
+/// Whether two of a user's labels change together, so that a line for each value would be one
+/// point.
 fn are_twin_labels(one: &Dimension, other: &Dimension, rows: &[Row]) -> bool {
     one.setting.is_none()
         && other.setting.is_none()
