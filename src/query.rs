@@ -71,7 +71,8 @@ impl QueryArgs {
         out: Option<&Path>,
         make: impl FnOnce(&Query) -> Result<Output, QueryError>,
     ) -> Result<Exit, Failure> {
-        let (query, out) = (self.query()?, out.filter(|_| !self.list));
+        let query = self.query()?;
+        let out = if self.list { None } else { out };
         let made = if self.list {
             query.list()
         } else {
@@ -83,10 +84,10 @@ impl QueryArgs {
         })?;
         if let Some(out) = out {
             let failed = || Failure::io(format!("write {}", out.display()));
-            // The directories come first, because a path such as `new/../runs.csv` resolves only then.
-            out.parent()
-                .map_or(Ok(()), fs::create_dir_all)
-                .map_err(failed())?;
+            // Create the directories first: a path such as `new/../runs.csv` resolves only then.
+            if let Some(parent) = out.parent() {
+                fs::create_dir_all(parent).map_err(failed())?;
+            }
             if self.may_be_input(out) {
                 return Err(Failure::usage(format!(
                     "{} exists and may be an input: choose another --out",
@@ -107,24 +108,28 @@ impl QueryArgs {
     fn query(&self) -> Result<Query, Failure> {
         self.user_table.check_paths(&self.paths)?;
         let existing = self.paths.iter().filter(|path| path.exists());
-        let (own, results): (Vec<_>, Vec<_>) = existing.partition(|path| is_user_table(path));
-        if !results.is_empty() && (!own.is_empty() || self.user_table.is_given()) {
+        let (user_tables, results): (Vec<_>, Vec<_>) =
+            existing.partition(|path| is_user_table(path));
+        if !results.is_empty() && (!user_tables.is_empty() || self.user_table.is_given()) {
             return Err(Failure::usage(
                 "your own CSV files and their options cannot be combined with Telegraft's results",
             ));
         }
         Ok(Query {
             paths: self.paths.clone(),
-            choices: (!own.is_empty())
-                .then(|| self.user_table.choices())
-                .transpose()?,
+            choices: if user_tables.is_empty() {
+                None
+            } else {
+                Some(self.user_table.choices()?)
+            },
             filters: self.filters.iter().chain(&self.op).cloned().collect(),
             relative_to: self.relative_to.clone(),
             without_intervals: self.no_ci,
         })
     }
 
-    /// Whether `out` is one of the paths, or an existing file in a result directory that neither command may have written.
+    /// Whether `out` is one of the paths, or an existing file in a result directory that neither
+    /// `table` nor `plot` can have written.
     fn may_be_input(&self, out: &Path) -> bool {
         let Ok(out) = out.canonicalize() else {
             return false;
@@ -146,13 +151,14 @@ impl QueryArgs {
 /// Whether a file begins like the CSV or JSON of `telegraft table`.
 fn is_table(path: &Path) -> bool {
     const LONGEST_HEADER: u64 = 1 << 16;
-    let file = path.is_file().then(|| fs::File::open(path).ok()).flatten();
-    let header = file.and_then(|file| {
-        BufReader::new(file.take(LONGEST_HEADER))
-            .lines()
-            .next()?
-            .ok()
-    });
+    if !path.is_file() {
+        return false;
+    }
+    let Ok(file) = fs::File::open(path) else {
+        return false;
+    };
+    let mut lines = BufReader::new(file.take(LONGEST_HEADER)).lines();
+    let header = lines.next().and_then(Result::ok);
     header.is_some_and(|line| line.ends_with(",flags") || line.starts_with("{\"title\":"))
 }
 

@@ -134,13 +134,14 @@ enum Export {
 
 pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     // clap requires a directory.
-    let beside = default_out(&args.directories[0]);
-    let out = args.out.as_ref().unwrap_or(&beside);
-    let is_out = |it: &PathBuf| it.is_file() && it.canonicalize().ok() == out.canonicalize().ok();
+    let default_directory = default_out(&args.directories[0]);
+    let out = args.out.as_ref().unwrap_or(&default_directory);
+    let is_out =
+        |path: &PathBuf| path.is_file() && path.canonicalize().ok() == out.canonicalize().ok();
     if args.directories.iter().any(is_out) {
         return Err(Failure::usage("--out names an input: choose another path"));
     }
-    let criterion = args.directories.iter().find(|it| is_criterion(it));
+    let criterion = args.directories.iter().find(|path| is_criterion(path));
     if args.baseline.is_some() && criterion.is_none() && args.directories[0].exists() {
         return Err(Failure::usage(
             "--baseline is only for criterion's directory",
@@ -148,7 +149,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
     }
     args.csv.check_paths(&args.directories)?;
     // With this export, a file that is no `runs.csv` is a log of histograms.
-    if let Some(table) = args.directories.iter().find(|it| is_user_table(it)) {
+    if let Some(table) = args.directories.iter().find(|path| is_user_table(path)) {
         if matches!(args.export, Some(Export::HdrPercentiles)) {
             return export_logs(&args);
         }
@@ -260,16 +261,13 @@ fn paper(args: &Args, out: &Path) -> Result<Exit, Failure> {
     if !args.quiet || args.directories.len() > 1 {
         say!("{}", paper.origin);
     }
-    if args
-        .directories
-        .iter()
-        .filter(|it| !is_criterion(it))
-        .count()
-        > 1
-    {
+    let result_directories = args.directories.iter().filter(|path| !is_criterion(path));
+    if result_directories.count() > 1 {
         say!("note: with several directories, some macros get the directory's name.");
     }
-    paper.left_out.iter().for_each(|it| say!("note: {it}"));
+    for note in &paper.left_out {
+        say!("note: {note}");
+    }
     if !paper.unanswered.is_empty() {
         say!(
             "warning: these results do not cover: {}. The suite `exam` measures them.",
@@ -378,17 +376,22 @@ fn export_logs(args: &Args) -> Result<Exit, Failure> {
                 )));
             }
         }
+        if args.quiet {
+            continue;
+        }
         // The file does not say in which unit the values are, so their range is printed.
-        for tag in log.tags.iter().filter(|_| !args.quiet) {
+        for tag in &log.tags {
             let name = if tag.tag.is_empty() {
                 "untagged"
             } else {
                 &tag.tag
             };
-            let (count, min, max) = (tag.count, tag.min, tag.max);
             say!(
-                "{}: {name}: {count} values from {min} to {max}",
-                path.display()
+                "{}: {name}: {} values from {} to {}",
+                path.display(),
+                tag.count,
+                tag.min,
+                tag.max
             );
         }
     }
