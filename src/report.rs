@@ -163,14 +163,14 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
         return paper(&args, out);
     }
     if let Some(directory) = criterion {
-        check_foreign(&args, directory, args.directories.len() > 1)?;
+        check_imported(&args, directory, args.directories.len() > 1)?;
     }
     if let Some(file) = &args.write_up {
         return refresh_write_up(&args, out, file);
     }
     if let Some(directory) = criterion {
         let report = ForeignReport::of_criterion(directory, args.baseline.as_deref())?;
-        return publish_foreign(&args, &report.with_png(args.png), out);
+        return publish_imported(&args, &report.with_png(args.png), out);
     }
     match args.export {
         Some(Export::Json) => {
@@ -209,7 +209,7 @@ pub(crate) fn run(args: Args) -> Result<Exit, Failure> {
 /// Reports on a table that Telegraft has not written.
 fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
     let is_other = |path: &PathBuf| path.exists() && !is_user_table(path);
-    check_foreign(args, table, args.directories.iter().any(is_other))?;
+    check_imported(args, table, args.directories.iter().any(is_other))?;
     if args.paper.is_some() || args.write_up.is_some() {
         return Err(Failure::usage(format!(
             "{} is not a result of Telegraft: give it without --paper and --write-up",
@@ -217,11 +217,11 @@ fn user_table(args: &Args, table: &Path, out: &Path) -> Result<Exit, Failure> {
         )));
     }
     let report = ForeignReport::of_tables(&args.directories, &args.csv.choices()?)?;
-    publish_foreign(args, &report.with_png(args.png), out)
+    publish_imported(args, &report.with_png(args.png), out)
 }
 
 /// Refuses what needs Telegraft's own results.
-fn check_foreign(args: &Args, input: &Path, is_mixed: bool) -> Result<(), Failure> {
+fn check_imported(args: &Args, input: &Path, is_mixed: bool) -> Result<(), Failure> {
     let needs_histograms =
         matches!(args.export, Some(Export::HdrPercentiles)) || !args.shown.percentiles.is_empty();
     let how = if is_mixed {
@@ -237,7 +237,7 @@ fn check_foreign(args: &Args, input: &Path, is_mixed: bool) -> Result<(), Failur
     )))
 }
 
-fn publish_foreign(args: &Args, report: &ForeignReport, out: &Path) -> Result<Exit, Failure> {
+fn publish_imported(args: &Args, report: &ForeignReport, out: &Path) -> Result<Exit, Failure> {
     if args.export.is_some() {
         return export_json(args, &report.json());
     }

@@ -161,7 +161,7 @@ fn shuffle_runs(directory: &Path, seed: u64) {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn no_figure_depends_on_the_order_of_the_runs() {
     let check = |suite: &str, seed: u64| {
         let copy = tempfile::tempdir().unwrap();
@@ -421,7 +421,7 @@ fn files(directory: &Path) -> Vec<(PathBuf, Vec<u8>)> {
 /// Spreadsheets and later versions save the file in other forms. If it can be read, the report is
 /// the same. Otherwise the error names the file, and nothing changes.
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn a_report_survives_an_unreadable_runs_csv() {
     let utf_16 = |text: &str| {
         let units = "\u{feff}".encode_utf16().chain(text.encode_utf16());

@@ -35,7 +35,7 @@ async fn bench(dir: &Path, settings: &str, more: &[&str]) -> Ended {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_advantage_of_a_baseline_is_a_regression() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

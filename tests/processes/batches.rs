@@ -56,7 +56,7 @@ async fn with_a_batch_of_one_each_replica_syncs_each_entry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_mailbox_of_one_takes_a_part_of_a_turn_and_counts_the_rest() {
     // An election would add refusals with other reasons.
     let cluster = Launched::start(&[

@@ -117,7 +117,7 @@ async fn a_suite_is_run_audited_and_recorded() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn lists_in_options_are_swept_and_compared() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

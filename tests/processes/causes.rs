@@ -52,7 +52,7 @@ async fn suspend(command: &Running) {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is_fixed() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -95,7 +95,7 @@ async fn an_open_loop_takes_the_connections_that_it_needs_unless_their_number_is
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_search_names_a_fixed_number_of_connections_as_its_limit() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -159,7 +159,7 @@ async fn a_pause_during_the_load_is_named() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_election_that_the_command_slept_through_is_held_again() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

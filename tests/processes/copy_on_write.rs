@@ -74,7 +74,7 @@ impl Drop for Image {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn replicas_on_a_full_btrfs_keep_running_and_refuse_writes_until_there_is_room() {
     let slot = slot().await;
     let outer = TempDir::new().expect("a directory for the image");

@@ -48,7 +48,7 @@ fn flip_a_bit(path: &Path, offset: usize) {
 const TORN: &str = "a torn batch at the end of the log was cut";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_torn_batch_at_the_end_of_a_followers_log_is_cut_and_reported() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;
@@ -86,7 +86,7 @@ async fn a_torn_batch_at_the_end_of_a_followers_log_is_cut_and_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_unacknowledged_torn_write_can_be_retried() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;
@@ -136,7 +136,7 @@ async fn an_unacknowledged_torn_write_can_be_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn batches_torn_on_all_replicas_lose_nothing_before_them() {
     let mut cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;

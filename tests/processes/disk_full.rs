@@ -85,7 +85,7 @@ fn text(number: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn replicas_with_full_disks_refuse_writes_and_serve_reads_until_there_is_room() {
     let Some(Setup { cluster, disks }) = start(&[1, 2, 3]).await else {
         return;
@@ -145,7 +145,7 @@ async fn replicas_with_full_disks_refuse_writes_and_serve_reads_until_there_is_r
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_follower_with_a_full_disk_delays_no_write_and_catches_up_later() {
     let Some(Setup { mut cluster, disks }) = start(&[2]).await else {
         return;

@@ -46,7 +46,7 @@ async fn the_exam_plans_for_at_most_eleven_minutes() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_suite_ends_with_its_stress_run_and_becomes_a_paper() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().expect("a directory");

@@ -41,7 +41,7 @@ fn failures(project: &Project) -> Vec<(String, FailureKind)> {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_printed_command_repeats_only_failed_and_unaudited_runs() {
     let Some(project) = project() else { return };
     let _slot = slot().await;
@@ -88,7 +88,7 @@ async fn the_printed_command_repeats_only_failed_and_unaudited_runs() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_violation_without_results_is_never_repeated() {
     let Some(project) = project() else { return };
     let _slot = slot().await;

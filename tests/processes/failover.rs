@@ -210,7 +210,7 @@ async fn killing_the_leader_loses_no_acknowledged_message() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn in_an_open_loop_operations_during_the_outage_wait_for_its_end() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -246,7 +246,7 @@ async fn in_an_open_loop_operations_during_the_outage_wait_for_its_end() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_paused_leader_is_replaced_and_catches_up() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -316,7 +316,7 @@ async fn a_leader_that_is_cut_off_is_replaced_and_catches_up() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_fault_that_waits_for_a_leader_says_when_it_began() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -342,7 +342,7 @@ async fn a_fault_that_waits_for_a_leader_says_when_it_began() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn restarting_a_follower_fails_no_operation() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -388,7 +388,7 @@ async fn restarting_a_follower_fails_no_operation() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_report_shows_what_a_new_replica_costs() {
     let _slot = slot().await;
     for (fault, meanwhile) in [

@@ -30,7 +30,7 @@ async fn find_max(target: &str, duration: &str, out: &Path, more: &[&str]) -> Ou
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_the_highest_rate_of_a_running_system_is_found() {
     // A probe counts only if the generator keeps its schedule.
     let _slots = all_slots().await;

@@ -39,7 +39,7 @@ fn generator_rows(results: &Results) -> Vec<GeneratorRow> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn two_generators_together_do_the_same_as_one() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -87,13 +87,13 @@ async fn two_generators_together_do_the_same_as_one() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_generator_is_killed_before_the_load() {
     kill_generator_and_resume(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_generator_is_killed_during_the_load() {
     kill_generator_and_resume(300).await;
 }
@@ -194,7 +194,7 @@ async fn what_several_generators_cannot_measure_is_refused_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_audit_misses_no_message_of_the_second_generator() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();

@@ -45,7 +45,7 @@ pub(crate) async fn nothing_stays(dir: &Path) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_generator_host_measures_and_the_results_come_back() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -82,7 +82,7 @@ async fn a_generator_host_measures_and_the_results_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn nothing_stays_after_the_command_is_killed() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -106,7 +106,7 @@ async fn nothing_stays_after_the_command_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_resumed_suite_says_how_its_hosts_differ() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -146,7 +146,7 @@ async fn a_resumed_suite_says_how_its_hosts_differ() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_lost_host_fails_a_stress_run() {
     let _slot = slot().await;
     let dir = tempfile::tempdir().unwrap();
@@ -183,7 +183,7 @@ async fn a_lost_host_fails_a_stress_run() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_questions_of_a_jump_host_go_to_a_program() {
     let dir = tempfile::tempdir().unwrap();
     let (ssh, out) = (path_in(dir.path(), "ssh"), path_in(dir.path(), "out"));
@@ -202,7 +202,7 @@ async fn the_questions_of_a_jump_host_go_to_a_program() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn all_that_is_wrong_with_the_hosts_is_named_before_any_run() {
     let dir = tempfile::tempdir().unwrap();
     let out = path_in(dir.path(), "out");
@@ -240,7 +240,7 @@ fn hosts_with_launcher(dir: &Path, script: &str) -> String {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn ctrl_c_during_the_first_copy_lets_the_launcher_clean_up() {
     let dir = tempfile::tempdir().unwrap();
     // A slow link, which passes on the end of its input.
@@ -261,7 +261,7 @@ async fn ctrl_c_during_the_first_copy_lets_the_launcher_clean_up() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_launcher_that_labels_its_output_is_named() {
     let dir = tempfile::tempdir().unwrap();
     let hosts = hosts_with_launcher(dir.path(), "sh | sed -u 's/^/0: /'");

@@ -20,7 +20,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Half of the connections send nothing, and the others send half a request. The replica must
 /// accept all of them and still serve other clients.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn ten_thousand_idle_connections_do_not_stop_other_clients() {
     if descriptors::raise() < CONNECTIONS as u64 + SPARE {
         println!("SKIPPED: {CONNECTIONS} connections need more descriptors than are allowed");

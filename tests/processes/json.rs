@@ -140,7 +140,7 @@ fn search() -> String {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn the_reference_has_the_keys_of_the_documents_and_no_others() {
     let mut found = BTreeSet::new();
     for name in ["well", "open", "troubled", "search", "shards", "stress"] {

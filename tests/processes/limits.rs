@@ -85,7 +85,7 @@ impl Drop for Spinning {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_the_scarce_resource_is_named() {
     // No other cluster may use the processors meanwhile.
     let _slots = all_slots().await;
@@ -121,7 +121,7 @@ fn start_on_processor(processor: usize, arguments: &[&str]) -> Running {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_a_generator_with_too_few_processors_is_named() {
     if thread::available_parallelism().map_or(1, usize::from) == 1 {
         println!("skipped: the generator and its server need a processor each");

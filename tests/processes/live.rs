@@ -56,7 +56,7 @@ async fn a_sweep_runs_both_transports_on_the_cluster_and_on_null() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn listeners_that_read_see_every_message_although_their_replica_is_killed() {
     let more = r#"
 transport = "websocket"
@@ -73,7 +73,7 @@ faults = [{ at = "500ms", action = "kill", to = "follower" }]
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn pollers_fall_behind_unless_they_catch_up() {
     for catch_up in [false, true] {
         let polling = format!(
@@ -94,7 +94,7 @@ async fn pollers_fall_behind_unless_they_catch_up() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn runs_in_which_nothing_could_be_seen_are_refused() {
     let workload = format!("{ROOM}polling = {{ every = \"2s\", seen = true }}");
     let (_dir, ended) = bench(&workload, "--duration 2s").await;

@@ -302,7 +302,7 @@ impl Target {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn losing_the_cluster_makes_the_run_invalid() {
     let mut tries = 0;
     let (target, output) = loop {
@@ -421,7 +421,7 @@ async fn an_interrupted_load_keeps_what_it_measured() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_closed_terminal_interrupts_a_load_and_its_second_hangup_loses_nothing() {
     let target = Target::start().await;
     // The tests themselves may run under `nohup`.

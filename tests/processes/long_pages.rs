@@ -38,7 +38,7 @@ async fn fill(chat: &Chat) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn readers_of_long_pages_cost_little_memory_and_no_leadership() {
     let cluster = Cluster::start(3).await;
     let chat = Chat::new(cluster.urls()).await;

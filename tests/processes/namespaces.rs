@@ -83,7 +83,7 @@ fn unused_pid() -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn links_between_namespaces_are_cut_and_mended_and_nothing_remains() {
     if !has_namespaces() {
         return;
@@ -271,7 +271,7 @@ async fn wait_for_fault(history: &Path) {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_stress_run_in_namespaces_counts_what_its_partitions_stop() {
     if !has_namespaces() || !has_counters() {
         return;
@@ -292,7 +292,7 @@ async fn a_stress_run_in_namespaces_counts_what_its_partitions_stop() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn without_nft_links_are_cut_silently_and_the_result_is_inconclusive() {
     if !has_namespaces() {
         return;
@@ -328,7 +328,7 @@ async fn without_nft_links_are_cut_silently_and_the_result_is_inconclusive() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_run_fails_if_its_cuts_are_no_longer_counted() {
     if !has_namespaces() || !has_counters() {
         return;
@@ -360,7 +360,7 @@ async fn a_run_fails_if_its_cuts_are_no_longer_counted() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_interrupted_run_in_namespaces_leaves_nothing_behind() {
     if !has_namespaces() {
         return;

@@ -170,7 +170,7 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_an_overload_is_refused_quickly_and_does_not_lower_the_rate() {
     // Clients that lack processor time cannot overload anything.
     let slots = all_slots().await;

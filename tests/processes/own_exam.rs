@@ -170,7 +170,7 @@ async fn a_message_that_the_preheat_loses_fails_the_first_run_and_ends_its_clust
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_exam_preheats_a_cold_program_or_warns_of_the_given_warm_up() {
     let Some((left_to_it, given)) = Project::single(&COLD).zip(Project::single(&COLD)) else {
         return;

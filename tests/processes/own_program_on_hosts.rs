@@ -73,7 +73,7 @@ async fn explain_lists_the_upload_and_refuses_what_the_hosts_would() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn all_jobs_measure_an_uploaded_program_from_a_generator() {
     let Some(project) = project("'lib'", SINGLE) else {
         return;
@@ -121,7 +121,7 @@ async fn all_jobs_measure_an_uploaded_program_from_a_generator() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_wrong_answer_in_a_pilot_run_on_the_generator_is_a_violation() {
     // The check of answers sends only a few messages.
     let wrong = SINGLE.replace(
@@ -144,7 +144,7 @@ async fn a_wrong_answer_in_a_pilot_run_on_the_generator_is_a_violation() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_program_that_fails_only_on_a_host_is_named_with_its_output() {
     let Some(project) = project("", SINGLE) else {
         return;
@@ -178,7 +178,7 @@ async fn a_program_that_fails_only_on_a_host_is_named_with_its_output() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn no_uploaded_file_stays_after_a_signal() {
     let Some(project) = project("'lib'", "") else {
         return;

@@ -125,7 +125,7 @@ async fn only_the_page_itself_with_its_token_can_kill_a_replica() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_added_replica_votes_also_after_all_were_killed() {
     let dir = tempfile::tempdir().expect("a directory");
     let page = Page::start(&dir.path().to_string_lossy()).await;
@@ -147,7 +147,7 @@ async fn an_added_replica_votes_also_after_all_were_killed() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn in_slow_motion_an_election_waits_for_five_seconds_at_least() {
     let dir = tempfile::tempdir().expect("a directory");
     let page = Page::start(&dir.path().to_string_lossy()).await;

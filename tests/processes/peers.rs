@@ -183,7 +183,7 @@ async fn invalid_peers_are_dropped_and_counted_and_do_no_harm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn silent_connections_are_closed() {
     let cluster = Cluster::start(1).await;
     let chat = Chat::new(cluster.urls()).await;

@@ -11,7 +11,7 @@ use crate::runs::{Results, Running, file, path_in, run, suite_of_sends, telegraf
 const SETTINGS: &str = "warmup = '0s'\nduration = '100ms'\ndurability = 'none'";
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn rounds_are_added_until_the_intervals_are_narrow_also_after_a_resume() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

@@ -107,7 +107,7 @@ break\",create-room,,,
 ";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn recordings_may_contain_any_names_of_users_and_rooms() {
     let launched = Launched::start(&[]).await;
     let targets = launched.targets();

@@ -163,7 +163,7 @@ async fn an_interrupted_suite_can_be_resumed() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_killed_suite_can_be_resumed_despite_half_written_files() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

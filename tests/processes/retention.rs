@@ -92,7 +92,7 @@ async fn a_replica_that_was_down_for_long_catches_up_with_a_checkpoint() {
 
 /// The audit after a run does not take dropped messages for lost ones.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_run_against_a_cluster_that_drops_messages_passes_the_audit() {
     let launched = Launched::start(&["--retain-messages", "300"]).await;
     let dir = TempDir::new().expect("a directory");

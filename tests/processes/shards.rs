@@ -218,7 +218,7 @@ async fn check_report(dir: &Path, results: &[Results]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn shards_of_an_open_workload_together_do_the_same_as_one_generator() {
     let launched = Launched::start(&[]).await;
     let targets = launched.targets();
@@ -269,7 +269,7 @@ async fn shards_of_an_open_workload_together_do_the_same_as_one_generator() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn shards_of_a_closed_workload_share_its_clients() {
     let launched = Launched::start(&[]).await;
     let dir = TempDir::new().expect("a directory");

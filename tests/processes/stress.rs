@@ -36,7 +36,7 @@ fn verdict(ended: &Ended) -> StressVerdict {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_run_with_faults_is_consistent_and_its_changed_history_is_not() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -307,7 +307,7 @@ async fn a_full_disk_needs_the_right_to_mount_one() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn dropped_messages_are_lost_only_if_the_cluster_had_to_keep_them() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");

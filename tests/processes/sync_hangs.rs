@@ -122,7 +122,7 @@ const CONSISTENCIES: [&str; 3] = ["linearizable", "lease", "local"];
 /// refuse a read in time. When the leader is told to stop, it hands over and ends, although its log
 /// writer still hangs.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn one_hanging_disk_of_three_delays_neither_requests_nor_a_stop() {
     let programs = TempDir::new().expect("a directory");
     let Some(mut hanging) = Hanging::start(3, programs.path()).await else {
@@ -272,7 +272,7 @@ async fn a_single_replica_with_a_hanging_disk_answers_in_time_and_stops() {
 /// The leader's syncs and reads hang, and a follower returns that lacks more than the leader keeps in memory. No write can be
 /// committed until the other follower leads.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_leader_whose_reads_hang_gives_way_to_a_sound_majority() {
     let programs = TempDir::new().expect("a directory");
     let library = format!("{HANGING_FDATASYNC}{HANGING_READS}");

@@ -86,7 +86,7 @@ impl Project {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_example_survives_kills_and_restarts() {
     let Some(project) = Project::single(&[]) else {
         return;
@@ -117,7 +117,7 @@ async fn a_program_that_forgets_its_data_loses_messages() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_program_that_refuses_all_sends_under_faults_does_not_pass() {
     // It takes sends until it is restarted.
     let edits = [
@@ -143,7 +143,7 @@ async fn a_program_that_refuses_all_sends_under_faults_does_not_pass() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_program_that_reads_from_an_old_copy_has_stale_reads() {
     let read = r#"            room = self.rooms.get(room_id, [])
             page = room[-limit:] if after is None else room[after : after + limit]
@@ -174,7 +174,7 @@ async fn a_program_that_reads_from_an_old_copy_has_stale_reads() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_program_that_applies_a_write_twice_has_duplicates() {
     let twice = format!(
         "            if self.index % 20 == 19:\n                self.apply(room_id, author, body)\n{APPLY}"
@@ -189,7 +189,7 @@ async fn a_program_that_applies_a_write_twice_has_duplicates() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
     // It applies each write, and answers some with 500. Pages have three messages at most.
     let edits = [
@@ -216,7 +216,7 @@ async fn without_sessions_a_write_with_an_unknown_outcome_is_not_repeated() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_pilot_run_lengthens_the_warm_up_and_a_resume_keeps_it() {
     let Some(project) = Project::single(&[]) else {
         return;
@@ -246,7 +246,7 @@ async fn a_pilot_run_lengthens_the_warm_up_and_a_resume_keeps_it() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers_there_count() {
     // Only pilot runs get wrong answers.
     let edit = (
@@ -291,7 +291,7 @@ async fn a_command_that_ended_in_its_pilot_run_can_be_repeated_and_wrong_answers
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn results_have_the_file_and_never_start_it() {
     let Some(project) = Project::single(&[]) else {
         return;
@@ -332,7 +332,7 @@ async fn results_have_the_file_and_never_start_it() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_first_wrong_answer_ends_the_command_before_any_load() {
     let _slot = slot().await;
     for (old, new, words) in [
@@ -467,7 +467,7 @@ async fn a_paused_child_of_a_script_ends_with_a_killed_command() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn telegraft_itself_passes_behind_a_script() {
     let wrapped = json!(["sh", "-c", "\"$0\" \"$@\"; exit $?", BINARY]).to_string();
     let wrapped = format!("{},", wrapped.trim_matches(['[', ']']));

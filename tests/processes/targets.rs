@@ -45,7 +45,7 @@ async fn leader(launched: &Launched) -> (u64, String) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn replicas_are_recognized_by_their_ids_and_not_by_their_names() {
     let launched = Launched::start(&[]).await;
     let dir = TempDir::new().expect("a directory");

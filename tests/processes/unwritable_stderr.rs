@@ -123,7 +123,7 @@ async fn bench_report_and_compare_end_as_usual() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn stress_and_check_end_as_usual() {
     let _slot = slot().await;
     let dir = TempDir::new().expect("a directory");
@@ -137,7 +137,7 @@ async fn stress_and_check_end_as_usual() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs idle processors: the gate runs it"]
+#[ignore = "needs idle processors: CI runs it"]
 async fn when_idle_servers_load_and_find_max_end_as_usual() {
     // A probe counts only if the generator keeps its schedule.
     let _slots = all_slots().await;

@@ -55,7 +55,7 @@ pub struct Comparison {
     /// The letters of both sides in tables and notes.
     pub(super) letters: [&'static str; 2],
     /// Whether a side is the output of another tool.
-    pub(super) foreign: bool,
+    pub(super) has_other_tool: bool,
     /// Whether two sides have no system in common.
     pub(super) systems_differ: bool,
     /// The largest change that does not matter, as a fraction.
@@ -121,7 +121,7 @@ impl Comparison {
             baseline: sides[0].clone(),
             sides,
             letters: A_AND_B,
-            foreign: false,
+            has_other_tool: false,
             systems_differ: false,
             noise,
             pairs: Vec::new(),
@@ -178,7 +178,7 @@ impl Comparison {
         // Intervals between the values of a setting are not widened for multiple tests, so that
         // they match the report's.
         let is_corrected = !matches!(self.what, Compared::Setting(_));
-        (self.rows, self.stalls) = self.compare(Selection::Counted, is_corrected);
+        (self.rows, self.stalls) = self.compare(Selection::Valid, is_corrected);
     }
 
     /// Returns the rows and the stalls of the selected trials. `is_corrected` widens the intervals
@@ -192,7 +192,7 @@ impl Comparison {
         if is_corrected {
             rows::correct_together(&mut rows);
         }
-        let stalls = Stalls::of_all(&self.pairs, selection, self.noise, is_corrected);
+        let stalls = Stalls::for_pairs(&self.pairs, selection, self.noise, is_corrected);
         (rows, stalls)
     }
 
@@ -210,7 +210,7 @@ impl Comparison {
         let sides: Vec<_> = sides.into_iter().collect();
         let runs = sides.iter().flat_map(|(_, side)| match side {
             Side::Results(data) => &data.runs[..],
-            Side::Foreign(_) => &[],
+            Side::OtherTool(_) => &[],
         });
         self.warnings.extend(mixed_rates(runs));
         for (letter, side) in sides {
@@ -232,7 +232,7 @@ impl Comparison {
                     }
                     self.take_problems(letter, *data);
                 }
-                Side::Foreign(output) => {
+                Side::OtherTool(output) => {
                     self.warnings.extend(output.warnings);
                     self.gaps.extend(output.gaps);
                 }
@@ -278,7 +278,7 @@ fn has_failed(run: &Run) -> bool {
         let mut excuses = [GeneratorSaturated, ScheduleMissed, Interrupted].into_iter();
         row.counts() || excuses.any(|excuse| row.verdict == excuse)
     };
-    !(run.whole() && run.audit_fine() && run.rows.iter().all(is_excused))
+    !(run.is_complete() && run.audit_fine() && run.rows.iter().all(is_excused))
 }
 
 /// Returns the reason why a run is invalid.

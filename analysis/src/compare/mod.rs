@@ -4,7 +4,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `side.rs`, `trial.rs` | one side, and the measurements of one trial |
-//! | `foreign/` | the same for the output of other tools |
+//! | `other_tools/` | the same for the output of other tools |
 //! | `pairs.rs`, `by_setting.rs` | which configurations are compared |
 //! | `rows.rs`, `stalls.rs` | the ratios with their intervals, and how many trials stalled |
 //! | `comparison.rs` | the result of a comparison |
@@ -22,9 +22,9 @@ mod by_setting;
 mod comparison;
 mod control;
 mod differs;
-mod foreign;
 mod judgement;
 mod names;
+mod other_tools;
 mod pairs;
 mod regressions;
 mod rows;
@@ -78,7 +78,7 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
         Some([a, b]) => [a.clone(), b.clone()],
         _ => letters.map(str::to_owned),
     });
-    comparison.foreign = a.is_foreign() || b.is_foreign();
+    comparison.has_other_tool = a.is_other_tool() || b.is_other_tool();
     let configurations_a = a.configurations();
     let configurations_b = b.configurations();
     let (pairs, unpaired) = match (&a, &b) {
@@ -100,9 +100,9 @@ pub fn sides(a: &[PathBuf], b: &[PathBuf], noise: f64) -> Result<Comparison, Ana
                 unpaired,
             )
         }
-        (Side::Foreign(one), Side::Foreign(other)) if one.has_same_tool(other) => {
+        (Side::OtherTool(one), Side::OtherTool(other)) if one.has_same_tool(other) => {
             comparison.warnings.extend(one.shared_with(other));
-            comparison.warnings.push(foreign::SAME_TOOL.to_owned());
+            comparison.warnings.push(other_tools::SAME_TOOL.to_owned());
             (
                 pairs::cross_product(&configurations_a, &configurations_b),
                 Default::default(),

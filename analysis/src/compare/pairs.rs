@@ -81,7 +81,7 @@ const MAX_QUOTED: usize = 300;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Selection {
     /// The valid trials.
-    Counted,
+    Valid,
     /// All trials, including the invalid ones.
     All,
     /// The valid trials that did not stall and are not an [`OUTLIER_FACTOR`].
@@ -113,7 +113,7 @@ fn select_trials(side: &[Trial], selection: Selection, stall_us: u64) -> Vec<Tri
     let is_selected = |trial: &&Trial| match selection {
         Selection::All => true,
         _ if trial.is_invalid => false,
-        Selection::Counted => true,
+        Selection::Valid => true,
         Selection::WithoutStalls => {
             slowest_percentile(trial) <= outlier_threshold
                 && !trial.waits.is_some_and(|waits| waits.reach(stall_us))
@@ -174,7 +174,7 @@ impl Names {
 
 impl Configuration {
     /// Creates the configuration of another tool.
-    pub(super) fn foreign(workload: &str, system: &str, trials: Vec<Trial>) -> Self {
+    pub(super) fn from_other_tool(workload: &str, system: &str, trials: Vec<Trial>) -> Self {
         Configuration {
             row: None,
             workload: workload.to_owned(),

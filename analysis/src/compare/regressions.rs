@@ -28,7 +28,7 @@ impl Comparison {
     /// above `limit` is lowered to it.
     pub fn find_regressions(&mut self, limit: f64) -> &Regressions {
         self.noise = self.noise.min(limit);
-        let (rows, stalls) = self.compare(Selection::Counted, true);
+        let (rows, stalls) = self.compare(Selection::Valid, true);
         self.rows = rows;
         self.stalls = stalls;
         let mut found = self.check(&self.rows, &self.stalls, limit);
@@ -143,7 +143,7 @@ impl Comparison {
     /// them may hide a regression.
     fn must_be_judged(&self, row: &MetricRow) -> bool {
         let first = &row.sides[0];
-        first.estimate.is_some() || (self.foreign && first.count() > 0)
+        first.estimate.is_some() || (self.has_other_tool && first.count() > 0)
     }
 
     /// Returns why a row has no interval.
@@ -171,7 +171,7 @@ impl Comparison {
                     .peekable();
                 if in_b.peek().is_none() {
                     format!("{configuration}: no valid trials in {b}")
-                } else if self.foreign || in_b.any(|other| other.op == row.op) {
+                } else if self.has_other_tool || in_b.any(|other| other.op == row.op) {
                     format!(
                         "{configuration}, {} {}: not in {b}",
                         row.op,

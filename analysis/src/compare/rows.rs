@@ -2,8 +2,8 @@
 
 use super::pairs::{self, Names, Pair, Selection, Subject};
 use super::trial::{Statistic, Trial, TrialValue};
-use crate::groups::metric::Figure;
-use crate::groups::pairing::{Difference, Shared, resolution};
+use crate::groups::metric::PooledValue;
+use crate::groups::pairing::{Difference, SharedTrials, resolution};
 use crate::input::op::{ALL, is_apart};
 use crate::input::run::Turn;
 use crate::lists::distinct;
@@ -126,7 +126,7 @@ fn pair_rows(at: usize, pair: &Pair, selection: Selection, noise: f64) -> Vec<Me
             sides.each_ref().map(|sample| &sample.values[..]),
             pair.may_be_interleaved,
         );
-        let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+        let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let found = difference(sides.each_ref(), &shared, noise);
         let lacks_ratio = found.is_none() && shared.count() > 0;
         let is_total = is_total(op, &keys);
@@ -170,7 +170,7 @@ pub(super) fn in_ratio_order(
 }
 
 /// Compares the second side with the first. Other tools may record their values in coarser steps.
-fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<Difference> {
+fn difference([a, b]: [&Sample; 2], shared: &SharedTrials<'_>, noise: f64) -> Option<Difference> {
     let first = a.estimate?.value;
     let second = b.estimate?.value;
     let noise = noise.max(resolution(a.step.max(b.step), first.min(second)));
@@ -180,7 +180,7 @@ fn difference([a, b]: [&Sample; 2], shared: &Shared<'_>, noise: f64) -> Option<D
 /// Like [`difference`], for sides whose trials were not interleaved and so cannot be paired.
 pub(super) fn unpaired(sides: [&Sample; 2], noise: f64) -> Option<Difference> {
     let values = in_ratio_order(sides.map(|sample| &sample.values[..]), false);
-    let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+    let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
     difference(sides, &shared, noise)
 }
 
@@ -242,7 +242,7 @@ impl MetricRow {
             .figures
             .map(|value| sig3(self.measure.in_shown_unit(value)));
         Some(match found.ratio.trials {
-            count if found.is_typical => format!("{a} → {b} (geomean of {count} trials)"),
+            count if found.is_geometric_mean => format!("{a} → {b} (geomean of {count} trials)"),
             _ => format!("{a} → {b} in {}", found.trials()),
         })
     }
@@ -309,7 +309,7 @@ impl Sample {
         let present: Vec<&TrialValue> = values.iter().map(|(_, value)| value).collect();
         let pooled_value = measure.metric().pool(&present);
         let beyond_timeout = match pooled_value {
-            Figure::BeyondTimeout => present
+            PooledValue::BeyondTimeout => present
                 .iter()
                 .filter(|value| value.known().is_none())
                 .count(),
@@ -389,7 +389,7 @@ mod tests {
             may_be_interleaved: false,
             directories_differ: true,
         };
-        rows(&[pair], Selection::Counted, 0.0).remove(0).verdict()
+        rows(&[pair], Selection::Valid, 0.0).remove(0).verdict()
     }
 
     /// Values in neighbouring buckets may be almost equal.

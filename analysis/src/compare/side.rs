@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::foreign::{self, unreadable};
+use super::other_tools::{self, unreadable};
 use super::pairs::{self, Configuration};
 use crate::AnalysisError;
 use crate::input::data::Data;
@@ -10,7 +10,7 @@ use crate::input::data::Data;
 /// The measurements of one side.
 pub(super) enum Side {
     Results(Box<Data>),
-    Foreign(foreign::Output),
+    OtherTool(other_tools::Output),
 }
 
 impl Side {
@@ -20,7 +20,7 @@ impl Side {
             .partition(|path| path.exists() && !path.is_dir());
         match (files.as_slice(), others.as_slice()) {
             ([], _) => Ok(Side::Results(Box::new(Data::read(paths)?))),
-            (files, []) => Ok(Side::Foreign(foreign::Output::read(files)?)),
+            (files, []) => Ok(Side::OtherTool(other_tools::Output::read(files)?)),
             ([file, ..], _) => Err(unreadable(
                 file,
                 None,
@@ -36,18 +36,18 @@ impl Side {
                 let names: Vec<&str> = data.sources.iter().map(|source| &*source.name).collect();
                 names.join(", ")
             }
-            Side::Foreign(output) => output.name.clone(),
+            Side::OtherTool(output) => output.name.clone(),
         }
     }
 
     pub(super) fn configurations(&self) -> Vec<Configuration> {
         match self {
             Side::Results(data) => pairs::configurations(data),
-            Side::Foreign(output) => vec![output.configuration()],
+            Side::OtherTool(output) => vec![output.configuration()],
         }
     }
 
-    pub(super) fn is_foreign(&self) -> bool {
-        matches!(self, Side::Foreign(_))
+    pub(super) fn is_other_tool(&self) -> bool {
+        matches!(self, Side::OtherTool(_))
     }
 }

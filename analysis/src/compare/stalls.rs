@@ -8,7 +8,7 @@ use super::pairs::{Pair, Selection, Subject};
 use super::rows::in_ratio_order;
 use super::trial::{Trial, TrialValue};
 use crate::groups::metric::Metric;
-use crate::groups::pairing::{Difference, Shared};
+use crate::groups::pairing::{Difference, SharedTrials};
 use crate::stats::Estimate;
 
 /// How many trials of a configuration stalled on each side. It exists only if at least one did.
@@ -26,7 +26,7 @@ pub(super) struct Stalls {
 impl Stalls {
     /// Returns the stalls of all systems under test. `is_corrected` widens their intervals for
     /// multiple tests.
-    pub(super) fn of_all(
+    pub(super) fn for_pairs(
         pairs: &[Pair],
         selection: Selection,
         noise: f64,
@@ -64,7 +64,7 @@ impl Stalls {
             .trials(selection)
             .map(|side| side.iter().filter_map(score).collect::<Vec<_>>());
         let values = in_ratio_order(sides.each_ref().map(Vec::as_slice), pair.may_be_interleaved);
-        let shared = Shared::of(values.each_ref().map(Vec::as_slice));
+        let shared = SharedTrials::new(values.each_ref().map(Vec::as_slice));
         let counts = |side: &[&TrialValue]| {
             [
                 side.iter().filter(|value| ***value != no_stall).count(),

@@ -74,7 +74,7 @@ pub fn trend(sides: &[Vec<PathBuf>], noise: f64) -> Result<Comparison, AnalysisE
     let ends = [&measured[0], &measured[last]].map(|one| one.name.clone());
     let mut comparison = Comparison::new(Compared::Trend, ends, noise);
     comparison.letters = [LETTERS[0], LETTERS[last]];
-    comparison.foreign = measured.iter().any(|one| one.side.is_foreign());
+    comparison.has_other_tool = measured.iter().any(|one| one.side.is_other_tool());
     let time = if times_known {
         differs::ONE_AFTER_THE_OTHER
     } else {
@@ -254,7 +254,7 @@ fn splits<T>(sides: &[T], test: &impl Fn(&[T], &[T]) -> Option<Difference>) -> V
 fn warn(comparison: &mut Comparison, measured: &[MeasuredSide]) {
     let data = |at: usize| match &measured[at].side {
         Side::Results(data) => Some(&**data),
-        Side::Foreign(_) => None,
+        Side::OtherTool(_) => None,
     };
     for at in 0..measured.len() {
         if let Some(data) = data(at) {

@@ -130,7 +130,7 @@ impl Statistic {
             // The rate of one kind follows from the share of reads, so more reads would look like
             // slower sends.
             (Statistic::OkPerS, _) if op != ALL && Setting::Reads.is_unusual(run.config()) => None,
-            _ => self.metric().of(run, op),
+            _ => self.metric().trial_value(run, op),
         }
     }
 }
@@ -160,7 +160,7 @@ pub(super) fn from_run(run: &Run, data: &Data) -> Trial {
         readings,
         turn: run.turn(),
         is_invalid: !run.valid(),
-        waits: Waits::of(run, data),
+        waits: Waits::from_run(run, data),
     }
 }
 

@@ -200,7 +200,7 @@ fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<
     } else if let Metric::Response(_) = metric {
         points.retain(|group| by_latency(group) && !group.measure(ALL, metric).has_few_samples);
     }
-    points.retain(|group| group.figure(ALL, metric).known().is_some());
+    points.retain(|group| group.pooled(ALL, metric).known().is_some());
     points
 }
 
@@ -209,7 +209,7 @@ fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<
 fn candidates<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<Step<'g>> {
     let value = |group: &Group<'_>| {
         group
-            .figure(ALL, metric)
+            .pooled(ALL, metric)
             .known()
             .map_or(0.0, |known| known.value)
     };

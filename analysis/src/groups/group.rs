@@ -10,7 +10,7 @@ use telegraft_formats::results::cause::overload;
 use telegraft_formats::results::{Latencies, LatencyUs, Percentile, RunLine, RunRow};
 use telegraft_formats::settings::Setting;
 
-use super::metric::{Figure, Metric};
+use super::metric::{Metric, PooledValue};
 use super::settings::{Aspect, CLOSED, Settings, settings};
 use crate::input::data::Data;
 use crate::input::op::{ALL, Op};
@@ -48,7 +48,7 @@ type CachedLatencies = Option<Rc<Pooled>>;
 struct Cache {
     /// Pooled latencies by operation and suffix.
     pooled: RefCell<HashMap<(Op, String), CachedLatencies>>,
-    figures: RefCell<HashMap<(Op, Metric), Rc<Figure>>>,
+    pooled_values: RefCell<HashMap<(Op, Metric), Rc<PooledValue>>>,
 }
 
 /// A report has one group for each configuration, so a group equals only itself.
@@ -60,7 +60,7 @@ impl PartialEq for Group<'_> {
 
 impl<'a> Group<'a> {
     /// Creates the group of `runs`, which must not be empty.
-    pub(crate) fn of(runs: Vec<&'a Run>) -> Self {
+    pub(crate) fn new(runs: Vec<&'a Run>) -> Self {
         Group {
             valid_runs: runs.iter().copied().filter(|run| run.valid()).collect(),
             label: String::new(),
@@ -182,13 +182,13 @@ impl<'a> Group<'a> {
     }
 
     /// Returns a metric over all trials.
-    pub(crate) fn figure(&self, op: &Op, metric: Metric) -> Rc<Figure> {
-        let mut cache = self.cache.figures.borrow_mut();
-        let figure = cache.entry((op.clone(), metric)).or_insert_with(|| {
-            let trials = self.per_trial(|run| metric.of(run, op));
-            let mut figure = metric.pool(&trials.iter().collect::<Vec<_>>());
+    pub(crate) fn pooled(&self, op: &Op, metric: Metric) -> Rc<PooledValue> {
+        let mut cache = self.cache.pooled_values.borrow_mut();
+        let pooled = cache.entry((op.clone(), metric)).or_insert_with(|| {
+            let trials = self.per_trial(|run| metric.trial_value(run, op));
+            let mut pooled = metric.pool(&trials.iter().collect::<Vec<_>>());
             // Without histograms, plots and tables must show the same trial.
-            if let Figure::Known(estimate) = &mut figure
+            if let PooledValue::Known(estimate) = &mut pooled
                 && let Metric::Response(percentile) = metric
                 && let Some(rows) = self
                     .latencies(op, "")
@@ -201,9 +201,9 @@ impl<'a> Group<'a> {
                     ends.high = ends.high.max(us as f64);
                 }
             }
-            Rc::new(figure)
+            Rc::new(pooled)
         });
-        Rc::clone(figure)
+        Rc::clone(pooled)
     }
 
     /// Returns the pooled latencies of the trials. A mean of the trials' percentiles would be
@@ -297,7 +297,7 @@ pub(crate) fn as_planned(data: &Data) -> Vec<&Run> {
 /// are sorted by name and replicas, with `null` last.
 pub(crate) fn groups(data: &Data) -> Vec<Group<'_>> {
     let configurations = grouped_by(as_planned(data), |&run| run.configuration());
-    let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::of).collect();
+    let mut groups: Vec<Group<'_>> = configurations.into_iter().map(Group::new).collect();
     label_groups(&mut groups, data);
     let mut workloads: HashMap<&str, usize> = HashMap::new();
     for group in &groups {
@@ -358,7 +358,7 @@ fn label_groups(groups: &mut [Group<'_>], data: &Data) {
 }
 
 /// Returns the group of `null` under the same load.
-pub(crate) fn baseline_of<'g, 'a>(
+pub(crate) fn null_group_for<'g, 'a>(
     group: &Group<'_>,
     groups: &'g [Group<'a>],
 ) -> Option<&'g Group<'a>> {
@@ -399,5 +399,5 @@ pub(crate) fn ceiling<'g, 'a>(group: &Group<'_>, groups: &'g [Group<'a>]) -> Opt
     if group.is_open() {
         return None;
     }
-    baseline_of(group, groups)
+    null_group_for(group, groups)
 }

@@ -25,6 +25,8 @@ impl Group<'_> {
 
     /// Whether any run, valid or not, measured a metric.
     pub(crate) fn has(&self, metric: Metric) -> bool {
-        self.runs.iter().any(|run| metric.of(run, ALL).is_some())
+        self.runs
+            .iter()
+            .any(|run| metric.trial_value(run, ALL).is_some())
     }
 }

@@ -33,7 +33,7 @@ pub(crate) enum Resource {
     Processor,
     /// The CPU limit of each replica.
     #[strum(to_string = "share of a processor")]
-    Share,
+    CpuLimit,
     /// The machine's CPUs, under high background load.
     #[strum(to_string = "other programs")]
     OtherPrograms,
@@ -78,7 +78,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     let (resource, utilization) = if let Some(used) = cpu_limit_used(run)
         && used >= SCARCE
     {
-        (Resource::Share, used)
+        (Resource::CpuLimit, used)
     } else if network >= NETWORK_THRESHOLD {
         (Resource::Network, network)
     } else if disk >= DISK_THRESHOLD {

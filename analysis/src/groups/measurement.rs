@@ -1,7 +1,7 @@
 //! The cells of the results table.
 
 use super::group::Group;
-use super::metric::{Figure, Metric};
+use super::metric::{Metric, PooledValue};
 use crate::input::op::Op;
 use crate::input::run::Run;
 use crate::stats::Estimate;
@@ -9,8 +9,8 @@ use crate::stats::Estimate;
 /// One metric of one operation of a configuration, in [`Metric::unit`].
 #[derive(Clone, Debug)]
 pub(crate) struct Measurement {
-    /// The value over all valid trials. A value of 0 is [`Figure::Known`] here.
-    pub(crate) figure: Figure,
+    /// The value over all valid trials. A value of 0 is [`PooledValue::Known`] here.
+    pub(crate) pooled: PooledValue,
     /// Whether the true value is higher. There is then no confidence interval.
     pub(crate) is_lower_bound: bool,
     /// Whether it is a percentile that has too few samples to differ from the maximum.
@@ -34,7 +34,7 @@ impl<'a> Group<'a> {
         if counted.len() == self.valid_runs.len() {
             return None;
         }
-        let mut wider = Group::of(self.runs.clone());
+        let mut wider = Group::new(self.runs.clone());
         wider.valid_runs = counted;
         Some(wider)
     }
@@ -45,24 +45,24 @@ impl<'a> Group<'a> {
             Metric::CatchUp => run.catch_up().is_some_and(|catch_up| catch_up.is_unended),
             _ => false,
         });
-        let figure = match Figure::clone(&self.figure(op, metric)) {
-            Figure::Known(mut estimate) => {
+        let pooled = match PooledValue::clone(&self.pooled(op, metric)) {
+            PooledValue::Known(mut estimate) => {
                 if is_lower_bound {
                     estimate.interval = None;
                 }
-                Figure::Known(estimate.converted(|value| metric.in_unit(value)))
+                PooledValue::Known(estimate.converted(|value| metric.in_unit(value)))
             }
-            Figure::Zero => Figure::Known(Estimate {
+            PooledValue::Zero => PooledValue::Known(Estimate {
                 value: 0.0,
                 interval: None,
-                trials: self.per_trial(|run| metric.of(run, op)).len(),
+                trials: self.per_trial(|run| metric.trial_value(run, op)).len(),
             }),
             unknown => unknown,
         };
         let has_few_samples = matches!(metric, Metric::Response(at)
             if self.latencies(op, "").is_some_and(|pooled| pooled.has_few_samples(at)));
         Measurement {
-            figure,
+            pooled,
             is_lower_bound,
             has_few_samples,
         }

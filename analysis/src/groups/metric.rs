@@ -104,7 +104,7 @@ impl TrialValue {
 
 /// A metric over all trials.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Figure {
+pub(crate) enum PooledValue {
     Known(Estimate),
     /// Too many operations got no response.
     BeyondTimeout,
@@ -114,11 +114,11 @@ pub(crate) enum Figure {
     Missing,
 }
 
-impl Figure {
+impl PooledValue {
     pub(crate) fn known(&self) -> Option<Estimate> {
         match self {
-            Figure::Known(estimate) => Some(*estimate),
-            Figure::BeyondTimeout | Figure::Zero | Figure::Missing => None,
+            PooledValue::Known(estimate) => Some(*estimate),
+            PooledValue::BeyondTimeout | PooledValue::Zero | PooledValue::Missing => None,
         }
     }
 }
@@ -131,7 +131,7 @@ impl Metric {
     pub(crate) const EACH: [Metric; 3] = [Metric::OkPerS, Metric::P50, Metric::P99];
 
     /// Returns the value in a run; `None` if the run did not measure it.
-    pub(crate) fn of(self, run: &Run, op: &Op) -> Option<TrialValue> {
+    pub(crate) fn trial_value(self, run: &Run, op: &Op) -> Option<TrialValue> {
         let config = run.config();
         let seconds = config.duration_s;
         let rows = || match run.row(op) {
@@ -264,7 +264,7 @@ impl Metric {
 
     /// Pools all trials. Rates and histograms are added up. Trials that lack their histogram add
     /// nothing, unless all do: then the result is the geometric mean of their percentiles.
-    pub(crate) fn pool(self, trials: &[&TrialValue]) -> Figure {
+    pub(crate) fn pool(self, trials: &[&TrialValue]) -> PooledValue {
         let histograms = trials.iter().filter_map(|trial| match trial {
             TrialValue::Histogram(responses, _) => Some(&**responses),
             _ => None,
@@ -274,16 +274,18 @@ impl Metric {
             .and_then(|at| TrialValue::from_latency(Responses::together(histograms).at(at)));
         let of_trials = sample(trials);
         match pooled {
-            Some(TrialValue::Known(0.0)) => Figure::Zero,
-            Some(TrialValue::Known(value)) => Figure::Known(Estimate {
+            Some(TrialValue::Known(0.0)) => PooledValue::Zero,
+            Some(TrialValue::Known(value)) => PooledValue::Known(Estimate {
                 value,
                 interval: of_trials.and_then(|sample| sample.mean().interval_of_pooled(value)),
                 trials: trials.len(),
             }),
-            Some(_) => Figure::BeyondTimeout,
-            None if trials.contains(&&TrialValue::BeyondTimeout) => Figure::BeyondTimeout,
-            None if trials.iter().all(|trial| trial.own().is_none()) => Figure::Missing,
-            None => of_trials.map_or(Figure::Zero, |sample| Figure::Known(sample.estimate())),
+            Some(_) => PooledValue::BeyondTimeout,
+            None if trials.contains(&&TrialValue::BeyondTimeout) => PooledValue::BeyondTimeout,
+            None if trials.iter().all(|trial| trial.own().is_none()) => PooledValue::Missing,
+            None => of_trials.map_or(PooledValue::Zero, |sample| {
+                PooledValue::Known(sample.estimate())
+            }),
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A suite alternates between the configurations, so that trials with the same number see the
 //! machine in the same state. Such trials are a pair, and a slow moment cancels out of their ratio.
-//! A row shows all its valid trials, and a ratio uses the trials that both rows have ([`Shared`]).
+//! A row shows all its valid trials, and a ratio uses the trials that both rows have ([`SharedTrials`]).
 //!
 //! A difference is significant exactly if its confidence interval excludes 1 and does not lie
 //! wholly within the noise.
@@ -32,10 +32,10 @@ pub(crate) fn difference(
     metric: Metric,
 ) -> Option<Difference> {
     let quotient_of_rows =
-        of.figure(op, metric).known()?.value / to.figure(op, metric).known()?.value;
-    let sides =
-        [of, to].map(|group| group.per_trial(|run| Some((run.turn(), metric.of(run, op)?))));
-    let shared = Shared::of(sides.each_ref().map(Vec::as_slice));
+        of.pooled(op, metric).known()?.value / to.pooled(op, metric).known()?.value;
+    let sides = [of, to]
+        .map(|group| group.per_trial(|run| Some((run.turn(), metric.trial_value(run, op)?))));
+    let shared = SharedTrials::new(sides.each_ref().map(Vec::as_slice));
     Some(Difference {
         spans_directories: !share_directory(&of.valid_runs, &to.valid_runs),
         ..shared.difference(Some(quotient_of_rows), metric, NOISE)?
@@ -60,7 +60,7 @@ pub(crate) fn in_same_trials<'a>(groups: &[&Group<'a>]) -> Option<Vec<Group<'a>>
         if runs.is_empty() {
             return None;
         }
-        reduced.push(Group::of(runs));
+        reduced.push(Group::new(runs));
     }
     Some(reduced)
 }
@@ -93,16 +93,16 @@ fn directories(turns: &BTreeSet<Turn>) -> BTreeSet<usize> {
 }
 
 /// The trials that two rows both have, by directory and trial number.
-pub(crate) struct Shared<'a> {
+pub(crate) struct SharedTrials<'a> {
     pub(crate) sides: [Vec<&'a TrialValue>; 2],
     /// Whether trials with the same index ran side by side.
     pub(crate) is_paired: bool,
 }
 
-impl<'a> Shared<'a> {
+impl<'a> SharedTrials<'a> {
     /// Rows from different directories have no turns in common, and keep all their trials. A suite
     /// that lists a configuration twice has two trials in a turn, which make no independent pairs.
-    pub(crate) fn of(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
+    pub(crate) fn new(sides: [&'a [(Turn, TrialValue)]; 2]) -> Self {
         let mut sides = sides.map(usable_trials);
         let one = turns(&sides[0]);
         let other = turns(&sides[1]);
@@ -114,7 +114,7 @@ impl<'a> Shared<'a> {
                 side.sort_by_key(|(turn, _)| *turn);
             }
         }
-        Shared {
+        SharedTrials {
             is_paired: interleaved && sides.iter().all(|side| side.len() == common.len()),
             sides: sides.map(|side| side.into_iter().map(|(_, value)| value).collect()),
         }
@@ -145,7 +145,8 @@ impl<'a> Shared<'a> {
             spans_directories: false,
             figures: [a, b],
             is_paired: self.is_paired,
-            is_typical: self.count() > 1 && !matches!(self.sides[0][0], TrialValue::Rate(..)),
+            is_geometric_mean: self.count() > 1
+                && !matches!(self.sides[0][0], TrialValue::Rate(..)),
             has_own_figures: quotient_of_rows
                 .is_some_and(|quotient| (a / b / quotient - 1.0).abs() > INVISIBLE),
             noise: noise.max(resolution(metric.step(a.max(b)), a.min(b))),
@@ -170,7 +171,7 @@ pub(crate) struct Difference {
     /// have changed in between.
     pub(crate) spans_directories: bool,
     /// Whether `figures` are geometric means over trials, and not pooled values.
-    pub(crate) is_typical: bool,
+    pub(crate) is_geometric_mean: bool,
     /// Whether the ratio is not the quotient of its rows. Its figures must then be shown with it.
     pub(crate) has_own_figures: bool,
     /// The largest change that does not matter, or that the resolution of the values may cause.
@@ -182,7 +183,7 @@ impl Difference {
     /// Names the basis of the ratio: `9 paired trials`, or `the geometric mean of 9 trials`.
     pub(crate) fn trials(&self) -> String {
         let kind = if self.is_paired { "paired " } else { "" };
-        match (self.ratio.trials, self.is_typical) {
+        match (self.ratio.trials, self.is_geometric_mean) {
             (1, _) => format!("1 {kind}trial"),
             (count, true) => format!("the geometric mean of {count} trials"),
             (count, false) => format!("{count} {kind}trials"),
@@ -304,7 +305,7 @@ mod tests {
     }
 
     fn throughput(of: &[Run], to: &[Run]) -> Difference {
-        let [of, to] = [of, to].map(|runs| Group::of(runs.iter().collect()));
+        let [of, to] = [of, to].map(|runs| Group::new(runs.iter().collect()));
         difference(&of, &to, ALL, Metric::OkPerS).unwrap()
     }
 
@@ -322,7 +323,9 @@ mod tests {
     #[test]
     fn rows_without_a_shared_trial_have_no_ratio() {
         let runs = [trials(0, ".x", 1.0), trials(0, "x.", 1.0)];
-        let [of, to] = runs.each_ref().map(|runs| Group::of(runs.iter().collect()));
+        let [of, to] = runs
+            .each_ref()
+            .map(|runs| Group::new(runs.iter().collect()));
         assert!(difference(&of, &to, ALL, Metric::OkPerS).is_none());
     }
 

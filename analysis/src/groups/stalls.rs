@@ -25,7 +25,7 @@ pub(crate) struct Waits {
 impl Waits {
     /// Returns `None` if the run has faults or an overload, because these are meant to cause long
     /// waits.
-    pub(crate) fn of(run: &Run, data: &Data) -> Option<Waits> {
+    pub(crate) fn from_run(run: &Run, data: &Data) -> Option<Waits> {
         let is_overload = data
             .workload_of(run)
             .is_some_and(|workload| workload.overload);

@@ -78,7 +78,7 @@ pub(crate) struct Run {
     /// The index of the first directory with an equal machine and build.
     pub(crate) machine_and_build: usize,
     /// The shards of a run that was merged from several generators.
-    pub(crate) shares: Option<Shares>,
+    pub(crate) shards: Option<Shards>,
     /// The minimum latency of a write on the run's hosts; none without hosts.
     pub(crate) write_path: Option<WritePath>,
     /// The operations whose rows are missing.
@@ -280,8 +280,8 @@ impl Run {
     }
 
     /// Whether no row and no shard is missing.
-    pub(crate) fn whole(&self) -> bool {
-        self.lacking.is_empty() && self.shares.as_ref().is_none_or(Shares::complete)
+    pub(crate) fn is_complete(&self) -> bool {
+        self.lacking.is_empty() && self.shards.as_ref().is_none_or(Shards::complete)
     }
 
     /// Whether the run is whole, and neither its verdict nor its audit found anything wrong.
@@ -290,21 +290,22 @@ impl Run {
         let is_excused =
             |row: &RunLine| self.met_goal && late.iter().any(|verdict| row.verdict == *verdict);
         let counts = self.rows.iter().all(|row| row.counts() || is_excused(row));
-        self.whole() && self.audit_fine() && counts
+        self.is_complete() && self.audit_fine() && counts
     }
 
     /// Whether the run would be valid if any number of its operations were allowed to fail.
     pub(crate) fn is_valid_but_for_errors(&self) -> bool {
         let is_measured = |row: &RunLine| row.counts() || row.verdict == RunVerdict::Errors;
-        self.whole() && self.audit_fine() && self.rows.iter().all(is_measured)
+        self.is_complete() && self.audit_fine() && self.rows.iter().all(is_measured)
     }
 
     /// Whether the run would be valid if its other shards were there.
     pub(crate) fn only_lacks_shards(&self) -> bool {
-        let only_some_are_missing =
-            |shards: &Shares| shards.found.len() < shards.of as usize && shards.wrong.len() == 1;
+        let only_some_are_missing = |shards: &Shards| {
+            shards.found.len() < shards.expected_count as usize && shards.problems.len() == 1
+        };
         let is_otherwise_valid = self.audit_fine() && self.rows.iter().all(|row| row.counts());
-        self.shares.as_ref().is_some_and(only_some_are_missing)
+        self.shards.as_ref().is_some_and(only_some_are_missing)
             && self.lacking.is_empty()
             && is_otherwise_valid
     }
@@ -354,8 +355,8 @@ impl Run {
     pub(crate) fn verdict(&self) -> String {
         let valid = RunVerdict::Valid.name();
         let verdict = unusual_values(self.rows.iter().map(|row| row.verdict.as_str()), valid);
-        let shares = self.shares.as_ref().filter(|shares| !shares.complete());
-        let shard_problems = shares.map(Shares::wrong).into_iter();
+        let shards = self.shards.as_ref().filter(|shards| !shards.complete());
+        let shard_problems = shards.map(Shards::problem_text).into_iter();
         let problems: Vec<String> = shard_problems.chain(self.missing_rows()).collect();
         let problems = problems.join("; ");
         if problems.is_empty() {
@@ -442,15 +443,15 @@ impl Run {
 
 /// The shards of a merged run.
 #[derive(Clone, Debug)]
-pub(crate) struct Shares {
+pub(crate) struct Shards {
     /// The number of generators; 0 if it is unknown.
-    pub(crate) of: u32,
+    pub(crate) expected_count: u32,
     /// The merged shards by number, each with its directory.
     pub(crate) found: Vec<(u32, String)>,
     /// The shards that are missing or could not be used.
-    pub(crate) wrong: Vec<String>,
+    pub(crate) problems: Vec<String>,
     /// How far apart the generators' start times were; none if the difference was small.
-    pub(crate) apart: Option<StartSkew>,
+    pub(crate) start_skew: Option<StartSkew>,
     /// How much shorter than the longest shard the shortest one ran, in seconds; none if the
     /// difference was small.
     pub(crate) uneven_s: Option<f64>,
@@ -465,23 +466,23 @@ pub(crate) struct StartSkew {
     pub(crate) is_certain: bool,
 }
 
-impl Shares {
+impl Shards {
     /// Whether there is exactly one of each shard.
     pub(crate) fn complete(&self) -> bool {
-        self.wrong.is_empty()
+        self.problems.is_empty()
     }
 
     /// Returns a text like `4 of 4`.
     pub(crate) fn count(&self) -> String {
-        match self.of {
+        match self.expected_count {
             0 => format!("{} of ?", self.found.len()),
             of => format!("{} of {of}", self.found.len()),
         }
     }
 
     /// Lists the shards that are missing or could not be used.
-    pub(crate) fn wrong(&self) -> String {
-        self.wrong.join("; ")
+    pub(crate) fn problem_text(&self) -> String {
+        self.problems.join("; ")
     }
 }
 

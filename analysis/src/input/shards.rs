@@ -15,7 +15,7 @@ use telegraft_formats::workload::{Workload, counted};
 use crate::input::data::Data;
 use crate::input::goals::misses_together;
 use crate::input::op::{ALL, Op};
-use crate::input::run::{self, Run, Shares, StartSkew, missed, unusual_values};
+use crate::input::run::{self, Run, Shards, StartSkew, missed, unusual_values};
 use crate::input::timeline::Timeline;
 use crate::lists::{distinct, grouped_by};
 
@@ -185,14 +185,14 @@ fn merge_shards(data: &mut Data, shards: Vec<Run>) -> Run {
     let lengths = || runs.iter().map(|run| run.config().duration_s);
     let shortest = lengths().fold(f64::INFINITY, f64::min);
     let longest = lengths().fold(0.0, f64::max);
-    let shares = Shares {
-        of: count,
+    let shards = Shards {
+        expected_count: count,
         found: names,
-        wrong,
-        apart,
+        problems: wrong,
+        start_skew: apart,
         uneven_s: (longest > shortest * MAX_DURATION_RATIO).then_some(longest - shortest),
     };
-    let mut run = sum(&runs, shares, window_s);
+    let mut run = sum(&runs, shards, window_s);
     if let Some(workload) = data.workload_of(&run) {
         check_slos(&mut run, workload);
     }
@@ -221,7 +221,7 @@ fn check_slos(run: &mut Run, workload: &Workload) {
 }
 
 /// Adds up at least one shard. Rates are per second of `window_s`.
-fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
+fn sum(runs: &[Run], shards: Shards, window_s: f64) -> Run {
     let latencies = latencies(runs);
     let ops = runs.iter().flat_map(Run::operations).map(|row| &row.op);
     let mut ops = distinct(ops.filter(|op| *op != ALL));
@@ -239,7 +239,7 @@ fn sum(runs: &[Run], shares: Shares, window_s: f64) -> Run {
         refusals: first_filled(runs, |run| &run.refusals),
         events: first_filled(runs, |run| &run.events),
         lacking: distinct(runs.iter().flat_map(|run| run.lacking.clone())),
-        shares: Some(shares),
+        shards: Some(shards),
         ..runs[0].clone()
     };
     run.start = runs.iter().filter_map(|run| run.start).min();

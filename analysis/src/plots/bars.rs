@@ -10,7 +10,7 @@ use super::text::{LINE_HEIGHT, fit, float, three_digits, width, with_interval};
 use super::{Colour, Heading, Plot};
 
 /// The maximum number of rows. The plot then fills half a page.
-pub(crate) const MOST_BARS: usize = 24;
+pub(crate) const MAX_BARS: usize = 24;
 
 /// The maximum width of a name, in pixels.
 const NAME_WIDTH: f64 = 290.0;

@@ -1,7 +1,7 @@
 //! Plots CDFs of the durations of operations or elections.
 
 use super::custom::{Custom, axis_name};
-use super::legend::{MOST_SERIES, series_entries};
+use super::legend::{MAX_SERIES, series_entries};
 use super::panel::{Frame, Panel, Segments, X_AXIS_HEIGHT, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::looks;
@@ -43,7 +43,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
         axes: ["time since leader kill (ms)", "completed elections (%)"].map(str::to_owned),
         curves: series.iter().map(Series::curve).collect(),
     };
-    let shown = &series[..series.len().min(MOST_SERIES)];
+    let shown = &series[..series.len().min(MAX_SERIES)];
     let describe = |series: &Series| {
         format!(
             "{}: {} of {}",
@@ -55,7 +55,7 @@ pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
     let described: Vec<String> = shown.iter().map(describe).collect();
     let alt = format!(
         "CDF of the election time after a leader kill. Completed: {}.",
-        list(&described, MOST_SERIES)
+        list(&described, MAX_SERIES)
     );
     let mut caption = Vec::new();
     if shown
@@ -73,12 +73,12 @@ pub(crate) fn draw_custom(heading: &Heading, input: &Distributions, custom: &Cus
         .iter()
         .filter_map(Curve::describe_end)
         .collect();
-    let alt = format!("CDF of {}. {}.", input.axes[0], list(&ends, MOST_SERIES));
+    let alt = format!("CDF of {}. {}.", input.axes[0], list(&ends, MAX_SERIES));
     heading.plot_drawing(drawing(input, custom), alt, &[])
 }
 
 fn drawing(input: &Distributions, custom: &Custom) -> Drawing {
-    let shown = &input.curves[..input.curves.len().min(MOST_SERIES)];
+    let shown = &input.curves[..input.curves.len().min(MAX_SERIES)];
     let looks = looks((0..shown.len()).map(Colour::Hue));
     let labels = input.curves.iter().map(|curve| curve.label.as_str());
     let header = custom.header(series_entries(labels, &looks));

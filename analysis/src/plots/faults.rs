@@ -2,7 +2,7 @@
 
 use super::canvas::{WIDTH, line};
 use super::drawing::Anchor;
-use super::legend::{Legend, MOST_SERIES, Symbol, series_entries};
+use super::legend::{Legend, MAX_SERIES, Symbol, series_entries};
 use super::panel::{Frame, Panel, Segments, Y_NAME_HEIGHT, values};
 use super::replica_lanes::{self, Replica};
 use super::scale::Scale;
@@ -66,8 +66,8 @@ pub(crate) struct Lane {
 
 /// Draws the plot.
 pub(crate) fn draw(input: &Faults) -> Plot {
-    let shown = &input.series[..input.series.len().min(MOST_SERIES)];
-    let replicas = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
+    let shown = &input.series[..input.series.len().min(MAX_SERIES)];
+    let replicas = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
     let lanes = input.lanes.iter().take(MAX_LANES);
     let lanes: Vec<_> = lanes.map(|lane| (lane, drawable(&lane.bands_s))).collect();
     let leaders = input.leaders_s.iter().copied().filter_map(finite);
@@ -174,7 +174,7 @@ pub(crate) fn draw(input: &Faults) -> Plot {
 }
 
 fn caption(input: &Faults, bucket_s: f64) -> Vec<String> {
-    let mut shown = input.series.iter().take(MOST_SERIES);
+    let mut shown = input.series.iter().take(MAX_SERIES);
     let has_tenths = shown.any(|series| !series.tenths.is_empty());
     let mut caption = vec![
         if has_tenths {

@@ -2,7 +2,7 @@
 //! network and disk alone take.
 
 use super::canvas::WIDTH;
-use super::legend::{Legend, MOST_SERIES, Symbol, series_entries};
+use super::legend::{Legend, MAX_SERIES, Symbol, series_entries};
 use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::{Scale, extent};
 use super::style::{Look, Paint, REFERENCE_DASH, Role, looks};
@@ -27,7 +27,7 @@ pub(crate) struct Point {
 
 /// Draws the plot. Only the first ten series are drawn.
 pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
-    let shown = &all[..all.len().min(MOST_SERIES)];
+    let shown = &all[..all.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let bound_paint = Paint::from(Role::Ink).dashed(REFERENCE_DASH);
     let mut entries = series_entries(all.iter().map(|series| &*series.label), &looks);

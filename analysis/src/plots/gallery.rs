@@ -69,7 +69,7 @@ pub(super) fn percentiles_input() -> Percentiles {
             series("telegraft ×1", Colour::Shade(0), quantiles(2.4, 0.55, 1e-5)),
             series("telegraft ×3", Colour::Shade(1), quantiles(3.2, 0.5, 1e-5)),
             killed,
-            series("null", Colour::Baseline, quantiles(1.4, 0.8, 4e-6)),
+            series("null", Colour::Null, quantiles(1.4, 0.8, 4e-6)),
         ]],
     }
 }
@@ -78,7 +78,7 @@ pub(super) fn percentiles_input() -> Percentiles {
 fn replica_point(replicas: usize, trials: [f64; 3], spread: f64) -> sweep::Point {
     let value = trials.iter().sum::<f64>() / 3.0;
     sweep::Point {
-        place: replicas / 2,
+        x_index: replicas / 2,
         value: PointValue::Known(DrawnEstimate {
             value,
             interval: Some((value - spread, value + spread)),
@@ -106,7 +106,7 @@ pub(super) fn replicas_input() -> Sweep {
         heading: heading("replicas", "Throughput by number of replicas"),
         what: "Operations per second".to_owned(),
         axis: "replicas".to_owned(),
-        places: ["1", "3", "5"].map(str::to_owned).to_vec(),
+        x_labels: ["1", "3", "5"].map(str::to_owned).to_vec(),
         numbers: vec![1.0, 3.0, 5.0],
         bars: false,
         series: workloads(&["write-heavy", "read-heavy"]),
@@ -114,7 +114,7 @@ pub(super) fn replicas_input() -> Sweep {
             axis: "throughput (successful ops/s)".to_owned(),
             name: String::new(),
             title: String::new(),
-            across: None,
+            x_axis: None,
             points: vec![
                 vec![
                     replica_point(1, [25_400.0, 26_300.0, 25_800.0], 1_300.0),
@@ -148,7 +148,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
             axis: format!("{name} latency (ms)"),
             name: format!("{name} in ms"),
             title: String::new(),
-            across: None,
+            x_axis: None,
             points: vec![
                 points([2.2, 3.3, 4.2]),
                 points([1.7, 2.5, 3.1]),
@@ -163,7 +163,7 @@ pub(super) fn latency_replicas_input() -> Sweep {
         heading: heading("latency-replicas", "Response time by number of replicas"),
         what: "Response time".to_owned(),
         axis: "replicas".to_owned(),
-        places: ["1", "3", "5"].map(str::to_owned).to_vec(),
+        x_labels: ["1", "3", "5"].map(str::to_owned).to_vec(),
         numbers: vec![1.0, 3.0, 5.0],
         bars: false,
         series: workloads(&["write-heavy", "read-heavy", "chat"]),

@@ -1,7 +1,7 @@
 //! Plots how far followers are behind the leader over time: entries missing in their logs, and
 //! committed entries that they have not applied.
 
-use super::legend::{Legend, MOST_SERIES, series_entries};
+use super::legend::{Legend, MAX_SERIES, series_entries};
 use super::panel::{Frame, Segments, Y_NAME_HEIGHT, segments, values, widest};
 use super::scale::Scale;
 use super::stack::Stack;
@@ -61,7 +61,7 @@ fn worst_per_bucket(
 
 /// Draws the plot.
 pub(crate) fn draw(input: &Lag) -> Plot {
-    let shown = &input.replicas[..input.replicas.len().min(MOST_SERIES)];
+    let shown = &input.replicas[..input.replicas.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|replica| replica.colour));
     let seconds = shown.iter().flat_map(|replica| &replica.seconds);
     let (bucket_s, end_s) = extent(seconds.map(|second| second.at_s));

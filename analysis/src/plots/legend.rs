@@ -6,7 +6,7 @@ use super::style::{Look, Marker, Paint, Role};
 use super::text::{FontStyle, float, width, wrap};
 
 /// The maximum number of series in a plot. Readers could not distinguish more.
-pub(crate) const MOST_SERIES: usize = 10;
+pub(crate) const MAX_SERIES: usize = 10;
 
 /// The height of a row of entries.
 const ROW_HEIGHT: f64 = 23.0;

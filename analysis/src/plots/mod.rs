@@ -49,7 +49,7 @@ use std::fmt;
 pub(crate) use canvas::WIDTH;
 pub(crate) use custom::Custom;
 pub(crate) use drawing::{Drawing, PIXELS_PER_CM};
-pub(crate) use legend::MOST_SERIES;
+pub(crate) use legend::MAX_SERIES;
 pub(crate) use png::PNG_SCALE;
 pub(crate) use style::Colour;
 
@@ -65,10 +65,10 @@ pub(crate) const SVG_CLASS: &str = "telegraft-plot";
 pub(crate) const REPORT_PRODUCER: &str = "telegraft report";
 
 /// The most lines in a panel that readers can tell apart.
-pub(crate) const MOST_LINES: usize = 6;
+pub(crate) const MAX_LINES: usize = 6;
 
 /// The most panels of a plot. More would fill several pages, and their PNG much memory.
-pub(crate) const MOST_PANELS: usize = 24;
+pub(crate) const MAX_PANELS: usize = 24;
 
 /// A drawn plot.
 #[derive(Clone, Debug, PartialEq)]

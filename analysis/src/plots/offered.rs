@@ -2,7 +2,7 @@
 
 use super::canvas::line;
 use super::drawing::Anchor;
-use super::legend::{Legend, MOST_SERIES, Symbol, and_more};
+use super::legend::{Legend, MAX_SERIES, Symbol, and_more};
 use super::panel::{Frame, Panel, Y_NAME_HEIGHT, segments};
 use super::scale::Scale;
 use super::style::{DOTTED, Look, Marker, REFERENCE_DASH, looks};
@@ -62,7 +62,7 @@ pub(crate) fn knee(points: &[Point]) -> Option<Knee> {
 /// Draws the plot, with p50 and p99 of a series in the same colour. Only the first ten series are
 /// drawn.
 pub(crate) fn draw(heading: &Heading, all: &[Series]) -> Plot {
-    let shown = &all[..all.len().min(MOST_SERIES)];
+    let shown = &all[..all.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let points = || shown.iter().flat_map(|series| &series.points);
 

@@ -2,7 +2,7 @@
 
 use super::canvas::WIDTH;
 use super::drawing::Anchor;
-use super::legend::{Legend, MOST_SERIES, series_entries};
+use super::legend::{Legend, MAX_SERIES, series_entries};
 use super::panel::{Frame, Panel, Y_NAME_HEIGHT};
 use super::scale::Scale;
 use super::style::looks;
@@ -35,7 +35,7 @@ impl Series {
 
 /// Draws the plot.
 pub(crate) fn draw(heading: &Heading, series: &[Series]) -> Plot {
-    let shown = &series[..series.len().min(MOST_SERIES)];
+    let shown = &series[..series.len().min(MAX_SERIES)];
     let looks = looks(shown.iter().map(|series| series.colour));
     let legend = Legend::new(series_entries(
         series.iter().map(|series| &*series.label),

@@ -18,7 +18,7 @@ pub(crate) enum Colour {
     /// A system with replicas, by the rank of their number. More replicas have a stronger colour.
     Shade(usize),
     /// The `null` system, which stores nothing.
-    Baseline,
+    Null,
 }
 
 /// The number of hues.
@@ -88,7 +88,7 @@ impl Role {
             Role::Paper => "paper".to_owned(),
             Role::Data(Colour::Hue(index)) => format!("s{}", index % HUES + 1),
             Role::Data(Colour::Shade(index)) => format!("r{}", index % SHADES + 1),
-            Role::Data(Colour::Baseline) => "null".to_owned(),
+            Role::Data(Colour::Null) => "null".to_owned(),
         }
     }
 
@@ -103,7 +103,7 @@ impl Role {
             Role::Data(Colour::Shade(index)) => {
                 (LIGHT_SHADES[index % SHADES], DARK_SHADES[index % SHADES])
             }
-            Role::Data(Colour::Baseline) => ("#666666", "#9a9a9a"),
+            Role::Data(Colour::Null) => ("#666666", "#9a9a9a"),
         }
     }
 
@@ -127,7 +127,7 @@ impl Colour {
     fn all() -> impl Iterator<Item = Colour> {
         let hues = (0..HUES).map(Colour::Hue);
         let shades = (0..SHADES).map(Colour::Shade);
-        hues.chain(shades).chain([Colour::Baseline])
+        hues.chain(shades).chain([Colour::Null])
     }
 
     /// Returns the same colour with the smallest index.
@@ -135,7 +135,7 @@ impl Colour {
         match self {
             Colour::Hue(index) => Colour::Hue(index % HUES),
             Colour::Shade(index) => Colour::Shade(index % SHADES),
-            Colour::Baseline => Colour::Baseline,
+            Colour::Null => Colour::Null,
         }
     }
 
@@ -143,7 +143,7 @@ impl Colour {
     fn marker(self) -> usize {
         match self.normalized() {
             Colour::Hue(index) | Colour::Shade(index) => index,
-            Colour::Baseline => SHAPES.len() - 1,
+            Colour::Null => SHAPES.len() - 1,
         }
     }
 }
@@ -344,7 +344,7 @@ mod tests {
         let hues = [0, 1, 2].map(Colour::Hue);
         let shades = [0, 1, 2, 3].map(Colour::Shade);
         for colours in [&hues[..], &shades[..]] {
-            let colours = [colours, &[Colour::Baseline]].concat();
+            let colours = [colours, &[Colour::Null]].concat();
             for (index, one) in colours.iter().enumerate() {
                 for other in &colours[..index] {
                     for colour in [Role::light, Role::dark] {
@@ -365,7 +365,7 @@ mod tests {
     #[test]
     fn series_differ_without_colour() {
         let colours = [1, 1, 1, 2, 0, 1].map(Colour::Shade);
-        let looks = looks(colours.into_iter().chain([Colour::Baseline]));
+        let looks = looks(colours.into_iter().chain([Colour::Null]));
         for (index, one) in looks.iter().enumerate() {
             for other in &looks[..index] {
                 let differ = (one.line.dash, one.shape) != (other.line.dash, other.shape);

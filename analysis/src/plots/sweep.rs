@@ -50,7 +50,7 @@ pub(crate) struct Sweep {
     /// The name of the horizontal axis, with the unit.
     pub(crate) axis: String,
     /// The values of the setting.
-    pub(crate) places: Vec<String>,
+    pub(crate) x_labels: Vec<String>,
     /// The same as numbers, for a linear or logarithmic axis. Without them, the values are evenly
     /// spaced, and no line joins them.
     pub(crate) numbers: Vec<f64>,
@@ -73,7 +73,7 @@ pub(crate) struct Quantity {
     pub(crate) name: String,
     /// The name and the values of a horizontal axis that replaces the plot's. Each such axis has a
     /// column of panels.
-    pub(crate) across: Option<(String, Vec<String>)>,
+    pub(crate) x_axis: Option<(String, Vec<String>)>,
     /// The points of each series, in the order of [`Sweep::series`].
     pub(crate) points: Vec<Vec<Point>>,
     /// Values that the setting does not change, for comparison.
@@ -84,7 +84,7 @@ pub(crate) struct Quantity {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Point {
     /// An index into [`Sweep::places`].
-    pub(crate) place: usize,
+    pub(crate) x_index: usize,
     pub(crate) value: PointValue,
     /// The value of each trial, if they are to be drawn.
     pub(crate) trials: Vec<f64>,
@@ -197,7 +197,7 @@ impl Sweep {
 
     /// Returns the positions of the values on an axis that is drawn to scale; none for other axes.
     fn positions(&self) -> &[f64] {
-        let is_to_scale = !self.bars && self.numbers.len() == self.places.len();
+        let is_to_scale = !self.bars && self.numbers.len() == self.x_labels.len();
         if is_to_scale { &self.numbers } else { &[] }
     }
 
@@ -210,7 +210,7 @@ impl Sweep {
         let is_log = custom.log.map(|[x, _]| x);
         if !custom.is_x_measured {
             let is_log = is_log.unwrap_or(grows_geometrically(values));
-            Scale::around(values, &self.places, is_log)
+            Scale::around(values, &self.x_labels, is_log)
         } else if is_log == Some(true) {
             Scale::log(values.iter().copied())
         } else {
@@ -250,7 +250,7 @@ impl Sweep {
                 .is_some_and(|estimate| estimate.value == max)
         };
         let rises_from_zero = self.positions().first() == Some(&0.0)
-            && points().any(|point| point.place + 1 == self.places.len() && is_highest(point));
+            && points().any(|point| point.x_index + 1 == self.x_labels.len() && is_highest(point));
         let is_wide = !self.bars && min > 0.0 && max > min * LOG_AXIS_RATIO;
         let is_log = match custom.log {
             Some([_, log_y]) => log_y,
@@ -265,9 +265,9 @@ impl Sweep {
 
     /// Returns the name and the values of a panel's horizontal axis.
     fn x_axis<'s>(&'s self, quantity: &'s Quantity) -> (&'s str, &'s [String]) {
-        match &quantity.across {
-            Some((name, places)) => (name.as_str(), places.as_slice()),
-            None => (self.axis.as_str(), self.places.as_slice()),
+        match &quantity.x_axis {
+            Some((name, x_labels)) => (name.as_str(), x_labels.as_slice()),
+            None => (self.axis.as_str(), self.x_labels.as_slice()),
         }
     }
 
@@ -277,12 +277,12 @@ impl Sweep {
         let panel_axes = self
             .quantities
             .iter()
-            .filter_map(|quantity| quantity.across.as_ref());
+            .filter_map(|quantity| quantity.x_axis.as_ref());
         let panel_axes: BTreeSet<_> = panel_axes.collect();
         if !panel_axes.is_empty() {
             return panel_axes.len();
         }
-        if self.quantities.len() > 1 && fit_side_by_side(&self.places, HALF_WIDTH) {
+        if self.quantities.len() > 1 && fit_side_by_side(&self.x_labels, HALF_WIDTH) {
             2
         } else {
             1
@@ -452,7 +452,7 @@ fn draw_quantity(
     looks: &[Look],
     custom: &Custom,
 ) {
-    let (name, places) = input.x_axis(quantity);
+    let (name, x_labels) = input.x_axis(quantity);
     let Frame {
         edge, left, right, ..
     } = panel.frame;
@@ -464,7 +464,7 @@ fn draw_quantity(
         .collect();
     // Series are drawn next to each other, so that equal intervals do not overlap.
     let slot_width = match input.positions() {
-        [] => (right - left) / float(places.len().max(1)),
+        [] => (right - left) / float(x_labels.len().max(1)),
         _ if custom.is_x_measured => 0.0,
         values => {
             let x = |value| panel.pixel_x(value);
@@ -482,7 +482,10 @@ fn draw_quantity(
     for (index, ((points, look), (label, _))) in series.iter().enumerate() {
         let tooltip = |point: &Point| {
             let value = format!("{}: {}", quantity.axis, point.text().unwrap_or_default());
-            labelled(label, &format!("{name} {}, {value}", places[point.place]))
+            labelled(
+                label,
+                &format!("{name} {}, {value}", x_labels[point.x_index]),
+            )
         };
         let layout = SeriesLayout {
             panel,
@@ -492,7 +495,7 @@ fn draw_quantity(
             bar: input.bars.then_some(0.85 * series_width),
             look: **look,
         };
-        let placed = |point: &&Point| point.place < places.len();
+        let placed = |point: &&Point| point.x_index < x_labels.len();
         layout.draw(points.iter().filter(placed).collect());
     }
     draw_ceilings(panel, quantity);
@@ -508,7 +511,7 @@ fn draw_ceilings(panel: &Panel, quantity: &Quantity) {
     let mut above = f64::NEG_INFINITY;
     for (label, DrawnEstimate { value, interval }) in ceilings {
         let y = panel.pixel_y(value);
-        let paint = Paint::from(Role::Data(Colour::Baseline)).dashed(REFERENCE_DASH);
+        let paint = Paint::from(Role::Data(Colour::Null)).dashed(REFERENCE_DASH);
         panel.reference_line(value, label, paint, y - above < 24.0);
         let top_left = (panel.frame.left, y - 3.0);
         let bottom_right = (panel.frame.right, y + 3.0);
@@ -538,13 +541,13 @@ struct SeriesLayout<'a> {
 
 impl SeriesLayout<'_> {
     fn at(&self, point: &Point, value: f64) -> (f64, f64) {
-        let number = self.numbers.get(point.place).copied();
-        let (x, y) = self.panel.at(number.unwrap_or(float(point.place)), value);
+        let number = self.numbers.get(point.x_index).copied();
+        let (x, y) = self.panel.at(number.unwrap_or(float(point.x_index)), value);
         (x + self.x_offset, y)
     }
 
     fn draw(&self, mut points: Vec<&Point>) {
-        points.sort_by_key(|point| point.place);
+        points.sort_by_key(|point| point.x_index);
         let known = |point: &Point| point.estimate().is_some();
         let joined =
             |one: &&Point, other: &&Point| !self.numbers.is_empty() && known(one) && known(other);
@@ -636,10 +639,10 @@ fn alt(input: &Sweep) -> String {
 }
 
 fn describe(input: &Sweep, quantity: &Quantity) -> String {
-    let (_, places) = input.x_axis(quantity);
+    let (_, x_labels) = input.x_axis(quantity);
     let describe_point = |point: &Point| {
-        let place = places.get(point.place)?;
-        Some(format!("{} at {place}", point.text()?))
+        let x_label = x_labels.get(point.x_index)?;
+        Some(format!("{} at {x_label}", point.text()?))
     };
     let mut described = Vec::new();
     for ((label, _), points) in input.series.iter().zip(&quantity.points) {

@@ -320,8 +320,8 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
         let points = numbers
             .iter()
             .enumerate()
-            .map(|(place, x): (usize, &f64)| sweep::Point {
-                place,
+            .map(|(x_index, x): (usize, &f64)| sweep::Point {
+                x_index,
                 value: PointValue::Known(DrawnEstimate {
                     value: x.max(0.1),
                     interval: None,
@@ -329,7 +329,7 @@ fn a_joined_line_has_a_linear_or_a_marked_logarithmic_axis() {
                 trials: Vec::new(),
             });
         let mut input = Sweep {
-            places: numbers.iter().map(f64::to_string).collect(),
+            x_labels: numbers.iter().map(f64::to_string).collect(),
             series: vec![(String::new(), Colour::Hue(0))],
             quantities: vec![Quantity {
                 points: vec![points.collect()],
@@ -489,7 +489,7 @@ fn colour() -> impl Strategy<Value = Colour> {
     prop_oneof![
         any::<usize>().prop_map(Colour::Hue),
         any::<usize>().prop_map(Colour::Shade),
-        Just(Colour::Baseline),
+        Just(Colour::Null),
     ]
 }
 
@@ -521,8 +521,8 @@ fn sweep_point() -> impl Strategy<Value = sweep::Point> {
         1 => Just(PointValue::Unknown),
     ];
     let parts = (0..8_usize, value, vec(amount(), 0..4));
-    parts.prop_map(|(place, value, trials)| sweep::Point {
-        place,
+    parts.prop_map(|(x_index, value, trials)| sweep::Point {
+        x_index,
         value,
         trials,
     })
@@ -536,7 +536,7 @@ fn quantity() -> impl Strategy<Value = Quantity> {
             title,
             axis,
             name,
-            across: None,
+            x_axis: None,
             points,
             ceilings,
         },
@@ -578,13 +578,13 @@ proptest! {
     fn any_sweep_can_be_drawn(
         heading in heading(),
         (what, axis, bars) in (label(), label(), any::<bool>()),
-        places in vec(label(), 0..8),
+        x_labels in vec(label(), 0..8),
         numbers in vec(amount(), 0..16),
         series in vec((label(), colour()), 0..12),
         quantities in vec(quantity(), 0..4),
     ) {
-        let numbers = numbers.into_iter().take(places.len()).collect();
-        check(&sweep::draw(&Sweep { heading, what, axis, places, numbers, bars, series, quantities }));
+        let numbers = numbers.into_iter().take(x_labels.len()).collect();
+        check(&sweep::draw(&Sweep { heading, what, axis, x_labels, numbers, bars, series, quantities }));
     }
 
     #[test]

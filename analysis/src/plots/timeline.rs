@@ -1,7 +1,7 @@
 //! Plots the throughput and the latency of runs over time, with their events.
 
 use super::custom::{Custom, axis_name};
-use super::legend::{MOST_SERIES, Symbol, series_entries};
+use super::legend::{MAX_SERIES, Symbol, series_entries};
 use super::panel::{
     Frame, Panel, Segments, X_AXIS_HEIGHT, X_TICKS_HEIGHT, Y_NAME_HEIGHT, segments, values,
 };
@@ -80,7 +80,7 @@ pub(crate) struct Curves {
 
 impl TimelinePlot {
     fn shown(&self) -> &[Series] {
-        &self.series[..self.series.len().min(MOST_SERIES)]
+        &self.series[..self.series.len().min(MAX_SERIES)]
     }
 
     /// Returns how many seconds one point represents, and the end of the last point.
@@ -248,7 +248,7 @@ fn draw_beyond_timeout(panel: &Panel, beyond_s: &[f64], paint: Paint, occupied_x
 }
 
 fn caption(input: &TimelinePlot, marks: &Marks, bucket_s: f64, has_timeouts: bool) -> Vec<String> {
-    let mut shown = input.series.iter().take(MOST_SERIES);
+    let mut shown = input.series.iter().take(MAX_SERIES);
     let has_tenths = shown.any(|series| !series.tenths.is_empty());
     let mut caption = vec![if bucket_s > 1.0 {
         format!(

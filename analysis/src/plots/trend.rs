@@ -7,7 +7,7 @@ use super::scale::Scale;
 use super::style::{Colour, Look, looks};
 use super::sweep::DrawnEstimate;
 use super::text::{float, list, not_drawn, three_digits, width, with_interval};
-use super::{Heading, MOST_LINES, Plot};
+use super::{Heading, MAX_LINES, Plot};
 use crate::lists::{evenly, present};
 
 /// The data for the plot of a trend.
@@ -16,7 +16,7 @@ pub(crate) struct TrendPlot {
     pub(crate) heading: Heading,
     /// The measurements in order of time.
     pub(crate) measurements: Vec<Measurement>,
-    /// One line per configuration. More than [`MOST_LINES`] get several rows of small panels.
+    /// One line per configuration. More than [`MAX_LINES`] get several rows of small panels.
     pub(crate) series: Vec<Series>,
 }
 
@@ -69,7 +69,7 @@ const HEIGHT: f64 = 190.0;
 const SMALL_HEIGHT: f64 = 130.0;
 
 /// The maximum number of series. More would not fit on a few screens.
-const MAX_TREND_SERIES: usize = 8 * MOST_LINES;
+const MAX_TREND_SERIES: usize = 8 * MAX_LINES;
 
 /// Draws the plot. A panel without any change is left out.
 pub(crate) fn draw(input: &TrendPlot) -> Plot {
@@ -86,14 +86,14 @@ pub(crate) fn draw(input: &TrendPlot) -> Plot {
     let all_scales: Vec<&Scale> = scales.iter().collect();
 
     // Many series are split into parts, each with its own legend and small panels side by side.
-    let is_small = shown.len() > MOST_LINES;
+    let is_small = shown.len() > MAX_LINES;
     let columns = if is_small { metrics.len() } else { 1 };
     let panel_height = if is_small { SMALL_HEIGHT } else { HEIGHT };
-    let mut parts: Vec<&[Series]> = evenly(shown, MOST_LINES).collect();
+    let mut parts: Vec<&[Series]> = evenly(shown, MAX_LINES).collect();
     if parts.is_empty() {
         parts.push(&[]);
     }
-    let looks = looks((0..MOST_LINES).map(Colour::Hue));
+    let looks = looks((0..MAX_LINES).map(Colour::Hue));
     let legend = |part: &&[Series]| {
         Legend::new(series_entries(
             part.iter().map(|series| &*series.label),

@@ -10,12 +10,12 @@
 //! | `query/` | tables and plots of selected results, for the reports and the commands |
 //! | `sections/` | what a report says |
 //! | `output/` | Markdown, HTML, JSON, LaTeX, CSV and the terminal |
-//! | `user_table/`, `microbench/`, `foreign.rs` | the reports of a user's table and of criterion's directory |
+//! | `user_table/`, `microbench/`, `imported.rs` | the reports of a user's table and of criterion's directory |
 //! | `query_input.rs` | the input of `telegraft table` and `telegraft plot` |
 //! | `paper/` | a LaTeX project with a part of the report |
 
 pub(crate) mod document;
-mod foreign;
+mod imported;
 pub(crate) mod microbench;
 pub(crate) mod output;
 mod paper;
@@ -29,7 +29,7 @@ pub(crate) mod wording;
 use std::path::{Path, PathBuf};
 
 #[doc(hidden)]
-pub use foreign::ForeignReport;
+pub use imported::ForeignReport;
 #[doc(hidden)]
 pub use output::html::COLOURS;
 #[doc(hidden)]

@@ -32,7 +32,7 @@ fn table<'a>(document: &'a Document, name: &str) -> Result<&'a Table, Problem> {
     let tables = document.tables();
     let found = tables.iter().find(|table| table.name == name);
     found.copied().ok_or_else(|| {
-        let names = tables.iter().map(|table| table.name.to_owned());
+        let names = tables.iter().map(|table| table.name.clone());
         unknown("table", name, names.collect())
     })
 }
@@ -61,7 +61,7 @@ fn findings(document: &Document, anchor: &str) -> Result<String, Problem> {
     let summary = document.summary();
     let sections = [&summary].into_iter().chain(document.all_sections());
     let mut all: Vec<_> = sections
-        .map(|section| (section.anchor, list_items(section)))
+        .map(|section| (section.anchor.as_str(), list_items(section)))
         .collect();
     all.retain(|(_, items)| !items.is_empty());
     let found = all.iter().find(|(known, _)| *known == anchor);
@@ -111,7 +111,7 @@ fn value(document: &Document, key: &str) -> Result<String, Problem> {
     let table = &table(document, name)?.with_aliases();
     let index = table.columns.iter().position(|known| known.key == column);
     let index = index.ok_or_else(|| {
-        let names = table.columns.iter().map(|column| column.key.to_owned());
+        let names = table.columns.iter().map(|column| column.key.to_string());
         let item = format!("column of the table `{name}`");
         unknown(&item, column, names.collect())
     })?;

@@ -116,7 +116,7 @@ fn only_a_table_that_lacks_a_run_has_a_note_on_it() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn the_first_directory_decides_the_headlines() {
     let summary = |suites: &[&str]| {
         let paths: Vec<PathBuf> = suites.iter().map(|suite| committed(suite)).collect();

@@ -7,9 +7,9 @@
 
 mod check_reliability;
 mod fixture;
-mod foreign;
 mod inside;
 mod lengths;
+mod other_tools;
 mod paired;
 mod regressions;
 mod sentences;

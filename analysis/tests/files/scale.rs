@@ -10,10 +10,10 @@ const DIRECTORY: &str = "TELEGRAFT_LARGE_RESULTS";
 
 /// 50 runs with 600 intervals each would take 75 MB for decoded histograms, and as much again for
 /// the rows of the CSV files.
-const MOST_KIB: u64 = 60 * 1024;
+const MAX_KIB: u64 = 60 * 1024;
 
 /// Many times the usual duration, because other tests run at the same time.
-const MOST_TIME: Duration = Duration::from_secs(60);
+const MAX_TIME: Duration = Duration::from_secs(60);
 
 /// A twentieth of 1,000 runs.
 #[cfg(target_os = "linux")]
@@ -40,8 +40,8 @@ fn large_directories_fit_into_little_memory() {
         .trim_end_matches(" kB")
         .parse()
         .unwrap();
-    assert!(peak < MOST_KIB, "{peak} KiB");
-    assert!(took < MOST_TIME, "{took:?}");
+    assert!(peak < MAX_KIB, "{peak} KiB");
+    assert!(took < MAX_TIME, "{took:?}");
     let runs = fs::read_to_string(large.join("tables/every-run.md")).unwrap();
     assert!(runs.contains("telegraft-3-load-00049"));
 }

@@ -81,7 +81,7 @@ fn the_summary_says_what_replicas_cost_under_each_workload() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn the_exam_prints_short_answers_whose_figures_are_in_the_tables_of_the_page() {
     let draft = draft(&committed("exam"));
     let text = printed(&draft);

@@ -226,7 +226,7 @@ fn one_configuration_takes_no_turns_with_itself() {
 }
 
 #[test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 fn an_outage_that_never_ended_is_a_lower_bound_everywhere() {
     let (_dir, paths) = measured(&SYSTEMS);
     let events = paths[0].join("events.csv");

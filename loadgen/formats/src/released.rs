@@ -8,7 +8,7 @@ use telegraft_cluster::log::Durability;
 use telegraft_cluster::node::Mailbox;
 
 use crate::results::{Measurement, Measures, SanityCheck};
-use crate::suite::{Conditions, Overrides, Suite, SuiteError, open, stored_text, take_turns};
+use crate::suite::{Conditions, Overrides, Suite, SuiteError, interleave, open, stored_text};
 use crate::systems::System;
 use crate::workload::{Tls, Workload};
 
@@ -183,7 +183,7 @@ impl Suite {
 /// trials starts one configuration later, so that no configuration always runs right after another
 /// workload.
 pub fn in_turn(configurations: &[Configuration]) -> impl Iterator<Item = (u32, &Configuration)> {
-    take_turns(configurations, |configuration| {
+    interleave(configurations, |configuration| {
         (&configuration.workload, configuration.trials)
     })
     .into_iter()

@@ -40,7 +40,7 @@ impl Recorder {
 impl Backlog {
     /// Returns empty steps for an open loop that begins at `start`.
     pub fn new(_timeline: &Timeline, start: Instant, window: Window) -> Self {
-        Self::of(start, window, None)
+        Self::for_load(start, window, None)
     }
 }
 
@@ -63,7 +63,7 @@ impl Listeners {
         driver: &dyn Driver,
         endpoints: &[Endpoint],
     ) -> Result<Self, ListenError> {
-        Self::start_far(listening, world, driver, endpoints, Duration::ZERO).await
+        Self::start_with_round_trip(listening, world, driver, endpoints, Duration::ZERO).await
     }
 }
 

@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::targets::Link;
-use crate::launch::{Launcher, together};
+use crate::launch::{Launcher, combine_faults};
 
 /// How often to check whether a replica listens.
 const LISTEN_POLL: Duration = Duration::from_millis(50);
@@ -223,7 +223,7 @@ impl<'a> Injector<'a> {
         let mut wanted: BTreeMap<Link, LinkFault> = healthy.collect();
         for (link, fault) in faults {
             let sum = wanted.entry(link).or_default();
-            *sum = together(*sum, fault);
+            *sum = combine_faults(*sum, fault);
         }
         wanted.retain(|link, fault| self.links.get(link).copied().unwrap_or_default() != *fault);
         let changes: Vec<_> = wanted

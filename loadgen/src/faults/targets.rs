@@ -254,7 +254,7 @@ pub(crate) fn links_text<'a>(links: impl IntoIterator<Item = &'a Link>) -> Strin
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::launch::together;
+    use crate::launch::combine_faults;
 
     fn new_picker(replicas: u64, leader: Option<u64>, draw: u64) -> TargetPicker {
         TargetPicker {
@@ -351,10 +351,10 @@ mod tests {
             bytes_per_s: Some(10),
             ..LinkFault::default()
         };
-        let both = together(lossy, cut);
+        let both = combine_faults(lossy, cut);
         assert_eq!((both.cut, both.loss), (Some(LinkCut::Silent), 0.2));
         assert_eq!(both.bytes_per_s, Some(10));
-        assert_eq!(together(lossy, LinkFault::default()), lossy);
+        assert_eq!(combine_faults(lossy, LinkFault::default()), lossy);
         let links = [(1, 2), (2, 1), (3, 1)];
         assert_eq!(links_text(&links), "1–2 3→1");
     }

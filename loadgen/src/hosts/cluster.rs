@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::protocol::{PartState, Request, Reservation, Reserved, Step};
 use super::{HostError, HostIndex, Hosts, blocking, in_parallel, programs};
-use crate::launch::{Launcher, Launching, ResourceUsage, Spec, delay_links, together};
+use crate::launch::{Launcher, Launching, ResourceUsage, Spec, combine_faults, delay_links};
 
 /// How often to check whether a new cluster is ready.
 const READY_POLL: Duration = Duration::from_millis(20);
@@ -324,7 +324,7 @@ impl Launcher for RemoteCluster {
         for &(from, to, fault) in links {
             // Either replica may have opened the connection, so the proxies on both hosts get the
             // fault.
-            let link = (from, to, together(self.spec.delay, fault));
+            let link = (from, to, combine_faults(self.spec.delay, fault));
             placed.extend([(self.host_of(from)?, link), (self.host_of(to)?, link)]);
         }
         control_all(&self.hosts, placed, Step::SetLinks)

@@ -92,7 +92,7 @@ impl Binary {
 
 impl Hosts {
     /// Creates the hosts of the list, without starting their agents.
-    pub(crate) fn of(list: &HostList, stop: Stop) -> Arc<Hosts> {
+    pub(crate) fn from_list(list: &HostList, stop: Stop) -> Arc<Hosts> {
         let mut generators = (0..list.hosts.len()).filter(|host| list.hosts[*host].is_generator);
         let roster = Roster {
             names: list.hosts.iter().map(|host| host.name.clone()).collect(),

@@ -17,7 +17,7 @@ use telegraft_formats::workload::{SEEN, Slo, Workload};
 use telegraft_generator::engine::recorder;
 use telegraft_generator::engine::recorder::{ByKind, Counts};
 
-use super::run::{all, misses, too_many_errors};
+use super::run::{misses, sum_of_kinds, too_many_errors};
 
 /// Whether runs meet their SLOs. The variants are ordered from best to worst.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ pub(crate) fn judge(
                 valid.add(&trial);
             } else {
                 // Check the errors here, because the verdict may name only a saturated generator.
-                let counts = all(&trial.total);
+                let counts = sum_of_kinds(&trial.total);
                 if counts.due() > 0 && too_many_errors(workload, &counts).is_some() {
                     system.failed += 1;
                 }
@@ -204,7 +204,7 @@ impl Configuration<'_> {
         // A trial that is invalid because the generator was late says nothing about the cluster, so
         // as many valid trials can replace it. Failed operations do say something about the
         // cluster.
-        let has_failed = all(&invalid.total).missed() > 0 || invalid.seen.missed() > 0;
+        let has_failed = sum_of_kinds(&invalid.total).missed() > 0 || invalid.seen.missed() > 0;
         if valid.trials >= invalid.trials && !has_failed {
             return GoalOutcome::Passed;
         }

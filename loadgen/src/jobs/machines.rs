@@ -135,7 +135,7 @@ impl Machines {
         stop: &Stop,
         quiet: bool,
     ) -> Result<Arc<Machines>, JobError> {
-        let mut machines = Machines::new(list.map(|list| Hosts::of(list, stop.clone())));
+        let mut machines = Machines::new(list.map(|list| Hosts::from_list(list, stop.clone())));
         binary.clone_into(&mut machines.binary);
         let files = tls.then(|| machines.make_certs()).transpose();
         let files = files.map_err(|error| JobError::in_run("certificates")(error.to_string()))?;

@@ -140,7 +140,7 @@ fn warn_if_cut_off(workload: &Workload, recorded: Option<Duration>, lengths: Run
 pub fn explain(suite: &Suite, overrides: &Overrides) -> Result<String, JobError> {
     let workload = &suite.workloads[0];
     let (replay, description) = Scenario::read_and_describe(workload)?.unzip();
-    let scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
+    let scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
     let description = description.unwrap_or_default();
     let lengths = lengths(&scenario, overrides, suite).inspect_err(|_| show_span(&description))?;
     let mut text = suite::explain(workload, lengths.warmup, lengths.duration);

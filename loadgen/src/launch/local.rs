@@ -11,7 +11,7 @@ use telegraft_cluster::local::{
 use telegraft_cluster::raft::NodeId;
 
 use super::keep::keep;
-use super::{Launcher, Launching, delay_links, together};
+use super::{Launcher, Launching, combine_faults, delay_links};
 
 /// Starts a cluster, and waits until it serves. From then on, all links have `delay`.
 ///
@@ -91,7 +91,11 @@ impl Launcher for Local {
     fn set_links(&mut self, links: &[(NodeId, NodeId, LinkFault)]) -> Result<(), LocalError> {
         let mut outcome = Ok(());
         for &(from, to, fault) in links {
-            outcome = outcome.and(self.cluster.set_link(from, to, together(self.delay, fault)));
+            outcome = outcome.and(self.cluster.set_link(
+                from,
+                to,
+                combine_faults(self.delay, fault),
+            ));
         }
         outcome
     }

@@ -145,7 +145,7 @@ pub(crate) fn delay_links(cluster: &mut dyn Launcher, delay: LinkFault) -> Resul
 }
 
 /// Combines two faults of the same link.
-pub(crate) fn together(one: LinkFault, other: LinkFault) -> LinkFault {
+pub(crate) fn combine_faults(one: LinkFault, other: LinkFault) -> LinkFault {
     LinkFault {
         cut: one.cut.or(other.cut),
         delay: one.delay + other.delay,

@@ -132,7 +132,7 @@ async fn check_stress(options: &str, switches: &str, phases: &[&str]) {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn bench_accepts_all_freedoms_and_an_election_in_each_phase() {
     if !has_python() {
         return;
@@ -168,7 +168,7 @@ async fn bench_accepts_all_freedoms_and_an_election_in_each_phase() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn stress_accepts_an_election_in_its_final_reads() {
     if !has_python() {
         return;

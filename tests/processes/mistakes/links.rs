@@ -16,7 +16,7 @@ faults = [{ at = "1s", action = "partition", to = "leader", for = "3s" }]
 "#;
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn only_jobs_that_need_the_proxies_refuse_a_program_that_bypasses_them() {
     if !has_python() {
         return;
@@ -49,7 +49,7 @@ async fn only_jobs_that_need_the_proxies_refuse_a_program_that_bypasses_them() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_new_leader_is_seen_while_the_clients_wait_at_the_old_one() {
     if !has_python() {
         return;

@@ -100,7 +100,7 @@ const ISOLATION: (&str, End) = ("partition", End::At(AFTER_ISOLATION));
 const KILLS: (&str, End) = ("kill", End::At(AFTER_SEQUENCE));
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends() {
     if !has_python() {
         return;
@@ -136,7 +136,7 @@ async fn a_leader_that_is_cut_off_shows_wrong_reads_and_wrong_answers_to_sends()
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn new_leaders_and_restarts_show_wrong_states() {
     if !has_python() {
         return;
@@ -161,7 +161,7 @@ async fn new_leaders_and_restarts_show_wrong_states() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() {
     if !has_python() {
         return;
@@ -182,7 +182,7 @@ async fn a_correct_program_goes_through_the_fixed_sequence_and_is_not_accused() 
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_majority_with_a_leader_that_serves_nobody_fails_the_run() {
     if !has_python() {
         return;
@@ -196,7 +196,7 @@ async fn a_majority_with_a_leader_that_serves_nobody_fails_the_run() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_crash_during_the_recovery_is_not_called_a_hang() {
     if !has_python() {
         return;
@@ -230,7 +230,7 @@ async fn a_crash_during_the_recovery_is_not_called_a_hang() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_elections_of_a_program_are_timed() {
     if !has_python() {
         return;

@@ -45,13 +45,13 @@ async fn a_vote_by_length_is_found_and_not_blamed_on_the_repair_of_logs() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_missing_check_of_the_previous_term_is_found() {
     finds("skips-the-log-check", "two-elections", "prevLogTerm").await;
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_voter_that_forgets_its_snapshot_is_found() {
     finds(
         "votes-without-snapshot",
@@ -62,7 +62,7 @@ async fn a_voter_that_forgets_its_snapshot_is_found() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn figure_8_is_found_without_a_no_op() {
     // The last mistake only keeps the sends open until their leader is elected again.
     finds(
@@ -74,7 +74,7 @@ async fn figure_8_is_found_without_a_no_op() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_correct_program_needs_no_no_op_and_may_be_deposed_during_the_opening_check() {
     if let Some(ended) = play("no-no-op,stalls-once", "figure-8").await {
         ended.exits_with(0).says(&["PASSED (mine): 1 passed\n"]);
@@ -82,7 +82,7 @@ async fn a_correct_program_needs_no_no_op_and_may_be_deposed_during_the_opening_
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_stale_read_is_not_called_a_loss() {
     finds(
         "leader-reads-alone",
@@ -93,7 +93,7 @@ async fn a_stale_read_is_not_called_a_loss() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_term_that_goes_down_is_a_violation() {
     if let Some(ended) = play("takes-old-terms", "late-vote").await {
         ended
@@ -103,7 +103,7 @@ async fn a_term_that_goes_down_is_a_violation() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_late_refusal_that_lowers_the_term_is_found() {
     if let Some(ended) = play("takes-terms-of-refusals", "late-vote-refusal").await {
         ended.exits_with(3).says(&["term-went-down: "]);
@@ -111,7 +111,7 @@ async fn a_late_refusal_that_lowers_the_term_is_found() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_correct_program_may_give_up_its_calls_soon() {
     if let Some(ended) = play("gives-up-votes", "old-leader").await {
         ended.exits_with(0).says(&["PASSED (mine): 1 passed\n"]);
@@ -119,7 +119,7 @@ async fn a_correct_program_may_give_up_its_calls_soon() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn the_situations_on_snapshots_claim_none_for_a_program_without_them() {
     if let Some(ended) = play("none", "snapshot-restart,snapshot-ahead,snapshot-late").await {
         ended.exits_with(0).says(&[
@@ -131,7 +131,7 @@ async fn the_situations_on_snapshots_claim_none_for_a_program_without_them() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_crash_is_quoted_and_no_mistake_is_blamed() {
     if let Some(ended) = play("crashes-at-restart", "killed-cluster").await {
         let ended = ended
@@ -142,7 +142,7 @@ async fn a_crash_is_quoted_and_no_mistake_is_blamed() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_last_index_without_the_open_entries_is_named() {
     if let Some(ended) = play("hides-open-entries,leader-reads-alone", "open-writes").await {
         ended
@@ -152,7 +152,7 @@ async fn a_last_index_without_the_open_entries_is_named() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_heartbeat_that_commits_nothing_is_named() {
     if let Some(ended) = play("heartbeats-commit-nothing", "killed-leader").await {
         ended
@@ -162,7 +162,7 @@ async fn a_heartbeat_that_commits_nothing_is_named() {
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_correct_program_passes_and_a_situation_that_needs_more_replicas_is_skipped() {
     if !has_python() {
         return;
@@ -191,7 +191,7 @@ async fn a_correct_program_passes_and_a_situation_that_needs_more_replicas_is_sk
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn an_interruption_keeps_the_outcomes_so_far_and_leaves_no_replica() {
     if !has_python() {
         return;

@@ -20,7 +20,7 @@ stress = { replicas = 3, duration = "4s", faults = ["delay"] }
 "#;
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_suite_skips_a_lone_replica_and_a_resume_keeps_the_violated_situations() {
     if !has_python() {
         return;
@@ -65,7 +65,7 @@ async fn a_suite_skips_a_lone_replica_and_a_resume_keeps_the_violated_situations
 }
 
 #[tokio::test]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn wrong_answers_count_even_if_the_run_fails_afterwards() {
     if !has_python() {
         return;

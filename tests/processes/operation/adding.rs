@@ -26,7 +26,7 @@ async fn a_new_replica_replaces_a_lost_one_at_its_address() {
 
 /// Without `--timeout`, the command would wait for 20 minutes, which is longer than a test waits for a command.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn add_says_why_the_peer_refuses_and_leaves_no_learner() {
     let site = Site::new().await;
     let ([first], _) = site.cluster(&[]).await;

@@ -28,7 +28,7 @@ async fn one_replica_moves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn all_replicas_move_at_once() {
     let site = Site::new().await;
     let (mut replicas, mut room) = site.cluster::<3>(&[]).await;

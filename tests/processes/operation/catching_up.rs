@@ -41,7 +41,7 @@ async fn a_replica_serves_reads_after_a_checkpoint_while_clients_write() {
 
 /// The follower with the hanging disk still answers heartbeats, and has more of the log than the other one.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: the gate runs it"]
+#[ignore = "slow: CI runs it"]
 async fn a_follower_that_the_majority_needs_is_not_throttled() {
     /// 30 MB. At the 2 MB a second of a spare follower, they take longer than [`LIMIT`].
     const MISSED: usize = 500;

@@ -209,7 +209,7 @@ impl Comparison {
 
     /// Says how to get enough trials.
     fn advice(&self) -> String {
-        if self.foreign {
+        if self.has_other_tool {
             format!("give the output of {MIN_TRIALS} or more runs for each side")
         } else {
             let least = match self.what {
@@ -356,7 +356,7 @@ impl Comparison {
     /// Returns the workload, and the system if there are several: `chat (telegraft ×3)`. Other
     /// tools have no workloads.
     fn name_of(&self, workload: &str, system: &str) -> Option<String> {
-        match (self.foreign, self.several_systems()) {
+        match (self.has_other_tool, self.several_systems()) {
             (true, _) => None,
             (false, true) => Some(format!("{workload} ({system})")),
             (false, false) => Some(workload.to_owned()),

@@ -102,18 +102,18 @@ fn four_shards(failed: u64) -> Vec<Run> {
 }
 
 /// Merges runs that began at the same time.
-fn merge_simultaneous(runs: &[Run], shares: Shares) -> Run {
+fn merge_simultaneous(runs: &[Run], shards: Shards) -> Run {
     let (window_s, apart) = window(runs);
     assert_eq!(apart, None);
-    sum(runs, shares, window_s)
+    sum(runs, shards, window_s)
 }
 
-fn shares() -> Shares {
-    Shares {
-        of: 4,
+fn shards() -> Shards {
+    Shards {
+        expected_count: 4,
         found: Vec::new(),
-        wrong: Vec::new(),
-        apart: None,
+        problems: Vec::new(),
+        start_skew: None,
         uneven_s: None,
     }
 }
@@ -122,7 +122,7 @@ fn shares() -> Shares {
 fn a_merged_row_equals_the_row_of_a_single_generator() {
     for failed in [0, 2, 20, 200, 3_000] {
         let whole = run("1/4", &known_latencies(), 4 * failed);
-        let merged = merge_simultaneous(&four_shards(failed), shares());
+        let merged = merge_simultaneous(&four_shards(failed), shards());
         assert_eq!(merged.latencies, whole.latencies, "bucket by bucket");
         let mut expected = whole.rows[0].clone();
         expected.generator_cpu_cores = 1.0;
@@ -148,7 +148,7 @@ fn shards_of_different_size_and_speed_have_the_right_percentiles() {
         .zip(parts)
         .map(|(number, part)| run(&format!("{number}/4"), part, 0))
         .collect();
-    let merged = merge_simultaneous(&runs, shares());
+    let merged = merge_simultaneous(&runs, shards());
     let whole = run("1/4", &known_latencies, 0);
     let columns = |run: &Run| {
         let row = &run.rows[0];
@@ -190,7 +190,7 @@ fn a_merged_row_has_the_worst_value_of_each_column() {
     {
         runs[at].rows[0].verdict = verdict.into();
     }
-    let merged = merge_simultaneous(&runs, shares());
+    let merged = merge_simultaneous(&runs, shards());
     let row = &merged.rows[0];
     assert_eq!(row.schedule_lag_p99_us, Some(900));
     assert_eq!(row.queue_p99_us, Some(30));
@@ -204,7 +204,7 @@ fn a_merged_row_has_the_worst_value_of_each_column() {
     assert_eq!(row.verdict, RunVerdict::GeneratorSaturated);
 
     runs[0].rows[0].verdict = "invalid:of-a-later-version".into();
-    let merged = merge_simultaneous(&runs, shares());
+    let merged = merge_simultaneous(&runs, shards());
     let verdict = merged.rows[0].verdict.as_str();
     assert_eq!(verdict, "invalid:of-a-later-version");
 }
@@ -216,11 +216,11 @@ fn unchecked_shards_add_no_text() {
         run.rows[0].slo = SloResult::NotJudged.into();
         run.rows[0].steady = SteadyResult::NotChecked.into();
     }
-    let merged = merge_simultaneous(&runs, shares());
+    let merged = merge_simultaneous(&runs, shards());
     assert_eq!(merged.rows[0].slo, SloResult::NotJudged);
     assert_eq!(merged.rows[0].steady, SteadyResult::NotChecked);
     runs[1].rows[0].steady = "not judged: it has faults".into();
-    let merged = merge_simultaneous(&runs, shares());
+    let merged = merge_simultaneous(&runs, shards());
     assert_eq!(
         merged.rows[0].steady.as_str(),
         "shard 2/4: not judged: it has faults"
@@ -230,7 +230,10 @@ fn unchecked_shards_add_no_text() {
 #[test]
 fn a_row_that_one_shard_lacks_is_missing() {
     let mut runs = four_shards(0);
-    let whole = Shares { of: 4, ..shares() };
+    let whole = Shards {
+        expected_count: 4,
+        ..shards()
+    };
     let merged = merge_simultaneous(&runs, whole.clone());
     assert!(merged.valid());
     runs[3].lacking = vec![ALL.clone()];

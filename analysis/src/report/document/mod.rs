@@ -9,7 +9,6 @@ mod titles;
 pub(crate) use layout::OPEN_PLOTS;
 pub(crate) use table::{
     BEYOND_TIMEOUT, Cell, Column, ColumnKind, FEW_SAMPLES, MARK, Table, UNKNOWN, are_unknown,
-    interned,
 };
 pub(crate) use text::{Span, Text};
 pub(crate) use titles::{PART_PREFIX, TableId};
@@ -32,7 +31,7 @@ pub(crate) struct Document {
 #[derive(Clone, Debug)]
 pub(crate) struct Section {
     /// The section's anchor in the HTML page, for example `speed`; unique within the document.
-    pub(crate) anchor: &'static str,
+    pub(crate) anchor: String,
     pub(crate) title: String,
     /// Whether pages show only its answers and first plots, and fold the rest.
     pub(crate) is_question: bool,
@@ -74,7 +73,7 @@ pub(crate) enum Block {
 #[derive(Clone, Debug)]
 pub(crate) struct Link {
     /// The anchor and the title of the section that it comes from.
-    pub(crate) section: (&'static str, String),
+    pub(crate) section: (String, String),
     pub(crate) text: Text,
 }
 
@@ -140,9 +139,9 @@ impl Figure {
 }
 
 impl Section {
-    pub(crate) fn new(anchor: &'static str, title: impl Into<String>) -> Self {
+    pub(crate) fn new(anchor: &str, title: impl Into<String>) -> Self {
         Section {
-            anchor,
+            anchor: anchor.to_owned(),
             title: title.into(),
             is_question: false,
             blocks: Vec::new(),
@@ -150,7 +149,7 @@ impl Section {
         }
     }
 
-    pub(crate) fn question(anchor: &'static str, title: impl Into<String>) -> Self {
+    pub(crate) fn question(anchor: &str, title: impl Into<String>) -> Self {
         Section {
             is_question: true,
             ..Section::new(anchor, title)

@@ -1,7 +1,6 @@
 //! Tables, independent of their output format.
 
-use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+use std::borrow::Cow;
 
 use telegraft_formats::results::Percentile;
 
@@ -12,9 +11,9 @@ use crate::number::Number;
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     /// The name of its files in `tables/`, and of its anchor in the HTML report.
-    pub(crate) name: &'static str,
+    pub(crate) name: String,
     /// The title of a table whose name comes from the input.
-    pub(crate) own_title: Option<&'static str>,
+    pub(crate) own_title: Option<String>,
     /// Explains the columns. The title is not part of it.
     pub(crate) caption: Text,
     /// The conditions of the measurements. Only the table's own files name them, because a report
@@ -38,11 +37,11 @@ pub(crate) struct Table {
 }
 
 /// A column.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Column {
     /// The name in CSV files, with the unit at its end, for example `p99_ms`.
-    pub(crate) key: &'static str,
-    pub(crate) head: &'static str,
+    pub(crate) key: Cow<'static, str>,
+    pub(crate) head: Cow<'static, str>,
     /// The unit of the numbers; empty if they have none.
     pub(crate) unit: &'static str,
     pub(crate) kind: ColumnKind,
@@ -56,7 +55,7 @@ pub(crate) struct Column {
     pub(crate) alias: Option<&'static str>,
     /// Pairs of a row id and the label that readers see instead. ⚠ The leading text cells identify
     /// a row in CSV, JSON and write-ups, so reword a row here and not in its cells.
-    pub(crate) labels: &'static [(&'static str, &'static str)],
+    pub(crate) labels: Vec<(String, String)>,
 }
 
 /// The kind of values in a column. Any cell may also be unknown.
@@ -104,20 +103,10 @@ pub(crate) const MARK: &str = "⚠";
 pub(crate) const FEW_SAMPLES: &str =
     "⚠ Too few samples: such a percentile is just the maximum (a p99 needs 100).";
 
-/// Interns a string for use as a column's key or heading. Each distinct string is leaked once.
-pub(crate) fn interned(text: String) -> &'static str {
-    static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    let found = known.get(text.as_str()).copied();
-    let text = found.unwrap_or_else(|| text.leak());
-    known.insert(text);
-    text
-}
-
 impl Column {
     const fn new(
-        key: &'static str,
-        head: &'static str,
+        key: Cow<'static, str>,
+        head: Cow<'static, str>,
         unit: &'static str,
         kind: ColumnKind,
     ) -> Self {
@@ -130,16 +119,26 @@ impl Column {
             file_only: false,
             data_only: false,
             alias: None,
-            labels: &[],
+            labels: Vec::new(),
         }
     }
 
     pub(crate) const fn text(key: &'static str, head: &'static str) -> Self {
-        Column::new(key, head, "", ColumnKind::Text)
+        Column::new(
+            Cow::Borrowed(key),
+            Cow::Borrowed(head),
+            "",
+            ColumnKind::Text,
+        )
     }
 
     pub(crate) const fn number(key: &'static str, head: &'static str, unit: &'static str) -> Self {
-        Column::new(key, head, unit, ColumnKind::Number)
+        Column::new(
+            Cow::Borrowed(key),
+            Cow::Borrowed(head),
+            unit,
+            ColumnKind::Number,
+        )
     }
 
     pub(crate) const fn interval(
@@ -147,60 +146,78 @@ impl Column {
         head: &'static str,
         unit: &'static str,
     ) -> Self {
-        Column::new(key, head, unit, ColumnKind::Interval)
+        Column::new(
+            Cow::Borrowed(key),
+            Cow::Borrowed(head),
+            unit,
+            ColumnKind::Interval,
+        )
+    }
+
+    /// Returns a text column whose names are only known at run time.
+    pub(crate) fn owned_text(key: String, head: impl Into<Cow<'static, str>>) -> Self {
+        Column::new(key.into(), head.into(), "", ColumnKind::Text)
+    }
+
+    pub(crate) fn owned_number(
+        key: String,
+        head: impl Into<Cow<'static, str>>,
+        unit: &'static str,
+    ) -> Self {
+        Column::new(key.into(), head.into(), unit, ColumnKind::Number)
+    }
+
+    pub(crate) fn owned_interval(
+        key: String,
+        head: impl Into<Cow<'static, str>>,
+        unit: &'static str,
+    ) -> Self {
+        Column::new(key.into(), head.into(), unit, ColumnKind::Interval)
     }
 
     /// Returns the column of a percentile in milliseconds. `prefix` begins the key and the heading;
     /// it is empty or ends with a space.
     pub(crate) fn percentile(prefix: &str, percentile: Percentile) -> Self {
         let key = format!("{}{}_ms", prefix.replace(' ', "_"), percentile.key());
-        Column::number(
-            interned(key),
-            interned(prefix.to_owned() + &percentile.name()),
-            "ms",
-        )
+        Column::owned_number(key, prefix.to_owned() + &percentile.name(), "ms")
     }
 
     /// Omits the column in terminals.
-    pub(crate) const fn page_only(self) -> Self {
-        Column {
-            page_only: true,
-            ..self
-        }
+    pub(crate) const fn page_only(mut self) -> Self {
+        self.page_only = true;
+        self
     }
 
     /// Omits the column in terminals and in the report.
-    pub(crate) const fn file_only(self) -> Self {
-        Column {
-            file_only: true,
-            ..self.page_only()
-        }
+    pub(crate) const fn file_only(mut self) -> Self {
+        self.file_only = true;
+        self.page_only()
     }
 
     /// Omits the column in all formats but CSV and JSON.
-    pub(crate) const fn data_only(self) -> Self {
-        Column {
-            data_only: true,
-            ..self.file_only()
-        }
+    pub(crate) const fn data_only(mut self) -> Self {
+        self.data_only = true;
+        self.file_only()
     }
 
     /// Adds `key` as an alias.
-    pub(crate) const fn also(self, key: &'static str) -> Self {
-        Column {
-            alias: Some(key),
-            ..self
-        }
+    pub(crate) const fn also(mut self, key: &'static str) -> Self {
+        self.alias = Some(key);
+        self
     }
 
-    pub(crate) const fn labelled(self, labels: &'static [(&'static str, &'static str)]) -> Self {
-        Column { labels, ..self }
+    pub(crate) fn labelled(mut self, labels: &[(&str, &str)]) -> Self {
+        self.labels = labels
+            .iter()
+            .map(|&(id, label)| (id.to_owned(), label.to_owned()))
+            .collect();
+        self
     }
 
     /// Returns the head with the unit, for example `p99 (ms)`.
     pub(crate) fn title(&self) -> String {
         match self.unit {
-            "" => self.head.to_owned(),
+            "" => self.head.to_string(),
             unit => format!("{} ({unit})", self.head),
         }
     }
@@ -261,7 +278,7 @@ impl Cell {
 }
 
 impl Table {
-    pub(crate) fn new(name: impl Into<&'static str>, caption: Text, columns: &[Column]) -> Self {
+    pub(crate) fn new(name: impl Into<String>, caption: Text, columns: &[Column]) -> Self {
         Table {
             name: name.into(),
             own_title: None,
@@ -297,7 +314,13 @@ impl Table {
         let mut table = self.clone();
         for (at, column) in self.columns.iter().enumerate().rev() {
             let Some(key) = column.alias else { continue };
-            table.columns.insert(at, Column { key, ..*column });
+            table.columns.insert(
+                at,
+                Column {
+                    key: key.into(),
+                    ..column.clone()
+                },
+            );
             for row in &mut table.rows {
                 row.insert(at, row[at].clone());
             }
@@ -334,8 +357,8 @@ impl Table {
         for row in &mut table.rows {
             for (column, cell) in table.columns.iter().zip(row) {
                 let mut labels = column.labels.iter();
-                if let Some((_, label)) = labels.find(|(id, _)| *cell == Cell::text(*id)) {
-                    *cell = Cell::text(*label);
+                if let Some((_, label)) = labels.find(|(id, _)| *cell == Cell::text(id)) {
+                    *cell = Cell::text(label);
                 } else if let Cell::Sparse(number) = *cell {
                     *cell = Cell::Number(number).marked();
                     table.notes.retain(|other| *other != note);

@@ -70,14 +70,20 @@ tables! {
     Versions: "Before and after",
 }
 
+impl From<TableId> for String {
+    fn from(id: TableId) -> String {
+        <&str>::from(id).to_owned()
+    }
+}
+
 /// The prefix of the table name for a criterion benchmark group.
 pub(crate) const PART_PREFIX: &str = "part-";
 
 impl Table {
     /// Returns the table's title. Tables that are in no report have none.
-    pub(crate) fn title(&self) -> &'static str {
+    pub(crate) fn title(&self) -> &str {
         let known = self.id().map(TableId::title);
-        self.own_title.or(known).unwrap_or("")
+        self.own_title.as_deref().or(known).unwrap_or("")
     }
 
     /// Returns `None` if the table's name comes from the input.

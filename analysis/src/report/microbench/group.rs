@@ -6,13 +6,13 @@ use crate::input::criterion::{Benchmark, Throughput};
 use crate::lists::{distinct, grouped_by};
 use crate::number::{Number, all_digits, spread};
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, Column, PART_PREFIX, Table, Text, interned};
+use crate::report::document::{Cell, Column, PART_PREFIX, Table, Text};
 use crate::report::output::table::latex::macro_name;
 use crate::report::wording::cells::numbered;
 use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Interval};
 
-const TIME_UNITS: [Unit; 4] = [NS, US, MS, Unit("s", "_s", 1e9)];
+const TIME_UNITS: [Unit; 4] = [NS, US, MS, Unit::new("s", "_s", 1e9)];
 
 /// The title of the benchmarks that have no group of their own.
 const UNGROUPED: &str = "single benchmarks";
@@ -54,7 +54,7 @@ impl ThroughputKind {
         let sizes = [1.0, step, step.powi(2), step.powi(3)];
         (
             stem,
-            std::array::from_fn(|at| Unit(symbols[at], endings[at], sizes[at])),
+            std::array::from_fn(|at| Unit::new(symbols[at], endings[at], sizes[at])),
         )
     }
 
@@ -121,9 +121,9 @@ fn natural_order(name: &str) -> Vec<(Option<u128>, String)> {
 }
 
 pub(super) struct Group<'b> {
-    pub(super) title: &'static str,
+    pub(super) title: String,
     /// The name of its files.
-    pub(super) file: &'static str,
+    pub(super) file: String,
     pub(super) benchmarks: Vec<&'b Benchmark>,
     pub(super) time: Units,
     /// The confidence of its intervals, in percent.
@@ -160,8 +160,8 @@ pub(super) fn groups(benchmarks: &[Benchmark]) -> Vec<Group<'_>> {
     for benchmarks in grouped_by(sorted, title) {
         let title = one_line(&title(&benchmarks[0]).unwrap_or(UNGROUPED.to_owned()));
         groups.push(Group {
-            file: interned(file_name(&title, &mut taken)),
-            title: interned(title),
+            file: file_name(&title, &mut taken),
+            title,
             time: time_units(&benchmarks),
             level: level(&benchmarks),
             rates: throughput_units(&benchmarks),
@@ -235,8 +235,8 @@ impl Group<'_> {
             .iter()
             .any(|benchmark| ratio(benchmark).is_some());
         let caption = format!("{CAPTION}{}", if has_changes { CHANGE } else { "" });
-        let mut table = Table::new(self.file, Text::plain(caption), &columns);
-        table.own_title = Some(self.title);
+        let mut table = Table::new(&self.file, Text::plain(caption), &columns);
+        table.own_title = Some(self.title.clone());
         for benchmark in &self.benchmarks {
             let mut row = vec![Cell::text(name(benchmark))];
             row.extend(self.time.cells(Some(time(benchmark))));

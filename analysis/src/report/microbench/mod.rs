@@ -57,7 +57,7 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
     lead.table(overview(&groups));
     let mut sections = Vec::new();
     for group in &groups {
-        let mut section = Section::new(group.file, group.title);
+        let mut section = Section::new(&group.file, &group.title);
         let table = group.table();
         printed.push(Block::Table(for_terminal(&table)));
         section.figures(plots::plots(group));
@@ -73,7 +73,7 @@ pub(crate) fn compose(input: &Benchmarks, baseline: Option<&str>) -> (Document, 
 /// repeat.
 fn for_terminal(table: &Table) -> Table {
     let mut table = table.clone();
-    table.columns[0].head = table.title();
+    table.columns[0].head = table.title().to_owned().into();
     table.caption = Text::default();
     table
 }
@@ -105,7 +105,7 @@ fn overview(groups: &[Group<'_>]) -> Table {
             None => [Cell::Unknown, Cell::Unknown],
         };
         let ends = [cells(sorted.first()), cells(sorted[1..].last())];
-        table.row([vec![Cell::text(group.title)], ends.concat()].concat());
+        table.row([vec![Cell::text(&group.title)], ends.concat()].concat());
     }
     table.without_empty_columns()
 }

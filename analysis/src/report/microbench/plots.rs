@@ -4,9 +4,9 @@ use super::group::{Group, name, time};
 use crate::input::criterion::Benchmark;
 use crate::lists::{evenly, grouped_by};
 use crate::number::all_digits;
-use crate::plots::bars::{self, MOST_BARS};
+use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::{self, DrawnEstimate, Point, PointValue, Quantity, Sweep};
-use crate::plots::{Colour, Heading, MOST_LINES};
+use crate::plots::{Colour, Heading, MAX_LINES};
 use crate::report::document::Figure;
 use crate::report::wording::cells::heading;
 use crate::stats::Estimate;
@@ -28,14 +28,14 @@ pub(super) fn plots(group: &Group<'_>) -> Vec<Figure> {
         functions.partition(|function| function.len() > 1 && parameter(function[0]).is_some());
     // No group's name has an underscore, so a further plot takes no other group's file.
     let mut headings = (1..).map(|nth| match nth {
-        1 => heading(group.file, group.title),
-        _ => heading(format!("{}_{nth}", group.file), group.title),
+        1 => heading(&group.file, &group.title),
+        _ => heading(format!("{}_{nth}", group.file), &group.title),
     });
     let mut plots = Vec::new();
-    for (chunk, heading) in evenly(&curves, MOST_LINES).zip(&mut headings) {
+    for (chunk, heading) in evenly(&curves, MAX_LINES).zip(&mut headings) {
         plots.push(lines(group, chunk, heading));
     }
-    for (chunk, heading) in evenly(&others.concat(), MOST_BARS).zip(headings) {
+    for (chunk, heading) in evenly(&others.concat(), MAX_BARS).zip(headings) {
         let bar = |benchmark: &&Benchmark| {
             (
                 name(benchmark),
@@ -72,7 +72,7 @@ fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Fig
     let panel = |axis: String, estimate: &dyn Fn(&Benchmark) -> Option<Estimate>| {
         let point = |benchmark: &&Benchmark| {
             Some(Point {
-                place: numbers
+                x_index: numbers
                     .iter()
                     .position(|number| Some(*number) == parameter(benchmark))?,
                 value: PointValue::Known(drawn(group, estimate(benchmark)?)),
@@ -106,7 +106,7 @@ fn lines(group: &Group<'_>, curves: &[Vec<&Benchmark>], heading: Heading) -> Fig
         what: format!("{} by the parameter of the benchmark", heading.title),
         heading,
         axis: "parameter".to_owned(),
-        places: numbers.iter().copied().map(all_digits).collect(),
+        x_labels: numbers.iter().copied().map(all_digits).collect(),
         series: series.zip((0..).map(Colour::Hue)).collect(),
         quantities,
         numbers,

@@ -27,7 +27,7 @@ pub(crate) fn may_replace(data: &Data, out: &Path) -> Result<(), AnalysisError> 
     let Some(problem) = data.problems.iter().find(is_in_runs_csv) else {
         return Ok(());
     };
-    let whole = data.runs.iter().filter(|run| run.whole());
+    let whole = data.runs.iter().filter(|run| run.is_complete());
     let whole: BTreeSet<&String> = whole.map(|run| &run.name).collect();
     let mut lost = reported(out);
     lost.retain(|run| !whole.contains(run));

@@ -117,7 +117,7 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
     let sections = [&lead].into_iter().chain(document.all_sections());
     let findings = sections.filter_map(|section| {
         let sentences: Vec<String> = section.sentences().map(Text::terminal).collect();
-        (!sentences.is_empty()).then(|| (section.anchor.to_owned(), sentences))
+        (!sentences.is_empty()).then(|| (section.anchor.clone(), sentences))
     });
     let report = ReportJson {
         schema_version: SCHEMA_VERSION,
@@ -135,7 +135,7 @@ pub(crate) fn report_json(data: &Data, document: &Document, summary: &Summary) -
         tables: OrderedMap(
             tables
                 .iter()
-                .map(|table| (table.name.to_owned(), table.json()))
+                .map(|table| (table.name.clone(), table.json()))
                 .collect(),
         ),
         figures: figures.collect(),

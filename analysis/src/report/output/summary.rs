@@ -6,9 +6,7 @@ use telegraft_formats::systems::System;
 
 use crate::lists::text_if;
 use crate::report::document::text::{WIDTH, shortened, wrap};
-use crate::report::document::{
-    Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN, interned,
-};
+use crate::report::document::{Block, Cell, Column, FEW_SAMPLES, MARK, Span, Table, Text, UNKNOWN};
 use crate::report::sections::summary::{Label, Layout, Row, Summary};
 use crate::report::sections::topics::Headline;
 use crate::report::wording::audit::Audit;
@@ -216,8 +214,8 @@ impl TextColumn {
         TextColumn { column, cells }
     }
 
-    fn numbers(head: &'static str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
-        let column = Column::number(head, head, "");
+    fn numbers(head: &str, rows: &[Row], cell: impl Fn(&Row) -> String) -> Self {
+        let column = Column::owned_number(head.to_owned(), head.to_owned(), "");
         let cells = rows.iter().map(cell).collect();
         TextColumn { column, cells }
     }
@@ -320,7 +318,7 @@ fn result_columns(rows: &[Row]) -> Vec<TextColumn> {
     for (index, (percentile, _)) in percentiles.enumerate() {
         let cell = |row: &Row| row.percentile(index).shown();
         columns.push(TextColumn::numbers(
-            interned(percentile.name() + " ms"),
+            &format!("{} ms", percentile.name()),
             rows,
             cell,
         ));

@@ -51,7 +51,7 @@ pub(crate) fn terminal(context: &Context<'_>, document: &Document) -> String {
         }
     };
     let runs: Vec<_> = context.data.runs.iter().collect();
-    let conditions = Conditions::of(context.data, &runs);
+    let conditions = Conditions::from_runs(context.data, &runs);
     push_paragraph(format!("{}\n{}", conditions.settings(), conditions.machine));
     // The answer comes first.
     push_paragraph(bullets(

@@ -61,7 +61,7 @@ pub(crate) fn values(context: &Context<'_>, summary: &Summary) -> String {
         "All stress runs together; times in ms",
         stress.collect(),
     );
-    let versions = Versions::of(context).map(|versions| versions.values());
+    let versions = Versions::find(context).map(|versions| versions.values());
     define(&mut text, "Before and after", versions.unwrap_or_default());
     if text.is_empty() {
         text

@@ -55,7 +55,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
     );
     let mut files = vec![tex("parts", section)];
     for group in &document.sections {
-        let is_own = |name: &str| name.split('_').next() == Some(group.anchor);
+        let is_own = |name: &str| name.split('_').next() == Some(&group.anchor);
         let mut figures = document.figures();
         figures.retain(|figure| is_own(&figure.name));
         let floats: String = figures
@@ -67,7 +67,7 @@ pub(super) fn files(directory: &Path) -> Result<Vec<(String, Vec<u8>)>, Analysis
             .into_iter()
             .find(|table| table.name == group.anchor)
             .map(|table| table.brief().latex_on_wide_page());
-        files.push(tex(group.anchor, floats + &table.unwrap_or_default()));
+        files.push(tex(&group.anchor, floats + &table.unwrap_or_default()));
         files.extend(
             figures
                 .iter()

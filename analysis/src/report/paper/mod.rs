@@ -86,7 +86,7 @@ pub fn write_paper_with(
     let all = Context::new(&read);
     let summary = Summary::new(&context);
     let document = compose(&context, &summary);
-    let versions = Versions::of(&all);
+    let versions = Versions::find(&all);
     let versions = versions.as_ref();
     let parts = questions::parts(&context, &summary, &document, &all, versions);
     let mut notes: Vec<String> = read
@@ -158,7 +158,7 @@ pub fn write_paper_with(
     });
     // A configuration of a later directory may fit into no table.
     if data.sources.len() > 1
-        && let Some(hidden) = Hidden::of(&context)
+        && let Some(hidden) = Hidden::find(&context)
     {
         notes.push(format!(
             "The paper may leave out {hidden}. The report, without --paper, has them all."

@@ -93,8 +93,9 @@ fn typeset(table: &mut Table) {
     table.caption = table.caption.typeset();
     table.notes = table.notes.iter().map(Text::typeset).collect();
     if let Some(at) = table.position("transport") {
-        table.columns[at] =
-            table.columns[at].labelled(&[("http", "HTTP"), ("websocket", "WebSocket")]);
+        table.columns[at] = table.columns[at]
+            .clone()
+            .labelled(&[("http", "HTTP"), ("websocket", "WebSocket")]);
     }
     *table = table.for_readers();
 }
@@ -388,6 +389,7 @@ fn without_p99_of_few(table: Table) -> Table {
 /// Drops the column with the names of the runs or systems if they are all the same.
 fn without_only_name(table: Table) -> Table {
     table.without_columns(|column, cells| {
-        ["run", "system"].contains(&column.key) && cells.iter().all(|cell| *cell == cells[0])
+        ["run", "system"].contains(&column.key.as_ref())
+            && cells.iter().all(|cell| *cell == cells[0])
     })
 }

@@ -45,8 +45,8 @@ fn line(command: &str, inputs: &[String], layout: &[String], query: &Query) -> S
     parts.extend(inputs.iter().map(|input| shell_word(input)));
     parts.extend_from_slice(layout);
     parts.push(where_options(&query.filters));
-    if let Some(baseline) = &query.relative_to {
-        parts.push(option("relative-to", &baseline.to_string()));
+    if let Some(reference) = &query.relative_to {
+        parts.push(option("relative-to", &reference.to_string()));
     }
     parts.push(text_if(query.without_intervals, "--no-ci"));
     join_filled(parts, " ")

@@ -23,14 +23,14 @@ pub(crate) trait Dataset {
     fn metric(&self, name: &str) -> Option<MetricInfo>;
     /// Returns `None` if the metric does not apply to the row.
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading>;
-    fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate>;
+    fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate>;
     fn annotate(&self, rows: &[Row]) -> Annotations;
     /// Returns what the commands print on stderr.
     fn warnings(&self, rows: &[Row]) -> Vec<String>;
 
     /// Whether a ratio shows the effect of the `changed` dimension alone. The rows agree in all
     /// other settings that both have.
-    fn are_comparable(&self, _row: Row, _baseline: Row, _changed: &Dimension) -> bool {
+    fn are_comparable(&self, _row: Row, _reference: Row, _changed: &Dimension) -> bool {
         true
     }
 
@@ -72,7 +72,7 @@ pub(crate) struct Dimension {
     pub(crate) key: String,
     /// The name of a column or an axis, with the unit. The command line accepts it too.
     pub(crate) head: String,
-    pub(crate) role: Role,
+    pub(crate) kind: DimensionKind,
     /// The setting of `bench`, whose parser reads the values.
     pub(crate) setting: Option<Setting>,
     /// The value in each row; `None` if the row has no such setting.
@@ -80,7 +80,7 @@ pub(crate) struct Dimension {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Role {
+pub(crate) enum DimensionKind {
     /// A workload or a system, which brings its own values of other settings.
     Subject,
     /// Clients or rate. A curve of one metric against another runs along it.

@@ -5,16 +5,16 @@
 //! | `dataset.rs` | rows with settings and metrics, from any source |
 //! | `results/` | Telegraft's own results as such rows |
 //! | `selection.rs` | filters, and the settings that keep different configurations apart |
-//! | `baseline.rs` | the ratios of `--relative-to` |
+//! | `reference.rs` | the ratios of `--relative-to` |
 //! | `notes.rs` | what readers must know about a selection |
 //! | `table.rs`, `plot/` | the layouts |
 //! | `view.rs`, `command.rs` | the same for a report, with the command that shows the same values |
 
-mod baseline;
 mod command;
 pub(crate) mod dataset;
 mod notes;
 pub(super) mod plot;
+mod reference;
 pub(super) mod results;
 pub(super) mod selection;
 pub(super) mod table;
@@ -42,7 +42,7 @@ pub struct Query {
     pub choices: Option<Choices>,
     /// A configuration must match all of these.
     pub filters: Vec<Filter>,
-    /// The setting and value of the baseline for ratios.
+    /// The setting and value of the reference for ratios.
     pub relative_to: Option<Filter>,
     /// Whether confidence intervals are left out.
     pub without_intervals: bool,

@@ -8,10 +8,10 @@ use crate::lists::{distinct, grouped_by, join_filled};
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::wording::cells::warning;
-use crate::report::wording::phrases::capitalised;
+use crate::report::wording::phrases::capitalized;
 
 /// The most rows that a note names.
-const MOST_NAMED: usize = 6;
+const MAX_NAMED: usize = 6;
 
 /// A marked value.
 struct Flagged<'m> {
@@ -21,14 +21,14 @@ struct Flagged<'m> {
 }
 
 impl Selection<'_> {
-    fn rows_with_baselines(&self) -> Vec<Row> {
-        let baselines = self.rows.iter().filter_map(|row| self.baseline(*row));
-        baselines.chain(self.rows.clone()).collect()
+    fn rows_with_references(&self) -> Vec<Row> {
+        let references = self.rows.iter().filter_map(|row| self.reference(*row));
+        references.chain(self.rows.clone()).collect()
     }
 
     /// Returns what the commands print on stderr.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.dataset.warnings(&self.rows_with_baselines());
+        let mut warnings = self.dataset.warnings(&self.rows_with_references());
         warnings.extend_from_slice(&self.left_out);
         warnings
     }
@@ -41,7 +41,7 @@ impl Selection<'_> {
 
     /// Returns the caption and the notes. The `shown` dimensions name the rows that have flags.
     pub(super) fn annotate(&self, metrics: &[MetricInfo], shown: &[&Dimension]) -> Annotations {
-        let mut annotations = self.dataset.annotate(&self.rows_with_baselines());
+        let mut annotations = self.dataset.annotate(&self.rows_with_references());
         let is_by_op = |metric: &MetricInfo| metric.of_runs.is_some_and(Metric::depends_on_op);
         if !metrics.is_empty() && !metrics.iter().any(is_by_op) {
             annotations.operation = None;
@@ -84,17 +84,17 @@ impl Selection<'_> {
 
 /// Explains the values that have the same flag: `Too few samples (p99): 1 client; 2 clients.`
 fn flag_note(values: &[Flagged<'_>], all_metrics: usize, shown: &[&Dimension]) -> Text {
-    let mut note = capitalised(&values[0].flag.to_string());
+    let mut note = capitalized(&values[0].flag.to_string());
     let metrics = distinct(values.iter().map(|value| value.metric));
     if metrics.len() < all_metrics {
         note += &format!(" ({})", metrics.join(", "));
     }
     if !shown.is_empty() {
         let rows = distinct(values.iter().map(|value| value.row));
-        let names = rows.iter().take(MOST_NAMED).map(|row| label(*row, shown));
+        let names = rows.iter().take(MAX_NAMED).map(|row| label(*row, shown));
         note += &format!(": {}", join_filled(names, "; "));
-        if rows.len() > MOST_NAMED {
-            note += &format!("; and {} more", rows.len() - MOST_NAMED);
+        if rows.len() > MAX_NAMED {
+            note += &format!("; and {} more", rows.len() - MAX_NAMED);
         }
     }
     warning(note + ".")

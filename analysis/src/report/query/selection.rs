@@ -2,15 +2,17 @@
 
 use telegraft_formats::settings::Setting;
 
-use super::baseline::Baselines;
-use super::dataset::{Dataset, Dimension, MetricInfo, Reading, Role, Row, partition, same_name};
+use super::dataset::{
+    Dataset, Dimension, DimensionKind, MetricInfo, Reading, Row, partition, same_name,
+};
+use super::reference::References;
 use super::{Filter, Query, QueryError};
 use crate::lists::grouped_by;
 use crate::report::document::text::wrap;
 use crate::report::wording::phrases::pluralize;
 
 /// The most values of a tiebreak that `--list` shows.
-const MOST_LISTED: usize = 6;
+const MAX_LISTED: usize = 6;
 
 #[derive(Clone)]
 pub(crate) struct Selection<'a> {
@@ -18,7 +20,7 @@ pub(crate) struct Selection<'a> {
     pub(super) dimensions: &'a [Dimension],
     pub(super) rows: Vec<Row>,
     pub(super) filters: Vec<Filter>,
-    pub(super) baselines: Option<Baselines<'a>>,
+    pub(super) references: Option<References<'a>>,
     pub(super) without_intervals: bool,
     /// Sentences on the rows and the metrics that the output lacks.
     pub(super) left_out: Vec<String>,
@@ -38,7 +40,7 @@ fn non_default_values<'d>(row: Row, dimensions: &[&'d Dimension]) -> Vec<Option<
     let mut values = Vec::new();
     for &dimension in dimensions {
         values.push(match &dimension.levels[row] {
-            Some(level) if !level.is_default || dimension.role == Role::Load => {
+            Some(level) if !level.is_default || dimension.kind == DimensionKind::Load => {
                 Some(level.spelled.as_str())
             }
             _ => None,
@@ -58,7 +60,7 @@ impl<'a> Selection<'a> {
             dimensions,
             rows: (0..dataset.row_count()).collect(),
             filters: query.filters.clone(),
-            baselines: None,
+            references: None,
             without_intervals: query.without_intervals,
             left_out: Vec::new(),
         };
@@ -67,7 +69,7 @@ impl<'a> Selection<'a> {
                 "the results have no finished run".to_owned(),
             ));
         }
-        // The baselines are found before the filters apply, so that a table need not show them.
+        // The references are found before the filters apply, so that a table need not show them.
         if let Some(filter) = &query.relative_to {
             let dimension = selection.dimension(&filter.setting)?;
             let rows = selection.matching(filter)?;
@@ -76,7 +78,7 @@ impl<'a> Selection<'a> {
                     "--relative-to takes one value".to_owned(),
                 ));
             }
-            selection.baselines = Some(Baselines { dimension, rows });
+            selection.references = Some(References { dimension, rows });
         }
         for filter in &query.filters {
             selection.rows = selection.matching(filter)?;
@@ -264,7 +266,7 @@ impl<'a> Selection<'a> {
         let (tiebreaks, settings): (Vec<_>, Vec<_>) = self
             .dimensions
             .iter()
-            .partition(|dimension| dimension.role == Role::Tiebreak);
+            .partition(|dimension| dimension.kind == DimensionKind::Tiebreak);
         all.extend(
             settings
                 .into_iter()
@@ -327,8 +329,8 @@ impl<'a> Selection<'a> {
             if !self.varies(dimension) {
                 rows.retain(|row| dimension.value(*row).is_some());
                 constant.push(format!("{name}={}", dimension.spelled(rows[0])));
-            } else if dimension.role != Role::Tiebreak
-                || dimension.values(&rows).len() <= MOST_LISTED
+            } else if dimension.kind != DimensionKind::Tiebreak
+                || dimension.values(&rows).len() <= MAX_LISTED
             {
                 varying.extend(wrap(
                     &format!("  {name:16} {}", dimension.values(&rows).join(", ")),

@@ -6,10 +6,10 @@ use super::{Output, QueryError};
 use crate::lists::{join_filled, listed, text_if};
 use crate::number::Number;
 use crate::report::document::text::one_line;
-use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown, interned};
+use crate::report::document::{Cell, Column, ColumnKind, Table, Text, are_unknown};
 use crate::report::output::table::{csv::key_with, latex::CONFIDENCE};
 use crate::report::wording::cells;
-use crate::report::wording::phrases::capitalised;
+use crate::report::wording::phrases::capitalized;
 
 /// The options of `telegraft table`.
 #[derive(Clone, Debug, Default)]
@@ -112,8 +112,8 @@ pub(super) fn build(
     annotations
         .notes
         .extend(selection.note_on(&implied, across));
-    annotations.notes.extend(selection.baseline_label().map(|baseline| {
-        Text::plain(format!("Ratios are relative to {baseline}. A ratio that is estimated from trials can differ from the quotient of its cells."))
+    annotations.notes.extend(selection.reference_label().map(|reference| {
+        Text::plain(format!("Ratios are relative to {reference}. A ratio that is estimated from trials can differ from the quotient of its cells."))
     }));
 
     let lines = selection.lines(&down, across);
@@ -123,7 +123,7 @@ pub(super) fn build(
         .unwrap_or_else(|| title(&metrics, &placed));
     let mut builder = Builder {
         table: Table {
-            own_title: Some(interned(one_line(&title))),
+            own_title: Some(one_line(&title)),
             conditions: annotations.conditions,
             notes: annotations.notes,
             rows: vec![Vec::new(); lines.len()],
@@ -158,15 +158,15 @@ pub(super) fn build(
 pub(super) fn title(metrics: &[MetricInfo], by: &[&Dimension]) -> String {
     let metrics = listed(metrics.iter().map(|metric| &metric.head), "and");
     let by = listed(by.iter().map(|dimension| &dimension.head), "and");
-    capitalised(&join_filled([metrics, by], " by "))
+    capitalized(&join_filled([metrics, by], " by "))
 }
 
 /// Reduces a file name to what the names of LaTeX labels and macros can have.
-fn latex_name(file: &str) -> &'static str {
+fn latex_name(file: &str) -> String {
     let words = file.split(|c: char| !c.is_ascii_alphanumeric());
     match join_filled(words.map(str::to_owned), "-") {
-        name if name.is_empty() => "results",
-        name => interned(name),
+        name if name.is_empty() => "results".to_owned(),
+        name => name,
     }
 }
 
@@ -187,12 +187,12 @@ impl Builder<'_> {
             _ => dimension.shown(row).map_or(Cell::Unknown, Cell::Text),
         });
         let cells: Vec<Cell> = cells.collect();
-        let [key, head] = [&dimension.key, &dimension.head].map(|text| interned(one_line(text)));
+        let [key, head] = [&dimension.key, &dimension.head].map(|text| one_line(text));
         self.push(
             if is_numeric {
-                Column::number(key, head, "")
+                Column::owned_number(key, head, "")
             } else {
-                Column::text(key, head)
+                Column::owned_text(key, head)
             },
             cells,
         );
@@ -220,22 +220,18 @@ impl Builder<'_> {
     /// Adds the values of `rows`, one for each line, and their ratios.
     fn add_metric(&mut self, metric: &MetricInfo, [key, head]: [&str; 2], rows: &[Option<Row>]) {
         let selection = self.selection;
-        let column = Column::number(
-            interned(one_line(key)),
-            interned(one_line(head)),
-            metric.unit,
-        );
+        let column = Column::owned_number(one_line(key), one_line(head), metric.unit);
         let digits = match metric.kind {
             MetricKind::Count => Digits::Count,
             MetricKind::Latency | MetricKind::Other => Digits::Measurement,
         };
         self.add_readings(
-            column,
+            column.clone(),
             rows.iter().map(|row| selection.read((*row)?, metric)),
             digits,
         );
-        if selection.baseline_label().is_some() {
-            let column = Column::number(interned(format!("{}_ratio", column.key)), "ratio", "");
+        if selection.reference_label().is_some() {
+            let column = Column::owned_number(format!("{}_ratio", column.key), "ratio", "");
             self.add_readings(
                 column,
                 rows.iter().map(|row| selection.ratio((*row)?, metric)),
@@ -279,9 +275,10 @@ impl Builder<'_> {
                 interval => interval,
             });
         }
+        let interval_key = key_with(&column.key, "95");
         self.push(column, values);
         self.push(
-            Column::interval(interned(key_with(column.key, "95")), CONFIDENCE, ""),
+            Column::owned_interval(interval_key, CONFIDENCE, ""),
             intervals,
         );
     }

@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 use std::rc::Rc;
 
-use super::dataset::{Dataset, Dimension, Role, Row, as_argument};
+use super::dataset::{Dataset, Dimension, DimensionKind, Row, as_argument};
 use super::plot::sweep::Plotter;
 use super::selection::Selection;
 use super::{Filter, PlotLayout, Query, QueryError, TableLayout, command, table};
 use crate::plots::sweep::{self, Sweep};
-use crate::plots::{MOST_LINES, WIDTH};
+use crate::plots::{MAX_LINES, WIDTH};
 use crate::report::document::{Figure, Table, Text};
 
 /// A dataset, with the options that `table` and `plot` share.
@@ -57,7 +57,7 @@ impl<'a> View<'a> {
     fn narrowest(&self, rows: &[Row], wanted: &[Row]) -> Option<(&Dimension, Vec<Row>)> {
         self.dimensions
             .iter()
-            .filter(|dimension| dimension.role != Role::Tiebreak)
+            .filter(|dimension| dimension.kind != DimensionKind::Tiebreak)
             .map(|dimension| (dimension, rows_like(wanted, rows, dimension)))
             .filter(|(_, kept)| kept.len() < rows.len())
             .min_by_key(|(_, kept)| kept.len())
@@ -113,7 +113,7 @@ impl<'a> View<'a> {
 
     /// Like [`View::plot`], but distributes many lines over several plots.
     pub(crate) fn plots(&self, layout: &PlotLayout) -> Result<Vec<Shown<Sweep>>, QueryError> {
-        let parts = Plotter::new(self.select()?, layout)?.readable_parts(MOST_LINES, WIDTH);
+        let parts = Plotter::new(self.select()?, layout)?.readable_parts(MAX_LINES, WIDTH);
         parts
             .into_iter()
             .map(|part| self.with_filters(part.filters).plot(layout))

@@ -111,7 +111,7 @@ pub(crate) fn compose(context: &Context<'_>, summary: &Summary) -> Document {
     questions.extend(topics::sections(context));
     let mut lead = lead::blocks(context, summary, &mut questions);
     let all_runs: Vec<&Run> = data.runs.iter().collect();
-    let conditions = Conditions::of(data, &all_runs).common_to_all();
+    let conditions = Conditions::from_runs(data, &all_runs).common_to_all();
     lead.extend(lead::facts(context, summary, &conditions.machine));
     let settings = conditions.settings();
     if !settings.is_empty() {

@@ -18,14 +18,14 @@ use crate::report::wording::audience::Audience;
 use crate::report::wording::caveats::workload_and_load;
 use crate::report::wording::cells::ms;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, main_op, pluralize, some_of};
+use crate::report::wording::phrases::{capitalized, main_op, pluralize, some_of};
 use crate::stats::MIN_TRIALS;
 
 /// A warning names up to this many configurations. Above that, it names only their workloads.
-const MOST_CONFIGURATIONS: usize = 2;
+const MAX_CONFIGURATIONS: usize = 2;
 
 /// A warning names up to so many workloads.
-const MOST_WORKLOADS: usize = 4;
+const MAX_WORKLOADS: usize = 4;
 
 /// All runs that one kind of disturbance has hit.
 struct Disturbance<'c, 'a> {
@@ -165,7 +165,7 @@ impl Disturbance<'_, '_> {
             }
             Kind::Stall { worst, wait_ms } => format!(
                 "{} stalled, for up to {} ms{}.{distorts}",
-                capitalised(&runs),
+                capitalized(&runs),
                 sig3(*wait_ms),
                 audience.reference(&worst.name)
             ),
@@ -175,7 +175,7 @@ impl Disturbance<'_, '_> {
                     Audience::Examiner => "the warm-up and the duration",
                 };
                 let (runs, determiner, which) = match total {
-                    1 => (capitalised(&runs), "its", "it"),
+                    1 => (capitalized(&runs), "its", "it"),
                     _ => (format!("At least {runs}"), "the", "one"),
                 };
                 format!(
@@ -195,11 +195,11 @@ impl Disturbance<'_, '_> {
         Some(match self.distorted.len() {
             count if count == 0 || context.groups.len() == 1 => return None,
             count if count == context.groups.len() => "every configuration".to_owned(),
-            ..=MOST_CONFIGURATIONS => {
+            ..=MAX_CONFIGURATIONS => {
                 let names = distinct(groups.map(|group| workload_and_load(context, group)));
                 listed(&names, "and")
             }
-            count if workloads.len() > MOST_WORKLOADS => pluralize(count, "configuration"),
+            count if workloads.len() > MAX_WORKLOADS => pluralize(count, "configuration"),
             count => format!("{count} configurations of {}", listed(&workloads, "and")),
         })
     }
@@ -219,7 +219,7 @@ fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
     if undisturbed.len() < MIN_TRIALS || undisturbed.len() * 2 <= group.runs.len() {
         return false;
     }
-    let undisturbed = Group::of(undisturbed);
+    let undisturbed = Group::new(undisturbed);
     let chosen = context
         .data
         .percentiles
@@ -227,7 +227,7 @@ fn is_unharmed(context: &Context<'_>, group: &Group<'_>) -> bool {
         .map(|at| Metric::Response(*at));
     chosen.chain(Metric::EACH).all(|metric| {
         let [all, undisturbed] =
-            [group, &undisturbed].map(|side| side.figure(main_op(group), metric));
+            [group, &undisturbed].map(|side| side.pooled(main_op(group), metric));
         let shown = |value| Number::sig3(value).rounded();
         match (
             all.known(),
@@ -255,7 +255,7 @@ fn stalls<'a>(context: &Context<'_>, group: &Group<'a>) -> Vec<Stall<'a>> {
     let trials: Vec<(&'a Run, Waits)> = group
         .valid_runs
         .iter()
-        .filter_map(|&run| Some((run, Waits::of(run, context.data)?)))
+        .filter_map(|&run| Some((run, Waits::from_run(run, context.data)?)))
         .collect();
     let stall_us = Waits::stall_us(trials.iter().map(|(_, waits)| *waits));
     let mut stalls = Vec::new();

@@ -11,7 +11,7 @@ use crate::groups::id;
 use crate::input::run::{P50, P99};
 use crate::input::system::with_replicas;
 use crate::lists::{evenly, grouped_by_fit};
-use crate::plots::{self, MOST_LINES};
+use crate::plots::{self, MAX_LINES};
 use crate::report::document::{Block, Figure, Section, Text};
 use crate::report::wording::cells::{heading, latency_in_plot, ms, numbered, response};
 use crate::report::wording::colours;
@@ -25,10 +25,10 @@ const MAX_PERCENTILES: usize = 8;
 const MIN_OFFERED: usize = 3;
 
 /// The most series in a plot by offered load. Each has two lines.
-const MOST_OFFERED: usize = MOST_LINES / 2;
+const MAX_OFFERED: usize = MAX_LINES / 2;
 
 /// With more configurations, the plot of stages is so tall that the page collapses it.
-const MOST_STAGES: usize = 5;
+const MAX_STAGES: usize = 5;
 
 /// Adds the plots of response times. The percentiles and write stages of the configuration that the
 /// section's answer describes precede those of the others.
@@ -38,7 +38,7 @@ pub(super) fn add_to_latency(context: &Context<'_>, section: &mut Section) {
     section.figures(offered(context).into_iter().chain(percentiles.next()));
     let mut staged = stages::with_stages(context);
     let mut all = stage_means("stages", &staged);
-    if staged.len() > MOST_STAGES {
+    if staged.len() > MAX_STAGES {
         let tall: Vec<_> = all.take().map(Block::Figure).into_iter().collect();
         section.folded("Plot: Stages of all configurations", tall);
         staged.retain(|group| usual.is_some_and(|usual| same_but_replicas(group, usual)));
@@ -60,7 +60,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
             .iter()
             .filter_map(|group| percentile_series(context, group));
         let series: Vec<_> = series.filter(|series| !series.points.is_empty()).collect();
-        let is_split = series.len() > MOST_LINES;
+        let is_split = series.len() > MAX_LINES;
         let panel = |series: &[plots::percentiles::Series]| {
             let mut series = series.to_vec();
             colours::tell_apart(series.iter_mut().map(|series| &mut series.colour), is_split);
@@ -71,7 +71,7 @@ fn percentiles(context: &Context<'_>, first: Option<&Group<'_>>) -> Vec<Figure> 
                 format!("percentiles-{workload}"),
                 format!("Response time by percentile: {workload}"),
             ),
-            panels: evenly(&series, MOST_LINES).map(panel).collect(),
+            panels: evenly(&series, MAX_LINES).map(panel).collect(),
         };
         if input.panels.is_empty() {
             continue;
@@ -148,7 +148,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
     });
     let series: Vec<_> = series.collect();
     let caption = "Response times of all operations, pooled over the trials of each rate.";
-    let is_split = series.len() > MOST_OFFERED;
+    let is_split = series.len() > MAX_OFFERED;
     // The plots of searches share this file name, and take the first numbers.
     let sources = context.data.sources.iter();
     let searches = sources.filter(|source| source.is_search()).count();
@@ -159,7 +159,7 @@ pub(super) fn offered(context: &Context<'_>) -> Vec<Figure> {
         let heading = heading(name, "Response time vs offered load");
         Figure::from_plot(plots::offered::draw(&heading, &series), caption)
     };
-    evenly(&series, MOST_OFFERED)
+    evenly(&series, MAX_OFFERED)
         .enumerate()
         .map(figure)
         .collect()

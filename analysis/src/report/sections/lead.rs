@@ -16,7 +16,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// A headline names up to this many workloads or systems. Above that, it counts them.
-const MOST_NAMES: usize = 3;
+const MAX_NAMES: usize = 3;
 
 /// Says what was measured: `1, 3 and 5 replicas under chat`.
 pub(super) fn headline(context: &Context<'_>) -> Option<String> {
@@ -67,7 +67,7 @@ pub(super) fn headline(context: &Context<'_>) -> Option<String> {
 fn list_or_count(names: impl Iterator<Item = String>, noun: &str) -> String {
     let names = distinct(names);
     match names.len() {
-        ..=MOST_NAMES => listed(&names, "and"),
+        ..=MAX_NAMES => listed(&names, "and"),
         many => pluralize(many, noun),
     }
 }
@@ -130,7 +130,7 @@ fn link_to_section(headline: Headline, sections: &[Section]) -> Link {
         .find(|section| section.anchor == headline.anchor)
         .expect("each answer is that of a topic");
     Link {
-        section: (section.anchor, section.title.clone()),
+        section: (section.anchor.clone(), section.title.clone()),
         text: Text::plain(headline.answer.text),
     }
 }

@@ -11,7 +11,7 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::pluralize;
 
 /// The most configurations that are named.
-const MOST_NAMED: usize = 3;
+const MAX_NAMED: usize = 3;
 
 /// The configurations that have no row in the summary's table.
 pub(crate) struct Hidden {
@@ -22,7 +22,7 @@ pub(crate) struct Hidden {
 
 impl Hidden {
     /// Returns `None` if the summary uses every configuration.
-    pub(crate) fn of(context: &Context<'_>) -> Option<Self> {
+    pub(crate) fn find(context: &Context<'_>) -> Option<Self> {
         let shown = summary::groups(context);
         let mut hidden = context.all();
         // Stress runs appear in the verdict, `null` as the ceiling, and the experiments with their
@@ -43,7 +43,7 @@ impl Hidden {
 impl fmt::Display for Hidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&pluralize(self.names.len(), "configuration"))?;
-        if self.names.len() <= MOST_NAMED {
+        if self.names.len() <= MAX_NAMED {
             write!(f, " ({})", self.names.join("; "))?;
         }
         let differences = listed(&self.differences, "and");

@@ -11,7 +11,7 @@ use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::audience::Audience;
 use crate::report::wording::cells::{latency, why_not};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::capitalised;
+use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
 These results appear only here and in the table of all runs, because they do not measure the system reliably.";
@@ -65,9 +65,9 @@ fn advice(context: &Context<'_>, run: &Run) -> String {
     match why_invalid(line) {
         Some(cause) => {
             let advice = warnings::advice(context, cause, arrival, Audience::User);
-            capitalised(&format!("{cause}.{advice}"))
+            capitalized(&format!("{cause}.{advice}"))
         }
-        None if line.counts() && !run.whole() => {
+        None if line.counts() && !run.is_complete() => {
             "Add the missing rows or shards, or measure again.".to_owned()
         }
         None => match verdict {

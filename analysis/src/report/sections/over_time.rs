@@ -9,7 +9,7 @@ use super::results::failover::election_timeout;
 use crate::input::cluster::ReplicaSecond;
 use crate::input::op::SEND;
 use crate::input::run::Run;
-use crate::plots::{self, Colour, MOST_LINES};
+use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Figure, Text};
 use crate::report::query::plot::seconds::{is_short, marks, series};
 use crate::report::wording::cells::{heading, marked};
@@ -103,7 +103,7 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
         followers.sort_by_key(|(_, seconds)| {
             Reverse(seconds.iter().map(|second| second.lag_entries).max())
         });
-        followers.truncate(MOST_LINES);
+        followers.truncate(MAX_LINES);
         followers.sort_by_key(|(id, _)| **id);
         let replicas = followers
             .into_iter()
@@ -125,9 +125,9 @@ pub(super) fn lags(context: &Context<'_>) -> Vec<Figure> {
             marks: marks(run),
         };
         let mut caption = "Replication lag of each follower, polled every second.".to_owned();
-        if follower_count > MOST_LINES {
+        if follower_count > MAX_LINES {
             caption += &format!(
-                " Of {follower_count} followers, the plot has the {MOST_LINES} that lagged most."
+                " Of {follower_count} followers, the plot has the {MAX_LINES} that lagged most."
             );
             for (nth, replica) in input.replicas.iter_mut().enumerate() {
                 replica.colour = Colour::Hue(nth);

@@ -58,7 +58,7 @@ fn half_width<'a>(group: &Group<'a>, pairs: &[(&Group<'a>, &Group<'a>)]) -> f64 
         .filter_map(|(one, other)| difference(one, other, op, metric)?.ratio.interval)
         .collect();
     if intervals.is_empty() {
-        let estimate = group.figure(op, metric).known();
+        let estimate = group.pooled(op, metric).known();
         intervals.extend(estimate.and_then(|estimate| estimate.interval));
     }
     intervals

@@ -79,7 +79,7 @@ pub(super) fn section(context: &Context<'_>) -> Section {
         section.paragraph(Text::parse(STRESS));
         section.code("sh", stressed.join("\n"));
     }
-    if data.runs.iter().any(|run| run.shares.is_some()) {
+    if data.runs.iter().any(|run| run.shards.is_some()) {
         section.paragraph(Text::parse(
             "The shards ran at the same time against one cluster (`telegraft load --shard 1/4 --start-at TIME`). \
              The command above generates the whole load with one generator.",

@@ -134,14 +134,14 @@ pub(super) fn shards(data: &Data) -> Table {
     ];
     let mut table = Table::new(TableId::Shards, Text::parse(SHARDS_CAPTION), &columns);
     for run in &data.runs {
-        let Some(shares) = &run.shares else { continue };
-        let from = shares.found.iter();
+        let Some(shards) = &run.shards else { continue };
+        let from = shards.found.iter();
         let from = from.map(|(number, directory)| format!("{number}: {directory}"));
         let mut problems = Vec::new();
-        if !shares.complete() {
-            problems.push(shares.wrong());
+        if !shards.complete() {
+            problems.push(shards.problem_text());
         }
-        if let Some(apart) = shares.apart {
+        if let Some(apart) = shards.start_skew {
             problems.push(format!("they began {:.1} s apart", apart.seconds));
         }
         let problems = if problems.is_empty() {
@@ -151,7 +151,7 @@ pub(super) fn shards(data: &Data) -> Table {
         };
         table.row(vec![
             Cell::text(marked(run)),
-            Cell::text(shares.count()),
+            Cell::text(shards.count()),
             Cell::text(from.collect::<Vec<String>>().join(", ")),
             Cell::text(problems),
         ]);

@@ -149,7 +149,7 @@ pub(super) fn along(
         Metric::Response(_) => "Response time".to_owned(),
         Metric::ElectionTime => "Median election time".to_owned(),
         Metric::DeliveryLatency => "Median delivery latency".to_owned(),
-        metric => phrases::capitalised(&metric.head()),
+        metric => phrases::capitalized(&metric.head()),
     };
     let title = match setting {
         Setting::Rtt => format!("{subject} by added RTT"),
@@ -262,8 +262,8 @@ pub(crate) fn throughput(group: &Group<'_>) -> Point {
 }
 
 pub(super) fn percentile(group: &Group<'_>, metric: Metric) -> Point {
-    let value = match &*group.figure(main_op(group), metric) {
-        metric::Figure::BeyondTimeout => sweep::PointValue::BeyondTimeout,
+    let value = match &*group.pooled(main_op(group), metric) {
+        metric::PooledValue::BeyondTimeout => sweep::PointValue::BeyondTimeout,
         figure => estimate_in_plot(latency::in_ms(figure)),
     };
     Point {

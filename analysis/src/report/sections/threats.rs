@@ -13,7 +13,7 @@ use crate::lists::{distinct, listed};
 use crate::number::{sig3, spread};
 use crate::report::document::Text;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, pluralize, some_of};
+use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 use crate::report::wording::site::{self, is_local};
 use crate::report::wording::{hosts, trials};
 use crate::stats::MIN_TRIALS;
@@ -170,7 +170,7 @@ fn short_trials(context: &Context<'_>) -> Threat {
     let has_few = |group: &&&Group<'_>| group.valid_runs.len() < MIN_TRIALS;
     if let few @ 1.. = groups.iter().filter(has_few).count() {
         let verb = if few == 1 { "has" } else { "have" };
-        let few = capitalised(&some_of(few, groups.len(), "configuration"));
+        let few = capitalized(&some_of(few, groups.len(), "configuration"));
         sentences.push(format!(
             "{few} {verb} fewer than {MIN_TRIALS} valid trials and therefore no CI."
         ));

@@ -14,7 +14,7 @@ use crate::lists::distinct;
 use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::{if_short, pointer};
-use crate::report::wording::phrases::capitalised;
+use crate::report::wording::phrases::capitalized;
 use crate::report::wording::varied::Varied;
 
 /// A question of a report. It has a section if the results say anything about it.
@@ -223,7 +223,7 @@ const TOPICS: [Topic; 11] = [
         content: |context, section| {
             section.figures(plots(context, |varied| varied.setting == Setting::System));
             section.table(systems::table(context));
-            if let Some(versions) = Versions::of(context) {
+            if let Some(versions) = Versions::find(context) {
                 section.table(versions.table());
             }
         },
@@ -283,7 +283,7 @@ impl Headline {
         let label = match self.anchor {
             "places" => "Placement".to_owned(),
             "growth" => "Log size".to_owned(),
-            "actors" | "elections" => capitalised(self.anchor),
+            "actors" | "elections" => capitalized(self.anchor),
             _ => self.answer.label(),
         };
         (label, &self.answer.text)

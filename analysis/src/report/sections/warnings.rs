@@ -52,7 +52,7 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     found.extend(overloads(context, audience));
     found.extend(lost_quorum(runs));
     found.extend(elections(runs, audience));
-    found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalised(&text) + "."));
+    found.extend(mixed_rates(runs.iter()).map(|text| phrases::capitalized(&text) + "."));
     found.extend(runs.iter().filter_map(|run| missing_shards(run, audience)));
     let is_invalid = |run: &&Run| !run.valid() && !run.only_lacks_shards();
     let invalid = runs.iter().filter(is_invalid).count();
@@ -66,7 +66,7 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
             Audience::User => audience.reference("see “Valid and invalid runs”"),
             Audience::Examiner => format!(" ({})", distinct(reasons).join("; ")),
         };
-        let runs = phrases::capitalised(&some_of(invalid, total, "run"));
+        let runs = phrases::capitalized(&some_of(invalid, total, "run"));
         found.push(format!("{runs} {verb} invalid{see}."));
     }
     found.extend(runs.iter().filter_map(staggered_shards));
@@ -87,7 +87,7 @@ fn misleading(context: &Context<'_>, audience: Audience) -> Vec<String> {
     }
     let is_in_memory = |run: &&Run| run.config().durability == LogStorage::Tmpfs;
     if let memory @ 1.. = runs.iter().filter(is_in_memory).count() {
-        let runs = phrases::capitalised(&some_of(memory, total, "run"));
+        let runs = phrases::capitalized(&some_of(memory, total, "run"));
         let their = if memory == 1 { "its" } else { "their" };
         found.push(format!("{runs} kept {their} logs in memory (tmpfs), where fsync is free and gives no durability.",
         ));
@@ -159,7 +159,7 @@ pub(crate) fn draft(context: &Context<'_>) -> Option<String> {
 pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<String> {
     let imprecise = precision::shortfalls(context.data).into_iter();
     let mut found: Vec<_> = imprecise
-        .map(|shortfall| phrases::capitalised(&shortfall.text) + ".")
+        .map(|shortfall| phrases::capitalized(&shortfall.text) + ".")
         .collect();
     let judged = slos::judged(context);
     if let missed @ 1.. = judged
@@ -168,7 +168,7 @@ pub(super) fn under_table(context: &Context<'_>, audience: Audience) -> Vec<Stri
         .count()
     {
         let missed = some_of(missed, context.groups.len(), "configuration");
-        found.push(phrases::capitalised(&missed) + " missed an SLO.");
+        found.push(phrases::capitalized(&missed) + " missed an SLO.");
     }
     found.extend(disturbed::warnings(context, audience));
     found
@@ -258,19 +258,19 @@ fn missing_shards(run: &Run, audience: Audience) -> Option<String> {
     if !run.only_lacks_shards() {
         return None;
     }
-    let shares = run.shares.as_ref()?;
+    let shards = run.shards.as_ref()?;
     let advice = audience
         .advice("Merge the directories of all shards: telegraft report DIR1 DIR2 … --out DIR");
     Some(format!(
         "The results of {} need all its shards, and {}.{advice}",
         run.name,
-        shares.wrong()
+        shards.problem_text()
     ))
 }
 
 /// Warns about shards that ran for different times, as they may with a count of operations.
 fn uneven_shards(run: &Run) -> Option<String> {
-    let seconds = run.shares.as_ref()?.uneven_s?;
+    let seconds = run.shards.as_ref()?.uneven_s?;
     Some(format!(
         "The shards of {} ended {seconds:.1} s apart, so its throughput understates that of all clients at once.",
         run.name
@@ -279,7 +279,7 @@ fn uneven_shards(run: &Run) -> Option<String> {
 
 /// Warns about shards of a run that did not start together.
 fn staggered_shards(run: &Run) -> Option<String> {
-    let apart = run.shares.as_ref()?.apart?;
+    let apart = run.shards.as_ref()?.start_skew?;
     let started = format!(
         "The shards of {} started {:.1} s apart",
         run.name, apart.seconds

@@ -33,7 +33,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
     let mut series = vec![
         (replicas(context, usual.first()?), Colour::Hue(0)),
         ("without fsync".to_owned(), Colour::Hue(1)),
-        ("ceiling".to_owned(), Colour::Baseline),
+        ("ceiling".to_owned(), Colour::Null),
     ];
     let transports =
         usual.chunk_by(|one, other| phrases::over_transport(one) == phrases::over_transport(other));
@@ -69,7 +69,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
 /// Returns the panel of the workloads that share a transport.
 fn panel(context: &Context<'_>, groups: &[&Group<'_>]) -> Quantity {
     let mut points = vec![Vec::new(); SERIES_COUNT];
-    for (place, group) in groups.iter().copied().enumerate() {
+    for (x_index, group) in groups.iter().copied().enumerate() {
         let bars = [
             Some(group),
             twin_without_syncs(context, group),
@@ -78,13 +78,13 @@ fn panel(context: &Context<'_>, groups: &[&Group<'_>]) -> Quantity {
         for (series, bar) in points.iter_mut().zip(bars) {
             if let Some(bar) = bar {
                 series.push(Point {
-                    place,
+                    x_index,
                     ..sweep_figures::throughput(bar)
                 });
             }
         }
     }
-    let mut title = phrases::capitalised(phrases::over_transport(groups[0]));
+    let mut title = phrases::capitalized(phrases::over_transport(groups[0]));
     let clients = |group: &Group<'_>| Setting::Clients.phrase(group.config());
     if groups
         .iter()
@@ -96,7 +96,7 @@ fn panel(context: &Context<'_>, groups: &[&Group<'_>]) -> Quantity {
     Quantity {
         title,
         axis: "throughput (ops/s)".to_owned(),
-        across: Some(("workload".to_owned(), workloads.collect())),
+        x_axis: Some(("workload".to_owned(), workloads.collect())),
         points,
         ..Quantity::default()
     }

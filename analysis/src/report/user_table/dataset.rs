@@ -14,8 +14,8 @@ use crate::number::all_digits;
 use crate::report::document::Text;
 use crate::report::document::text::one_line;
 use crate::report::query::dataset::{
-    Annotations, Dataset, Dimension, Distribution, Level, MetricInfo, MetricKind, Reading, Role,
-    Row, same_name,
+    Annotations, Dataset, Dimension, DimensionKind, Distribution, Level, MetricInfo, MetricKind,
+    Reading, Row, same_name,
 };
 use crate::report::wording::units::Units;
 use crate::stats::{Estimate, Sample};
@@ -101,11 +101,11 @@ impl<'t> UserDataset<'t> {
             name: one_line(&column.name),
             key: prefix + &head(column),
             head: head(column),
-            role: match column.meaning {
-                _ if column.basis == Basis::Follows => Role::Tiebreak,
-                Meaning::Clients | Meaning::Load => Role::Load,
-                _ if column.has_text() => Role::Subject,
-                _ => Role::Plain,
+            kind: match column.meaning {
+                _ if column.basis == Basis::Follows => DimensionKind::Tiebreak,
+                Meaning::Clients | Meaning::Load => DimensionKind::Load,
+                _ if column.has_text() => DimensionKind::Subject,
+                _ => DimensionKind::Plain,
             },
             setting: None,
             levels: first_rows
@@ -137,7 +137,7 @@ fn level(column: &Column, row: usize, rank: f64) -> Option<Level> {
 fn info(name: &str, stem: &str, units: Units, kind: MetricKind) -> MetricInfo {
     MetricInfo {
         name: name.to_owned(),
-        key: units.columns(stem, "", "95")[0].key.to_owned(),
+        key: units.columns(stem, "", "95")[0].key.to_string(),
         head: name.to_owned(),
         unit: units.symbol(),
         is_default: false,
@@ -225,8 +225,8 @@ impl Dataset for UserDataset<'_> {
         })
     }
 
-    fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate> {
-        let divisor = self.sample(baseline, metric)?;
+    fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {
+        let divisor = self.sample(reference, metric)?;
         Some(
             self.sample(row, metric)?
                 .divided_by(&divisor, false)

@@ -10,7 +10,7 @@ use crate::report::wording::units::{MS, NS, US, Unit, Units};
 use crate::stats::{Estimate, Sample};
 
 /// A shorter latency, in its unit, would be shown with too many zeros.
-const LEAST_SHOWN: f64 = 0.01;
+const MIN_SHOWN: f64 = 0.01;
 
 /// A column with a rate or a latency.
 pub(super) struct Measure<'t> {
@@ -44,7 +44,7 @@ pub(super) fn measures<'t>(table: &'t RunTable) -> Vec<Measure<'t>> {
     let times = latencies
         .iter()
         .flat_map(|column| column.numbers.iter().flatten().copied());
-    let time = Units::suiting(MS, &[NS, US, MS], times, LEAST_SHOWN);
+    let time = Units::suiting(MS, &[NS, US, MS], times, MIN_SHOWN);
     let measure = |column: &'t Column| {
         let own_name = one_line(&column.name);
         let statistic = column.meaning.to_string();
@@ -87,7 +87,7 @@ pub(super) fn latency_names(column: &Column, name: &str, key: &str) -> (String, 
 
 /// Returns a unit that is never converted, and is not part of a key.
 pub(super) fn plain_units(symbol: &'static str) -> Units {
-    Units::only(Unit(symbol, "", 1.0))
+    Units::only(Unit::new(symbol, "", 1.0))
 }
 
 /// Returns the errors and successes.

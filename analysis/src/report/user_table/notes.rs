@@ -18,7 +18,7 @@ use crate::report::wording::phrases::pluralize;
 const LONGEST_LIST: usize = 60;
 
 /// The most columns that a sentence names.
-const MOST_NAMES: usize = 4;
+const MAX_NAMES: usize = 4;
 
 pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
     let marked = |texts: Vec<String>| texts.into_iter().map(cells::warning);
@@ -106,8 +106,8 @@ fn names(columns: &[&Column]) -> String {
         .iter()
         .map(|column| format!("{:?}", column.name))
         .collect();
-    if names.len() > MOST_NAMES {
-        names.truncate(MOST_NAMES - 1);
+    if names.len() > MAX_NAMES {
+        names.truncate(MAX_NAMES - 1);
         names.push(format!("{} more", columns.len() - names.len()));
     }
     listed(&names, "and")

@@ -6,7 +6,7 @@ use super::axes::{Axis, is_numeric};
 use super::figures::{Measure, head, phrase, varied};
 use super::tables;
 use crate::lists::{distinct, evenly, join_filled};
-use crate::plots::bars::{self, MOST_BARS};
+use crate::plots::bars::{self, MAX_BARS};
 use crate::plots::sweep::{self, DrawnEstimate};
 use crate::report::document::text::one_line;
 use crate::report::document::{Figure, Text};
@@ -14,7 +14,7 @@ use crate::report::query::{PlotLayout, QueryError, View};
 use crate::report::wording::cells::{heading, numbered};
 
 /// The most panels of a plot. The table has the other figures.
-const MOST_PANELS: usize = 8;
+const MAX_PANELS: usize = 8;
 
 pub(super) fn plots(
     table: &RunTable,
@@ -48,7 +48,7 @@ fn sweeps(
         x: one_line(&axis.setting.name),
         y: figures
             .iter()
-            .take(MOST_PANELS)
+            .take(MAX_PANELS)
             .map(|figure| figure.name.clone())
             .collect(),
         ..PlotLayout::default()
@@ -96,7 +96,7 @@ fn named_bars(
         let bar = |rows: &Vec<usize>| Some((name(rows), DrawnEstimate::from(figure.shown(rows)?)));
         let all: Vec<_> = ordered.iter().filter_map(bar).collect();
         let command = tables::command(view, vec![figure.name.clone()]);
-        for (part, some) in evenly(&all, MOST_BARS).enumerate() {
+        for (part, some) in evenly(&all, MAX_BARS).enumerate() {
             let file = numbered(&format!("{}{ending}", axis.file), part);
             let title = format!("The {} by {}", figure.name, head(axis.setting));
             let plot = bars::draw(&heading(file, title), &figure.axis(), some);

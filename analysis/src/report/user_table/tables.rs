@@ -10,7 +10,7 @@ use super::dataset::{REQUESTS, WITHOUT_LATENCY};
 use super::figures::{Measure, columns, head, other_measures, outcome_cell, outcome_measures};
 use super::notes;
 use crate::number::mean;
-use crate::report::document::{Cell, Column, Table, Text, interned};
+use crate::report::document::{Cell, Column, Table, Text};
 use crate::report::query::{TableLayout, View};
 
 const SINGLE_TRIAL_CAPTION: &str =
@@ -28,7 +28,7 @@ const OTHER_METRICS_CAPTION: &str =
     "Numeric columns with an unknown meaning. Each value is the mean over trials.";
 
 /// The most unknown metrics beside the results. More of them get a table of their own.
-const MOST_OTHERS: usize = 2;
+const MAX_OTHERS: usize = 2;
 
 /// A table that grows by columns.
 struct Builder<'t> {
@@ -55,7 +55,7 @@ pub(super) fn results(table: &RunTable, view: &View<'_>, figures: &[Measure<'_>]
         summary.add_figure(figure, false);
     }
     let others = other_measures(table);
-    if others.len() <= MOST_OTHERS {
+    if others.len() <= MAX_OTHERS {
         summary.add_means(&others);
         return vec![summary.finish(view)];
     }
@@ -87,13 +87,13 @@ impl<'t> Builder<'t> {
             metrics: Vec::new(),
         };
         for setting in columns(source, Meaning::is_setting) {
-            let name = interned(head(setting));
+            let name = head(setting);
             let key = match setting.meaning {
-                Meaning::Label => interned(format!("label_{name}")),
-                Meaning::Load => "load_per_s",
-                _ => name,
+                Meaning::Label => format!("label_{name}"),
+                Meaning::Load => "load_per_s".to_owned(),
+                _ => name.clone(),
             };
-            let mut column = Column::text(key, name);
+            let mut column = Column::owned_text(key, name);
             if setting.is_condition() {
                 column = column.data_only();
             }

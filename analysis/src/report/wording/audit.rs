@@ -30,7 +30,7 @@ pub enum Audit {
 
 impl Audit {
     /// Returns the result of all trials, valid or not.
-    pub(crate) fn of(group: &Group<'_>) -> Self {
+    pub(crate) fn from_group(group: &Group<'_>) -> Self {
         let audited = group.runs.iter().filter(|run| run.audited()).count();
         let of = group.runs.len();
         if group

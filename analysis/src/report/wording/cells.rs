@@ -4,7 +4,7 @@ use telegraft_formats::results::{LatencyUs, Percentile, RunVerdict, Word as _};
 
 use crate::groups::group::{Group, Pooled};
 use crate::groups::measurement::Measurement;
-use crate::groups::metric::{Figure, Metric};
+use crate::groups::metric::{Metric, PooledValue};
 use crate::groups::pairing::Difference;
 use crate::input::op::Op;
 use crate::input::run::{Run, known_us};
@@ -161,9 +161,9 @@ pub(crate) fn estimate(estimate: Option<Estimate>) -> [Cell; 2] {
 
 /// Returns the value and the confidence interval as cells.
 pub(crate) fn measurement(measured: &Measurement) -> [Cell; 2] {
-    let [value, interval] = estimate(measured.figure.known());
+    let [value, interval] = estimate(measured.pooled.known());
     let value = match value {
-        _ if measured.figure == Figure::BeyondTimeout => Cell::BeyondTimeout,
+        _ if measured.pooled == PooledValue::BeyondTimeout => Cell::BeyondTimeout,
         Cell::Number(number) if measured.is_lower_bound => Cell::text(format!(">{number}")),
         Cell::Number(number) if measured.has_few_samples => Cell::Sparse(number),
         value => value,

@@ -27,7 +27,7 @@ pub(crate) fn of_workload(context: &Context<'_>, workload: &str) -> Colour {
 /// Returns the colour of a group's system: a shade for its number of replicas, or grey for `null`.
 pub(crate) fn of_system(context: &Context<'_>, group: &Group<'_>) -> Colour {
     if group.is_null_system() {
-        return Colour::Baseline;
+        return Colour::Null;
     }
     let systems = context
         .groups
@@ -45,9 +45,7 @@ pub(crate) fn tell_apart<'a>(colours: impl Iterator<Item = &'a mut Colour>, is_s
     if !is_split && distinct(&colours).len() == colours.len() {
         return;
     }
-    let null = colours
-        .iter()
-        .position(|colour| **colour == Colour::Baseline);
+    let null = colours.iter().position(|colour| **colour == Colour::Null);
     for (nth, colour) in colours.iter_mut().enumerate() {
         if Some(nth) != null {
             **colour = Colour::Hue(nth);

@@ -25,7 +25,7 @@ pub(crate) struct Conditions {
 }
 
 impl Conditions {
-    pub(crate) fn of(data: &Data, runs: &[&Run]) -> Self {
+    pub(crate) fn from_runs(data: &Data, runs: &[&Run]) -> Self {
         let is_listed = |setting| !matches!(setting, Setting::Targets | Setting::Rate);
         let with_values = |aspect: Aspect| {
             let mut values = distinct(runs.iter().map(|run| aspect.value(run.config())));

@@ -24,7 +24,7 @@ use crate::report::wording::phrases::pluralize;
 pub(crate) const USUAL_REPLICAS: usize = 3;
 
 /// A note lists up to this many invalid runs by name. Above that, it only counts them.
-const MOST_NAMED_RUNS: usize = 4;
+const MAX_NAMED_RUNS: usize = 4;
 
 /// The data of a report, and its runs grouped by configuration.
 #[derive(Debug)]
@@ -199,7 +199,7 @@ impl<'a> Context<'a> {
             runs = all().collect();
         }
         Table {
-            conditions: Conditions::of(self.data, &runs).line(),
+            conditions: Conditions::from_runs(self.data, &runs).line(),
             notes: not_counted(groups),
             caveats: caveats::sentences(self, groups),
             ..Table::new(
@@ -302,7 +302,7 @@ pub(crate) fn not_counted(groups: &[&Group<'_>]) -> Vec<Text> {
         return Vec::new();
     }
     let mut parts = Vec::new();
-    if invalid.len() <= MOST_NAMED_RUNS {
+    if invalid.len() <= MAX_NAMED_RUNS {
         for (name, reason) in &invalid {
             parts.push(format!("{name} ({reason})"));
         }

@@ -7,7 +7,7 @@ use super::cells;
 use crate::groups::pairing::Change;
 use crate::lists::{distinct, grouped_by, join_filled, text_if};
 use crate::number::{Number, TIMES, percent_off, times};
-use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::stats::{Estimate, LogMean, any_is_significant};
 
 /// A peak or trough that exceeds both ends of its curve by this factor is shown without a test.
@@ -250,8 +250,8 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     if let [metric] = distinct(rows.iter().map(|(row, _)| &row.curve.metric))[..]
         && let Some(at) = table.position("metric")
     {
-        table.own_title = Some(interned(format!("Effects on {metric}")));
-        table.columns[at] = table.columns[at].data_only();
+        table.own_title = Some(format!("Effects on {metric}"));
+        table.columns[at] = table.columns[at].clone().data_only();
     }
     if !rows.iter().all(|(row, _)| row.is_quotient_of_rows()) {
         table.notes.push(Text::plain(PER_TRIAL));

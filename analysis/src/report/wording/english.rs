@@ -3,10 +3,10 @@
 use telegraft_formats::results::RunLine;
 use telegraft_formats::settings::Setting;
 
-use super::phrases::capitalised;
+use super::phrases::capitalized;
 use crate::lists::listed;
 
-/// A site name with fewer characters is treated as an abbreviation, and is not capitalised.
+/// A site name with fewer characters is treated as an abbreviation, and is not capitalized.
 const SHORTEST_PLACE: usize = 4;
 
 /// A value that a sentence names by its presence or absence.
@@ -123,7 +123,7 @@ pub(crate) fn change(changed: &[Setting], row: &RunLine, base: &RunLine) -> Stri
 /// Gives the name of a site its capital, unless it is a code such as `eu` or `rack_2`.
 pub(crate) fn place(site: &str) -> String {
     if site.len() >= SHORTEST_PLACE && site.chars().all(char::is_alphabetic) {
-        capitalised(site)
+        capitalized(site)
     } else {
         site.to_owned()
     }

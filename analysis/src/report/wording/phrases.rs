@@ -118,7 +118,7 @@ pub(crate) fn ended_with_load(
     let trials =
         few_trials(group.valid_runs.len()).map_or(String::new(), |trials| format!(", in {trials}"));
     let with = with_clause(&load(context, group, said));
-    capitalised(&format!("{text}{with}{trials}."))
+    capitalized(&format!("{text}{with}{trials}."))
 }
 
 /// For example ` with 64 clients and no fsync`. Empty without settings.
@@ -136,8 +136,8 @@ pub(crate) const ACROSS_DIRECTORIES: &str =
 /// Ends a comparison by these `ratios`. What both sides have in `common` follows in parentheses.
 pub(crate) fn ended_comparison(text: &str, common: &[String], ratios: &[Difference]) -> String {
     match join_filled([common.join(", "), limit_notes(ratios)], "; ").as_str() {
-        "" => capitalised(&format!("{text}.")),
-        notes => capitalised(&format!("{text} ({notes}).")),
+        "" => capitalized(&format!("{text}.")),
+        notes => capitalized(&format!("{text} ({notes}).")),
     }
 }
 
@@ -179,7 +179,7 @@ pub(crate) fn with_verb(context: &Context<'_>, group: &Group<'_>, verb: &str) ->
 }
 
 /// Starts a sentence with a capital letter.
-pub(crate) fn capitalised(text: &str) -> String {
+pub(crate) fn capitalized(text: &str) -> String {
     let mut chars = text.chars();
     match chars.next() {
         Some(first) => first.to_uppercase().collect::<String>() + chars.as_str(),
@@ -269,7 +269,7 @@ pub(crate) fn basis(difference: Difference) -> String {
 
 /// Like [`basis`], for a sentence that has just given the pooled values.
 pub(crate) fn basis_clause(difference: Difference) -> String {
-    if !(difference.has_own_figures && difference.is_typical) {
+    if !(difference.has_own_figures && difference.is_geometric_mean) {
         return basis(difference);
     }
     let ([first, second], ms) = cells::both_figures(difference);
@@ -280,7 +280,7 @@ pub(crate) fn basis_clause(difference: Difference) -> String {
 /// names their trials unless these are those of the tables.
 fn figures(difference: Difference, unit: &str, other: &str) -> String {
     let ([first, second], ms) = cells::both_figures(difference);
-    let trials = match (difference.has_own_figures, difference.is_typical) {
+    let trials = match (difference.has_own_figures, difference.is_geometric_mean) {
         (false, _) => String::new(),
         (true, true) => " (geometric means)".to_owned(),
         (true, false) => format!(" in {}", difference.trials()),
@@ -335,7 +335,7 @@ pub(crate) fn over_transport(group: &Group<'_>) -> &'static str {
 mod tests {
     use super::*;
     use crate::groups::metric::{Metric, TrialValue};
-    use crate::groups::pairing::Shared;
+    use crate::groups::pairing::SharedTrials;
     use crate::stats::NOISE;
 
     /// Describes paired trials with these ratios.
@@ -345,7 +345,7 @@ mod tests {
             (1..).zip(values).map(trial).collect()
         };
         let (of, to) = (trials(ratios), trials(&vec![1.0; ratios.len()]));
-        let found = Shared::of([&of, &to])
+        let found = SharedTrials::new([&of, &to])
             .difference(None, Metric::OkPerS, NOISE)
             .unwrap();
         lower_or_higher(found, "", "") + &limits(&[found])

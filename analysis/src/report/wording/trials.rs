@@ -7,7 +7,7 @@ use crate::number::all_digits;
 use crate::report::document::Text;
 
 /// The most combinations of trial count and length that a sentence lists separately.
-const MOST_EXTENTS: usize = 3;
+const MAX_EXTENTS: usize = 3;
 
 /// The number of trials of some configurations, and their length in seconds. Each may be a range.
 struct Extent {
@@ -71,7 +71,7 @@ fn by_workload(groups: &[&Group<'_>]) -> Option<Vec<(Extent, String)>> {
         }
     }
     let has_one_each = distinct(&all_names).len() == all_names.len();
-    (has_one_each && (2..=MOST_EXTENTS).contains(&extents.len())).then_some(extents)
+    (has_one_each && (2..=MAX_EXTENTS).contains(&extents.len())).then_some(extents)
 }
 
 /// Like [`extent`], and tells workloads apart:

@@ -1,24 +1,35 @@
 //! Shows a quantity in a unit that suits its values. Programs find it in one fixed unit, too.
 
-use crate::report::document::{Cell, Column, interned};
+use crate::report::document::{Cell, Column};
 use crate::report::wording::cells;
 use crate::stats::Estimate;
 
-/// A unit: its symbol, the end of the keys of its columns, and its size in the smallest unit of its
-/// kind.
+/// A unit of measurement.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Unit(
-    pub(crate) &'static str,
-    pub(crate) &'static str,
-    pub(crate) f64,
-);
+pub(crate) struct Unit {
+    pub(crate) symbol: &'static str,
+    /// The end of the keys of its columns.
+    pub(crate) ending: &'static str,
+    /// Its size in the smallest unit of its kind.
+    pub(crate) size: f64,
+}
 
-pub(crate) const NS: Unit = Unit("ns", "_ns", 1.0);
-pub(crate) const US: Unit = Unit("µs", "_us", 1e3);
-pub(crate) const MS: Unit = Unit("ms", "_ms", 1e6);
+impl Unit {
+    pub(crate) const fn new(symbol: &'static str, ending: &'static str, size: f64) -> Self {
+        Unit {
+            symbol,
+            ending,
+            size,
+        }
+    }
+}
+
+pub(crate) const NS: Unit = Unit::new("ns", "_ns", 1.0);
+pub(crate) const US: Unit = Unit::new("µs", "_us", 1e3);
+pub(crate) const MS: Unit = Unit::new("ms", "_ms", 1e6);
 
 /// Further decimals of an interval would be noise.
-const MOST_DECIMALS: i32 = 4;
+const MAX_DECIMALS: i32 = 4;
 
 /// The unit in which values are stored, and the one in which readers see them.
 #[derive(Clone, Copy, Debug)]
@@ -46,18 +57,19 @@ impl Units {
             .into_iter()
             .filter(|value| *value > 0.0)
             .reduce(f64::min);
-        let suits = |unit: &&Unit| smallest.is_none_or(|value| value * stored.2 / unit.2 >= least);
+        let suits =
+            |unit: &&Unit| smallest.is_none_or(|value| value * stored.size / unit.size >= least);
         let shown = *choices.iter().rfind(suits).unwrap_or(&choices[0]);
         Units { stored, shown }
     }
 
     pub(crate) fn symbol(self) -> &'static str {
-        self.shown.0
+        self.shown.symbol
     }
 
     /// Converts a stored value.
     pub(crate) fn value(self, value: f64) -> f64 {
-        value * (self.stored.2 / self.shown.2)
+        value * (self.stored.size / self.shown.size)
     }
 
     /// Converts a stored estimate.
@@ -68,12 +80,12 @@ impl Units {
     /// Returns the columns of a value and its interval, whose confidence is `level` percent. The
     /// keys begin with `stem`.
     pub(crate) fn columns(self, stem: &str, head: &str, level: &str) -> Vec<Column> {
-        let pair = |Unit(symbol, ending, _): Unit| {
+        let pair = |Unit { symbol, ending, .. }: Unit| {
             let key = format!("{stem}{ending}");
             let interval = format!("{stem}_{level}{ending}");
             [
-                Column::number(interned(key), interned(head.to_owned()), symbol),
-                Column::interval(interned(interval), interned(format!("{level} % CI")), ""),
+                Column::owned_number(key, head.to_owned(), symbol),
+                Column::owned_interval(interval, format!("{level} % CI"), ""),
             ]
         };
         let mut columns = pair(self.shown).to_vec();
@@ -90,7 +102,7 @@ impl Units {
         if let Cell::Interval(low, high) = &mut row[1] {
             while low.value < high.value
                 && low.rounded() == high.rounded()
-                && low.decimals < MOST_DECIMALS
+                && low.decimals < MAX_DECIMALS
             {
                 low.decimals += 1;
                 high.decimals += 1;

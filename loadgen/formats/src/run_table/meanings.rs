@@ -16,7 +16,7 @@ use crate::workload::printable;
 
 /// The most rates with further words that are series, such as those of reads and writes. More are
 /// variants of one rate.
-const MOST_RATES: usize = 3;
+const MAX_RATES: usize = 3;
 
 pub(super) fn assign(cells: &mut Cells, choices: &Choices) -> Result<(), Refusal> {
     let columns = &mut cells.columns;
@@ -181,7 +181,7 @@ fn settle_rates(columns: &mut [Column]) -> Result<(), Refusal> {
         ([one, other, ..], _) if one.basis != Basis::Chosen => {
             Err(Refusal::TwoRates(one.name.clone(), other.name.clone()))
         }
-        ([], [first, .., last]) if longer.len() > MOST_RATES => {
+        ([], [first, .., last]) if longer.len() > MAX_RATES => {
             Err(Refusal::TwoRates(last.name.clone(), first.name.clone()))
         }
         ([], _) => Ok(()),

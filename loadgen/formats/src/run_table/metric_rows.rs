@@ -12,7 +12,7 @@ use crate::csv_reader::{normal_name, shown};
 use crate::workload::printable;
 
 /// The most metrics that a message lists.
-const MOST_LISTED: usize = 20;
+const MAX_LISTED: usize = 20;
 
 /// The columns with the name and the value of each row's metric.
 pub(super) struct MetricRows<'c> {
@@ -99,7 +99,7 @@ impl<'c> MetricRows<'c> {
 
         let mut listed = Vec::new();
         for name in metrics.iter().map(|name| printable(&shown(name))) {
-            if listed.len() < MOST_LISTED && !listed.contains(&name) {
+            if listed.len() < MAX_LISTED && !listed.contains(&name) {
                 listed.push(name);
             }
         }

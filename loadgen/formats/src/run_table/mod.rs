@@ -56,7 +56,7 @@ const MAX_CONFIGURATIONS: usize = 1_000;
 const MAX_FIGURES: usize = 64;
 
 /// More bare latencies than this in one configuration are likely to be single requests.
-const MOST_TRIALS: usize = 30;
+const MAX_TRIALS: usize = 30;
 
 /// A table of results.
 #[derive(Debug)]
@@ -222,12 +222,12 @@ fn read_trials(
         .iter()
         .filter(|column| column.meaning.is_figure());
     let is_bare = figures.all(|column| column.meaning == Meaning::Latency)
-        && table.configurations.len().min(MOST_TRIALS) < table.runs();
+        && table.configurations.len().min(MAX_TRIALS) < table.runs();
     // A log may have a running mean or rate beside its latencies.
     let is_long = table
         .configurations
         .iter()
-        .any(|rows| rows.len() > MOST_TRIALS)
+        .any(|rows| rows.len() > MAX_TRIALS)
         && table
             .columns
             .iter()
@@ -254,7 +254,7 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
     let is_id = |column: &Column| {
         column.meaning == Meaning::Label
             && column.basis != Basis::Chosen
-            && (column.frequencies().len() > MOST_TRIALS || labels::is_counter(column))
+            && (column.frequencies().len() > MAX_TRIALS || labels::is_counter(column))
     };
     let settings = columns
         .iter()
@@ -267,7 +267,7 @@ fn refuse_request_log(columns: &[Column]) -> Result<(), Refusal> {
         && others.is_empty()
         && !is_chosen
         && columns.iter().map(Column::words).any(is_per_request);
-    if has_log_column || alike.iter().any(|rows| rows.len() > MOST_TRIALS) {
+    if has_log_column || alike.iter().any(|rows| rows.len() > MAX_TRIALS) {
         return Err(Refusal::Requests(latency.name.clone()));
     }
     Ok(())

@@ -7,7 +7,7 @@ use super::choices::Choices;
 use super::column::{Basis, Column, means_no};
 use super::names::{Meaning, SHARES, is_missing};
 use super::survey::Tally;
-use super::{MAX_CONFIGURATIONS, MOST_TRIALS, labels};
+use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
 
 /// Finds the labels among columns that hold their distinct values. Returns the positions of the
 /// pooled columns, the most likely setting first.
@@ -26,7 +26,7 @@ pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices)
         }
         let named = choices.meaning(&column.name);
         let has_failures = column.is_unknown()
-            && column.texts.len() <= MOST_TRIALS
+            && column.texts.len() <= MAX_TRIALS
             && (0..column.texts.len()).any(|row| column.says_failed(row));
         if has_failures || named.is_some_and(Meaning::is_outcome) && !column.is_from_path {
             // Failed requests are often quick, so they get their own rows.
@@ -67,7 +67,7 @@ fn may_be_outcome(column: &Column) -> bool {
     let mut values = column.texts.iter().filter(|text| !is_missing(text));
     let count = values.clone().count();
     count <= 2
-        || count <= MOST_TRIALS
+        || count <= MAX_TRIALS
             && (column.words().has("status code outcome success ok")
                 || has_error_numbers(column)
                 || values.all(|text| is_status_code(text)))
@@ -98,7 +98,7 @@ fn is_setting(column: &Column, tally: &Tally) -> bool {
     let rows: usize = tally.counts.iter().sum();
     let words = column.words();
     if distinct > MAX_CONFIGURATIONS
-        || distinct > MOST_TRIALS && labels::is_counter(column)
+        || distinct > MAX_TRIALS && labels::is_counter(column)
         || words.is_clock()
         || words.has("id")
         || column.texts.iter().any(|text| is_too_long(text))
@@ -106,8 +106,8 @@ fn is_setting(column: &Column, tally: &Tally) -> bool {
         return false;
     }
     let rarest = tally.counts.iter().copied().min().unwrap_or(0);
-    let is_in_blocks = rarest > MOST_TRIALS && rows > MOST_TRIALS * tally.blocks;
-    let has_few_values = distinct <= MOST_TRIALS && distinct < rows;
+    let is_in_blocks = rarest > MAX_TRIALS && rows > MAX_TRIALS * tally.blocks;
+    let has_few_values = distinct <= MAX_TRIALS && distinct < rows;
     let is_word = |text: &String| !is_number(text.trim_start_matches('-')) && !is_missing(text);
     // A measurement such as `retries` has few values too, but they are not equally frequent.
     let is_planned =

@@ -11,7 +11,7 @@ use super::error::Refusal;
 use super::files::{Line, Skipped, Source};
 use super::metric_rows::SelectedMetric;
 use super::names::Meaning;
-use super::{MAX_CONFIGURATIONS, MOST_TRIALS};
+use super::{MAX_CONFIGURATIONS, MAX_TRIALS};
 
 /// Up to so many values, comparing with each is quicker than hashing.
 const FEW_VALUES: usize = 8;
@@ -124,7 +124,7 @@ fn is_cut_off(cell: &str, earlier: &[String], is_latency: bool) -> bool {
     if earlier.is_empty() || earlier.iter().any(|text| text == cell) {
         false
     } else if !is_latency {
-        earlier.len() <= MOST_TRIALS && earlier.iter().any(|text| text.starts_with(cell))
+        earlier.len() <= MAX_TRIALS && earlier.iter().any(|text| text.starts_with(cell))
     } else if earlier.iter().any(|text| is_time(text)) {
         cell.is_empty() || begins_number(cell) && !is_time(cell)
     } else {

@@ -53,7 +53,7 @@ pub use load::{OpenedSuite, inline_workloads, load_alone, load_workload, open};
 pub use outline::outline;
 pub use precision::{MOST_ROUNDS, precision_of};
 pub use read::faults::parse_fault;
-pub use run_settings::{RunSettings, take_turns};
+pub use run_settings::{RunSettings, interleave};
 pub use short::Short;
 pub use stages::needed_for_stages;
 pub use stress::Stress;

@@ -92,7 +92,7 @@ impl RunSettings {
 /// trials starts one configuration later, so that no configuration always runs right after another
 /// workload.
 #[doc(hidden)]
-pub fn take_turns<T>(
+pub fn interleave<T>(
     configurations: &[T],
     workload_and_trials: fn(&T) -> (&Workload, u32),
 ) -> Vec<(u32, &T)> {

@@ -143,7 +143,7 @@ impl Backlog {
     /// Returns empty steps for a load that begins at `start`. Only a closed loop has a number of
     /// `clients`.
     #[doc(hidden)]
-    pub fn of(start: Instant, window: Window, clients: Option<usize>) -> Self {
+    pub fn for_load(start: Instant, window: Window, clients: Option<usize>) -> Self {
         let step = (window.length() / STEPS as u32).max(Duration::from_micros(1));
         let warmup = window.from - start;
         let warmup_steps = MAX_WARMUP_STEPS.min(warmup.div_duration_f64(step).ceil() as usize);

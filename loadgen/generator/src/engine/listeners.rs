@@ -70,7 +70,7 @@ impl Listeners {
     /// Starts the listeners with a simulated `round_trip` to the replicas, and waits until each has
     /// its first page.
     #[doc(hidden)]
-    pub async fn start_far(
+    pub async fn start_with_round_trip(
         listening: Listening,
         world: &Arc<World>,
         driver: &dyn Driver,

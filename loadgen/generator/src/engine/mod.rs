@@ -269,7 +269,7 @@ impl Load {
         let clients = self.threads.connected;
         let threads = u32::try_from(count).expect("threads are few");
         let is_closed = matches!(self.work, LoadPlan::Closed(_));
-        let backlog = Backlog::of(self.start, self.window, is_closed.then_some(clients));
+        let backlog = Backlog::for_load(self.start, self.window, is_closed.then_some(clients));
         let plans: Vec<LoadPlan> = match self.work {
             LoadPlan::Closed(plans) => {
                 let mut by_thread = vec![Vec::new(); count];

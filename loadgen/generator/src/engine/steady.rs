@@ -17,7 +17,7 @@ use super::recorder::Window;
 /// The smallest change that matters, as a share of the mean.
 pub const LARGE: f64 = 0.10;
 /// The measured time must be at least this multiple of the response time.
-pub const LEAST_RESPONSE_TIMES: u32 = 3;
+pub const MIN_RESPONSE_TIMES: u32 = 3;
 /// The start and the end of a series are compared at each of these lengths, given as fractions of
 /// the series.
 const END_FRACTIONS: [f64; 4] = [0.075, 0.125, 0.25, 0.5];
@@ -136,7 +136,7 @@ fn response_drift(p50_us: &[u64], length: Duration) -> Option<Change> {
 
 /// Checks whether the measured time or the warm-up is too short for this mean `response` time.
 fn too_short(response: Duration, warmup: Duration, duration: Duration) -> Option<Unsteady> {
-    if duration < response * LEAST_RESPONSE_TIMES {
+    if duration < response * MIN_RESPONSE_TIMES {
         return Some(Unsteady::ShortDuration(response));
     }
     if response > warmup + duration.mul_f64(MIN_EFFECT) {

@@ -276,7 +276,7 @@ impl Scenario {
     }
 
     /// Does the same as [`Scenario::new`], for a recording whose span is known.
-    pub fn of(
+    pub fn with_replay(
         workload: Workload,
         seed: u64,
         replay: Option<Replay>,

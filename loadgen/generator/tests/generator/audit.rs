@@ -9,7 +9,7 @@ use telegraft_generator::body::MessageId;
 use telegraft_generator::engine::ledger::{Ledger, Receipt};
 use telegraft_generator::{body, driver};
 
-use crate::support::{NONCE, Reply, Scripted, Seen};
+use crate::support::{NONCE, ReceivedRequest, Reply, Scripted};
 
 const ROOM: u64 = 11;
 const EMPTY_ROOM: u64 = 12;
@@ -57,7 +57,7 @@ impl Replica {
         }
     }
 
-    fn respond(&mut self, seen: &Seen) -> Reply {
+    fn respond(&mut self, seen: &ReceivedRequest) -> Reply {
         let path = seen.path.as_str();
         let body = if path == "/v1/status" {
             format!(
@@ -284,7 +284,7 @@ async fn audit_user_system(
         commit_reads: 0,
     };
     prepare(&mut system);
-    let respond = Arc::new(Mutex::new(move |replica: usize, seen: &Seen| {
+    let respond = Arc::new(Mutex::new(move |replica: usize, seen: &ReceivedRequest| {
         let leads = system.leader == replica;
         let index = system.replicas[replica].index;
         if seen.path == "/v1/status" {

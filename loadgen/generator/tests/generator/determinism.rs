@@ -14,7 +14,7 @@ use telegraft_formats::workload::{
 use telegraft_generator::plan::Scenario;
 use tempfile::TempDir;
 
-use crate::support::{Loadable, set_up_clients, slowed, start_null, workload};
+use crate::support::{TestLoad, set_up_clients, slowed, start_null, workload};
 
 const SEED: u64 = 7;
 const LENGTH: Duration = Duration::from_millis(400);
@@ -99,7 +99,7 @@ impl Recordings {
         name: &str,
         scenario: &Scenario,
         slow: bool,
-        configure: impl FnOnce(&mut Loadable<'_>),
+        configure: impl FnOnce(&mut TestLoad<'_>),
     ) -> PathBuf {
         let mut url = start_null().await;
         let clients = set_up_clients(scenario, &url).await;
@@ -114,7 +114,7 @@ impl Recordings {
         };
         let path = self.file(name);
         let length = scenario.length().unwrap_or(LENGTH);
-        let mut loadable = Loadable::new(scenario, SEED, length);
+        let mut loadable = TestLoad::new(scenario, SEED, length);
         loadable.record = Some(&path);
         configure(&mut loadable);
         let (loaded, _) = loadable.run(clients).await;
@@ -209,7 +209,7 @@ async fn the_shares_of_four_machines_add_up_to_the_whole_load() {
     let mut parts = Vec::new();
     for nth in 0..4 {
         let share = Share { nth, of: 4 };
-        let configure = |load: &mut Loadable<'_>| {
+        let configure = |load: &mut TestLoad<'_>| {
             load.share = share;
             load.threads = 2;
         };
@@ -367,7 +367,7 @@ async fn a_closed_loop_does_the_first_part_of_its_clients_plans() {
         let mut counts = Vec::new();
         for (threads, slow) in [(1, false), (3, false), (3, true)] {
             let name = format!("{nth}-{threads}-{slow}.csv");
-            let configure = |load: &mut Loadable<'_>| {
+            let configure = |load: &mut TestLoad<'_>| {
                 load.threads = threads;
                 load.duration = Duration::from_millis(250);
             };

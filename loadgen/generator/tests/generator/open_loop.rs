@@ -8,7 +8,7 @@ use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 
 use crate::support::{
-    Loadable, Reply, Scripted, client, set_up_clients, start_null, total, workload,
+    Reply, Scripted, TestLoad, client, set_up_clients, start_null, total, workload,
 };
 
 /// Returns an open loop of sends at a constant rate per second, with even gaps.
@@ -32,7 +32,7 @@ fn sends(connections: usize, rate: f64) -> Scenario {
 async fn each_due_operation_is_done_and_counted() {
     let scenario = sends(4, 500.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_millis(400));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_millis(400));
     loadable.warmup = Duration::from_millis(100);
     loadable.threads = 2;
     let (loaded, seconds) = loadable.run(clients).await;
@@ -59,7 +59,7 @@ async fn operations_that_wait_for_a_hanging_server_are_unfinished() {
     let server = Scripted::start(|_| Reply::Hang).await;
     let scenario = sends(1, 100.0);
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.stop_after_a_second = true;
     let (loaded, seconds) = loadable.run(clients).await;
     // One operation was begun, and the others waited for the client.
@@ -92,7 +92,7 @@ async fn connections_are_open_before_the_load() {
 async fn a_stop_in_the_warm_up_ends_the_load() {
     let scenario = sends(2, 2_000.0);
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.warmup = Duration::from_secs(3_600);
     loadable.stop.stop();
     let (loaded, seconds) = loadable.run(clients).await;

@@ -624,7 +624,7 @@ fn length_ms(times: &[&str], busiest_s: Option<u64>) -> u128 {
     };
     let workload = load_workload("chat", &overrides).unwrap();
     let (replay, _) = Scenario::read_and_describe(&workload).unwrap().unzip();
-    Scenario::of(workload, 1, replay)
+    Scenario::with_replay(workload, 1, replay)
         .unwrap()
         .length()
         .unwrap()

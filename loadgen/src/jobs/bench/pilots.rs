@@ -11,7 +11,7 @@ use super::plan::{Plan, runs_of};
 use super::runner::Runner;
 use super::{expected_time, reuse};
 use crate::jobs::generator::Delegation;
-use crate::jobs::pilot::{ExplicitOptions, FEWEST_TRIALS, Settling, at_least};
+use crate::jobs::pilot::{ExplicitOptions, MIN_TRIALS, Settling, at_least};
 use crate::jobs::run::{PlannedRun, RunError, as_closed_loop};
 use crate::jobs::{JobContext, JobError};
 
@@ -234,7 +234,7 @@ fn apply(plan: &mut Plan, mut found: PilotResults) -> Result<bool, JobError> {
 /// Spends the exam's time on trials. A part with a single trial keeps it, because it repeats its
 /// elections within the run.
 fn take_trials_that_fit(plan: &mut Plan) -> Result<(), JobError> {
-    for trials in (FEWEST_TRIALS..=MAX_TRIALS).rev() {
+    for trials in (MIN_TRIALS..=MAX_TRIALS).rev() {
         plan.suite.trials = trials;
         for part in plan.suite.also.iter_mut().filter(|part| part.trials > 1) {
             part.trials = trials;

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use telegraft_formats::results::DelayBy;
-use telegraft_formats::suite::{self, JobOptions, OpenedSuite, Suite, SuiteError, take_turns};
+use telegraft_formats::suite::{self, JobOptions, OpenedSuite, Suite, SuiteError, interleave};
 use telegraft_formats::systems::{Promise, System};
 use telegraft_formats::workload::{Targets, Workload};
 use telegraft_generator::driver;
@@ -164,7 +164,7 @@ pub(super) fn runs_of(suite: &Suite) -> Result<(Vec<PlannedRun>, String), JobErr
     });
     let needs_proxies: Vec<_> = needs_proxies.collect();
     let mut runs = Vec::new();
-    for (trial, settings) in take_turns(&configurations, |settings| {
+    for (trial, settings) in interleave(&configurations, |settings| {
         (&settings.workload, settings.trials)
     }) {
         runs.push(PlannedRun {

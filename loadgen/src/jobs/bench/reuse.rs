@@ -69,7 +69,7 @@ fn share_cluster(one: &PlannedRun, other: &PlannedRun) -> bool {
 }
 
 /// With a preheat, groups the runs by cluster. Their order rotates between trials, as in
-/// `take_turns`. The first trial keeps the order of `all` runs, because a report's main result is
+/// `interleave`. The first trial keeps the order of `all` runs, because a report's main result is
 /// that of the first workload.
 pub(super) fn order<'a>(
     runs: Vec<&'a PlannedRun>,

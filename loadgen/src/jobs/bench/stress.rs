@@ -62,7 +62,9 @@ pub(super) fn jobs(suite: &Suite, bench: &Job) -> Vec<stress::Job> {
 
 /// Plans the suite's stress runs.
 pub(super) fn plan(suite: &Suite, bench: &Job) -> Result<Vec<stress::StressRun>, SuiteError> {
-    let runs = jobs(suite, bench).into_iter().map(stress::StressRun::of);
+    let runs = jobs(suite, bench)
+        .into_iter()
+        .map(stress::StressRun::from_job);
     let wrong = |error| SuiteError::Override(format!("[stress] of the suite: {error}"));
     runs.collect::<Result<_, _>>().map_err(wrong)
 }

@@ -338,7 +338,7 @@ impl SearchConfiguration {
         let work = SearchRuns {
             options,
             replicas,
-            given: ExplicitOptions::by(&job.overrides),
+            given: ExplicitOptions::from_overrides(&job.overrides),
             log: ProbeLog::default(),
         };
         Ok(SearchConfiguration {

@@ -19,7 +19,7 @@ use crate::jobs::load::{pilot_on_target, run_on_target};
 use crate::jobs::machines::JobContext;
 use crate::jobs::pilot::{ExplicitOptions, at_least};
 use crate::jobs::run::{
-    Cluster, Flaw, PlannedRun, Run, RunOptions, RunResult, all, as_closed_loop,
+    Cluster, Flaw, PlannedRun, Run, RunOptions, RunResult, as_closed_loop, sum_of_kinds,
 };
 use crate::jobs::{JobError, Progress};
 
@@ -260,7 +260,7 @@ fn nth_nonce(first: &str, nth: u32) -> String {
 fn judge(rate: f64, nth: usize, done: &RunResult) -> ProbeRow {
     let judgement = &done.judgement;
     let total = &done.audited.measured.collected.total;
-    let counts = all(total);
+    let counts = sum_of_kinds(total);
     let seconds = done.audited.measured.seconds();
     let latency_at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
     let kept_up = !matches!(
@@ -383,7 +383,7 @@ mod tests {
                 p50_us: (0..30).map(p50_us).collect(),
                 ..Collected::default()
             },
-            backlog: Backlog::of(window.from, window, None),
+            backlog: Backlog::for_load(window.from, window, None),
             totals: GeneratorTotals::default(),
             machine: None,
             processors: None,

@@ -175,7 +175,7 @@ async fn load(
     check_seen(&workload, job.system, job.share, suite.duration)?;
     check_record(job.record.as_deref(), [&workload])?;
     let (replay, _) = Scenario::read_and_describe(&workload)?.unzip();
-    let mut scenario = Scenario::of(workload.clone(), suite.seed, replay)?;
+    let mut scenario = Scenario::with_replay(workload.clone(), suite.seed, replay)?;
     let lengths = lengths(&scenario, &job.overrides, &suite)?;
     suite.warmup = lengths.warmup;
     suite.duration = lengths.duration;
@@ -226,7 +226,7 @@ async fn load(
         results: results.clone(),
         stop: stop.clone(),
     };
-    let explicit = ExplicitOptions::by(&job.overrides);
+    let explicit = ExplicitOptions::from_overrides(&job.overrides);
     let mut pilot_messages = 0;
     // Shards get no pilot run, because they must use the same times without communicating.
     if explicit.needs_pilot(job.system, &workload)

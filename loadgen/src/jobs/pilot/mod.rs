@@ -19,7 +19,7 @@ use crate::launch::Launcher;
 pub(crate) use leftovers::{DIRECTORY, clear_leftovers};
 use ramp::{LONGEST_PILOT, Ramp, typical_response};
 pub(crate) use ramp::{Settling, at_least};
-pub(crate) use times::{ExplicitOptions, FEWEST_TRIALS};
+pub(crate) use times::{ExplicitOptions, MIN_TRIALS};
 
 /// The outcome of a pilot run.
 #[derive(Clone, Copy, Debug, Default)]

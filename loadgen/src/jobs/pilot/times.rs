@@ -14,7 +14,7 @@ use super::ramp::{Settling, at_least};
 
 /// When trials get longer, their number is reduced, but not below this. The confidence interval of
 /// two trials is too wide to be useful.
-pub(crate) const FEWEST_TRIALS: u32 = 3;
+pub(crate) const MIN_TRIALS: u32 = 3;
 /// The most messages that a pilot run sends to fill its rooms. The real run sends them again, and a
 /// running cluster keeps both.
 const MAX_PREFILL: usize = 100_000;
@@ -28,7 +28,7 @@ pub(crate) struct ExplicitOptions {
 }
 
 impl ExplicitOptions {
-    pub(crate) fn by(options: &Overrides) -> Self {
+    pub(crate) fn from_overrides(options: &Overrides) -> Self {
         ExplicitOptions {
             warmup: options.warmup.is_some(),
             duration: options.duration.is_some(),
@@ -86,7 +86,7 @@ impl ExplicitOptions {
         if !self.trials {
             for trials in trials {
                 let fitting = (f64::from(*trials) * share).ceil() as u32;
-                *trials = fitting.max(FEWEST_TRIALS).min(*trials);
+                *trials = fitting.max(MIN_TRIALS).min(*trials);
             }
         }
         share < 1.0

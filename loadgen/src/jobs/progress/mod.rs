@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 use status::Status;
-pub(super) use status::to_go;
+pub(super) use status::time_remaining_text;
 use telegraft_cluster::say;
 use telegraft_generator::engine::collect::Tick;
 use telegraft_generator::engine::recorder::Window;
@@ -21,7 +21,7 @@ use crate::hosts::lock;
 /// How often the bars are drawn while nothing is reported.
 pub(super) const REDRAW: Duration = Duration::from_millis(250);
 /// Without a terminal, a run prints a line whenever it has been silent for this long.
-pub(super) const SILENCE: Duration = Duration::from_secs(10);
+pub(super) const LINE_INTERVAL: Duration = Duration::from_secs(10);
 /// The width of the narrowest usual terminal.
 const COLUMNS: usize = 80;
 /// The resolution of the run's bar, which shows a fraction.
@@ -54,7 +54,7 @@ impl Screen {
         match &mut self.display {
             Display::Lines {
                 last_printed: Some(at),
-            } if now - *at >= SILENCE => {
+            } if now - *at >= LINE_INTERVAL => {
                 let left = status.time_remaining(now).map(|text| text + ", ");
                 say!("  {}{}", left.unwrap_or_default(), status.run_text());
                 *at = now;

@@ -166,7 +166,7 @@ impl Status {
         let later_runs =
             (self.runs.unwrap_or(0)).saturating_sub(self.already_finished + self.begun);
         let left = in_this_run + self.load_left + self.overhead.mul_f64(later_runs as f64);
-        Some(to_go(left))
+        Some(time_remaining_text(left))
     }
 
     /// Returns the time remaining and the title of the run.
@@ -232,7 +232,7 @@ fn planned_load(lengths: RunDurations) -> Option<Duration> {
 }
 
 /// Returns a text such as `1:05 left`.
-pub(in crate::jobs) fn to_go(left: Duration) -> String {
+pub(in crate::jobs) fn time_remaining_text(left: Duration) -> String {
     let seconds = left.as_secs_f64().round() as u64;
     format!("{}:{:02} left", seconds / 60, seconds % 60)
 }

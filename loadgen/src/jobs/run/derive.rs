@@ -17,7 +17,7 @@ use telegraft_generator::engine::recorder::Counts;
 use super::hash::config_hash;
 use super::outage::Outage;
 use super::verdict::{is_overloaded, judge, steadiness};
-use super::{Audited, Flaw, Judgement, Measured, Origin, Run, all, elections};
+use super::{Audited, Flaw, Judgement, Measured, Origin, Run, elections, sum_of_kinds};
 use crate::launch::machine::MachineUse;
 
 /// The verdict and the result rows of a run.
@@ -62,7 +62,7 @@ pub(super) fn derive(run: &Run, audited: &Audited, is_interrupted: bool) -> Deri
     for (op, counts) in &further_operations {
         lines.push(line((*op).into(), counts));
     }
-    lines.push(line(Operation::All.into(), &all(total)));
+    lines.push(line(Operation::All.into(), &sum_of_kinds(total)));
     let (_, unsteady) = steadiness(&run, audited);
     Derived {
         unsteady,
@@ -198,7 +198,7 @@ fn measured_columns(run: &Run, audited: &Audited) -> Measures {
     let totals = &measured.totals;
     let if_open_loop = |count: usize| measured.backlog.is_open().then_some(count as f64);
     let turn = run.planned.turn;
-    let completed = all(&measured.collected.total).completed;
+    let completed = sum_of_kinds(&measured.collected.total).completed;
     // Without a result of the sync check, other programs may have caused the flushes.
     let flushes = if facts.flushes_per_write.is_some() && completed > 0.0 {
         facts.flushes
@@ -287,7 +287,7 @@ fn lacking_connections(run: &Run, measured: &Measured) -> Option<f64> {
     if !backlog.is_open() {
         return None;
     }
-    let due = all(total).due().max(1) as f64;
+    let due = sum_of_kinds(total).due().max(1) as f64;
     let weighted_fastest = |kind: Kind| {
         let share = total[kind.index()].due() as f64 / due;
         Some(backlog.fastest(kind)?.mul_f64(share))

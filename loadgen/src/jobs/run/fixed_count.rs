@@ -19,7 +19,7 @@ use telegraft_formats::workload::bounds::{MAX_DURATION, MIN_DURATION};
 use telegraft_generator::engine::client::Client;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Connected, Measured, Run, RunError, all};
+use super::{Connected, Measured, Run, RunError, sum_of_kinds};
 use crate::hosts::blocking;
 use crate::jobs::RunDurations;
 
@@ -96,7 +96,7 @@ impl Run {
     /// cluster stopped responding.
     pub(super) fn abandoned(&self, measured: &Measured) -> Option<String> {
         let quota = self.quota()?;
-        let counts = all(&measured.collected.total);
+        let counts = sum_of_kinds(&measured.collected.total);
         (counts.due() < quota && measured.window.length() < self.settings().duration).then(|| {
             format!(
                 "the cluster stopped responding after {} of {quota} operations",

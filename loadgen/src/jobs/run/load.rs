@@ -22,7 +22,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::prepare::Prepared;
 use super::send::cpu_use_in;
-use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, all};
+use super::{ClusterFacts, Connected, Loaded, Measured, Run, RunError, acknowledged, sum_of_kinds};
 use crate::faults::FaultError;
 use crate::faults::planned::{Injected, inject};
 use crate::hosts::blocking;
@@ -93,7 +93,7 @@ impl Run {
                 Some(limiter.finish() / cpus / start.elapsed().as_secs_f64());
         }
         if let Some(samples) = samples
-            && let Err(why) = samples.finish(all(&collected.total).due()).await
+            && let Err(why) = samples.finish(sum_of_kinds(&collected.total).due()).await
         {
             loaded.notes.push(format!("warning: {why}"));
         }

@@ -58,7 +58,7 @@ use telegraft_generator::plan::Scenario;
 use tokio::time::Instant;
 pub(crate) use unrecorded::as_closed_loop;
 pub use verdict::{Flaw, Judgement};
-pub(crate) use verdict::{all, misses, too_many_errors};
+pub(crate) use verdict::{misses, sum_of_kinds, too_many_errors};
 
 use crate::jobs::{Progress, RunDurations};
 use crate::launch::Launcher;

@@ -144,8 +144,13 @@ impl Run {
         let driver = driver::of(self.settings().system);
         let endpoints = &self.cluster.endpoints;
         let round_trip = self.client_round_trip();
-        let starting =
-            Listeners::start_far(listening, client.world(), driver, endpoints, round_trip);
+        let starting = Listeners::start_with_round_trip(
+            listening,
+            client.world(),
+            driver,
+            endpoints,
+            round_trip,
+        );
         Ok(Some(starting.await?))
     }
 }

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep_until};
 
 use super::measured::GeneratorPart;
-use super::{Connected, GeneratorTotals, Run, RunError, all};
+use super::{Connected, GeneratorTotals, Run, RunError, sum_of_kinds};
 use crate::launch::machine::{MachineUse, Reading, listen_overflows};
 
 /// The results of this process's clients, except for the per-second measurements.
@@ -71,7 +71,7 @@ impl Run {
             unknown_leader: unknown_leader.map(str::to_owned),
             parts: vec![GeneratorPart {
                 name: self.options.generators.first.clone(),
-                counts: all(&total),
+                counts: sum_of_kinds(&total),
                 ..GeneratorPart::default()
             }],
             ..GeneratorTotals::default()

@@ -6,7 +6,7 @@ use telegraft_formats::workload::Workload;
 use telegraft_generator::audit;
 
 use super::outage::Outage;
-use super::verdict::all;
+use super::verdict::sum_of_kinds;
 use super::{Audited, Flaw, Judgement, Measured, Run, RunResult, elections};
 
 /// A p99 timer delay above this causes a warning. The generator notices responses equally late.
@@ -137,7 +137,7 @@ fn delay_warning(line: &RunLine) -> Option<String> {
 }
 
 fn metrics_text(measured: &Measured) -> String {
-    let counts = all(&measured.collected.total);
+    let counts = sum_of_kinds(&measured.collected.total);
     let at = |per_mille| latency_text(LatencyUs::at(&counts.response, per_mille, counts.missed()));
     format!(
         "{:.0} ops/s, p50 {}, p99 {}, {} unsuccessful",

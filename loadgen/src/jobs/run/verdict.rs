@@ -108,7 +108,7 @@ impl Judgement {
 }
 
 /// Returns the sum over all kinds of operations.
-pub(crate) fn all(total: &ByKind) -> Counts {
+pub(crate) fn sum_of_kinds(total: &ByKind) -> Counts {
     let mut all = Counts::default();
     for counts in total {
         all.add(counts);
@@ -126,7 +126,7 @@ pub(super) fn judge(
     let workload = run.workload();
     let measured = &audited.measured;
     let total = &measured.collected.total;
-    let all = all(total);
+    let all = sum_of_kinds(total);
     let (steady, _) = steadiness(run, audited);
     let has_schedule = !workload.is_closed() && !workload.overload;
     let flaw = if matches!(audited.audit, audit::Verdict::Violated(_)) {
@@ -238,7 +238,7 @@ pub(crate) fn misses(
         let counts = match kind {
             Some(kind) => total[kind.index()].clone(),
             None if operation == SEEN => seen.clone(),
-            None => all(total),
+            None => sum_of_kinds(total),
         };
         let at = |per_mille| LatencyUs::at(&counts.response, per_mille, counts.missed());
         let measured = slo::Measured {
@@ -291,7 +291,7 @@ pub(super) fn steadiness(run: &Run, audited: &Audited) -> (String, Option<Flaw>)
     let p50_us = &measured.collected.p50_us;
     let length = measured.window.length();
     let has_cpu_limit = facts.cpus_exceeded.is_some();
-    let min_operations = measured.totals.clients as u64 * u64::from(steady::LEAST_RESPONSE_TIMES);
+    let min_operations = measured.totals.clients as u64 * u64::from(steady::MIN_RESPONSE_TIMES);
     let too_few = |why| {
         (
             format!("the operation count is too low for {why}"),

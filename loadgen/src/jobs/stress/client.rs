@@ -4,7 +4,7 @@
 //! A process in the history ends with an operation whose outcome is unknown. The client then goes
 //! on as a new process.
 
-mod again;
+mod late_retries;
 mod probe;
 mod reads;
 
@@ -27,7 +27,7 @@ use telegraft_generator::plan::draw::Draws;
 use telegraft_history::{Completion, Op};
 use tokio::time::{Instant, sleep};
 
-use self::again::Acknowledged;
+use self::late_retries::Acknowledged;
 pub(super) use self::probe::{PROBE, Probe};
 use super::pages;
 use super::successes::Acknowledgement;

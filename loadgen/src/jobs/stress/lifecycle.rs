@@ -35,7 +35,7 @@ pub(in crate::jobs) struct StressRun {
 
 impl StressRun {
     /// Checks a job that is a part of a suite.
-    pub(in crate::jobs) fn of(job: Job) -> Result<StressRun, StressError> {
+    pub(in crate::jobs) fn from_job(job: Job) -> Result<StressRun, StressError> {
         Plan::from_job(job).map(StressRun::from_plan)
     }
 

@@ -10,7 +10,7 @@ use telegraft_generator::engine::Stop;
 use tokio::time::{Instant, sleep};
 
 use super::live::LiveState;
-use crate::jobs::progress::{REDRAW, SILENCE, bar_style, to_go};
+use crate::jobs::progress::{LINE_INTERVAL, REDRAW, bar_style, time_remaining_text};
 
 /// How the progress is shown.
 pub(super) enum StressProgress {
@@ -61,7 +61,7 @@ impl StressProgress {
     ) {
         let period = match self {
             StressProgress::Quiet => return,
-            StressProgress::Lines => SILENCE,
+            StressProgress::Lines => LINE_INTERVAL,
             StressProgress::Bar(_) => REDRAW,
         };
         while stop.unless_stopped(sleep(period)).await.is_some() {
@@ -79,7 +79,7 @@ impl StressProgress {
             }
             self.phase(&format!(
                 "{}, {} ok, {} unknown, {leader}: {faults}",
-                to_go(load_end.saturating_duration_since(now)),
+                time_remaining_text(load_end.saturating_duration_since(now)),
                 live.ok.load(Ordering::Relaxed),
                 live.unknown.load(Ordering::Relaxed),
             ));

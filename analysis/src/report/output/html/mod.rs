@@ -107,7 +107,7 @@ fn contents(sections: &[Section]) -> String {
     for section in with_content(sections) {
         list += &format!(
             "<li><a href=\"#{}\">{}</a>",
-            attribute(section.anchor),
+            attribute(&section.anchor),
             escaped_line(&section.title)
         );
         if with_content(&section.sections).next().is_some() {
@@ -120,7 +120,7 @@ fn contents(sections: &[Section]) -> String {
 }
 
 fn section(part: &Section, level: usize) -> String {
-    let anchor = attribute(part.anchor);
+    let anchor = attribute(&part.anchor);
     // A question that has only collapsed blocks takes one line.
     let is_brief = part.is_question && part.sections.is_empty() && part.blocks.iter().all(is_fold);
     let class = if is_brief { " class=\"brief\"" } else { "" };

@@ -26,7 +26,7 @@ const GAP: usize = 3;
 
 /// Returns the table in a scrollable box, with its caption above and its notes below.
 pub(super) fn table(table: &Table) -> String {
-    let id = format!("table-{}", attribute(table.name));
+    let id = format!("table-{}", attribute(&table.name));
     let long: Vec<bool> = (0..table.columns.len())
         .map(|index| column_width(table, index) > WRAP_WIDTH)
         .collect();
@@ -35,7 +35,7 @@ pub(super) fn table(table: &Table) -> String {
         title => format!("<strong>{}.</strong> ", escaped_line(title)),
     };
     let caption = if title.is_empty() && table.caption.is_empty() {
-        attribute(table.name)
+        attribute(&table.name)
     } else {
         title + &marked_up(&table.caption)
     };
@@ -66,7 +66,7 @@ pub(super) fn table(table: &Table) -> String {
 
 /// Links the files of a table.
 pub(super) fn files(table: &Table) -> String {
-    file_links(TABLES, table.name, [("CSV", "csv"), ("LaTeX", "tex")])
+    file_links(TABLES, &table.name, [("CSV", "csv"), ("LaTeX", "tex")])
 }
 
 fn sortable(table: &Table) -> bool {
@@ -109,7 +109,7 @@ fn head(column: &Column) -> String {
     let class = text_if(column.kind != ColumnKind::Text, " class=\"number\"");
     format!(
         "<th scope=\"col\"{class}>{}{unit}</th>\n",
-        escaped_line(column.head)
+        escaped_line(&column.head)
     )
 }
 

@@ -68,7 +68,7 @@ impl Table {
             let Some(cell) = cells.find(|cell| second_number(cell).is_some()) else {
                 continue;
             };
-            let key = match (cell, column.key) {
+            let key = match (cell, column.key.as_ref()) {
                 (Cell::System(..), "system") => "replicas".to_owned(),
                 (Cell::System(..), key) => format!("{key}_replicas"),
                 (_, key) => format!("{key}_of"),
@@ -91,7 +91,7 @@ impl Table {
     fn marked(&self, row: &[Cell]) -> String {
         let cells = self.columns.iter().zip(row);
         let marked = cells.filter(|(_, cell)| cell.is_marked());
-        let keys: Vec<&str> = marked.map(|(column, _)| column.key).collect();
+        let keys: Vec<&str> = marked.map(|(column, _)| column.key.as_ref()).collect();
         keys.join(" ")
     }
 }
@@ -115,8 +115,8 @@ fn unmarked(cell: &Cell) -> &Cell {
 /// Returns the column's name, or two names for an interval.
 fn heads(column: &Column) -> Vec<String> {
     match column.kind {
-        ColumnKind::Text | ColumnKind::Number => vec![column.key.to_owned()],
-        ColumnKind::Interval => vec![key_with(column.key, "low"), key_with(column.key, "high")],
+        ColumnKind::Text | ColumnKind::Number => vec![column.key.to_string()],
+        ColumnKind::Interval => vec![key_with(&column.key, "low"), key_with(&column.key, "high")],
     }
 }
 

@@ -32,8 +32,8 @@ pub(crate) struct TableJson<'a> {
 
 #[derive(Debug, Serialize)]
 struct ColumnJson {
-    key: &'static str,
-    head: &'static str,
+    key: String,
+    head: String,
     /// `null` if the cells have no unit.
     unit: Option<&'static str>,
     kind: ColumnKind,
@@ -50,8 +50,8 @@ impl Table {
     /// Returns the table. Caption and notes have no markup.
     pub(crate) fn json(&self) -> TableJson<'_> {
         let column = |column: &Column| ColumnJson {
-            key: column.key,
-            head: column.head,
+            key: column.key.to_string(),
+            head: column.head.to_string(),
             unit: (!column.unit.is_empty()).then_some(column.unit),
             kind: column.kind,
         };
@@ -72,7 +72,12 @@ impl Table {
 
 impl Serialize for RowJson<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.columns.iter().map(|column| column.key).zip(self.cells))
+        serializer.collect_map(
+            self.columns
+                .iter()
+                .map(|column| &column.key)
+                .zip(self.cells),
+        )
     }
 }
 

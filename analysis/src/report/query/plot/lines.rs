@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 
 use crate::lists::distinct;
-use crate::plots::MOST_SERIES;
+use crate::plots::MAX_SERIES;
 use crate::report::query::command::where_options;
 use crate::report::query::dataset::{
-    Annotations, Dimension, MetricInfo, Role, Row, label, partition,
+    Annotations, Dimension, DimensionKind, MetricInfo, Row, label, partition,
 };
 use crate::report::query::selection::Selection;
 use crate::report::query::{Filter, QueryError};
@@ -55,11 +55,11 @@ impl<'a> Lines<'a> {
     ) -> Self {
         let placed = [along.as_slice(), series].concat();
         let mut subjects = placed.clone();
-        subjects.retain(|dimension| dimension.role == Role::Subject);
+        subjects.retain(|dimension| dimension.kind == DimensionKind::Subject);
         let mut further = Vec::new();
         let mut implied = Vec::new();
         for dimension in selection.further(&placed) {
-            if dimension.role == Role::Subject {
+            if dimension.kind == DimensionKind::Subject {
                 subjects.push(dimension);
                 further.push(dimension);
             } else if dimension.follows_from(&subjects, &selection.rows) {
@@ -89,7 +89,7 @@ impl<'a> Lines<'a> {
         series: &[String],
     ) -> Result<Self, QueryError> {
         let series = selection.place(series)?;
-        let find_cut = |part: &Selection<'a>| Lines::new(part, &series, None).cut(MOST_SERIES);
+        let find_cut = |part: &Selection<'a>| Lines::new(part, &series, None).cut(MAX_SERIES);
         require_one(&readable_parts(selection, &find_cut))?;
         Ok(Lines::new(selection, &series, None))
     }
@@ -115,7 +115,7 @@ impl<'a> Lines<'a> {
         let mut unusual = self.further.clone();
         unusual.retain(|dimension| {
             let level = dimension.levels[row].as_ref();
-            dimension.role == Role::Load || level.is_some_and(|level| !level.is_default)
+            dimension.kind == DimensionKind::Load || level.is_some_and(|level| !level.is_default)
         });
         self.name(row, &unusual)
     }

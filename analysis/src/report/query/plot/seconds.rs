@@ -10,13 +10,13 @@ use crate::report::wording::cells::latency_in_plot;
 use crate::report::wording::colours;
 
 /// A shorter run has too few seconds for a line.
-const LEAST_DURATION_S: f64 = 2.5;
+const MIN_DURATION_S: f64 = 2.5;
 /// Checkpoints within so many seconds share a mark. Replicas write theirs at about the same time,
 /// and a label for each would leave no room for other events.
 const SAME_CHECKPOINT_S: f64 = 2.0;
 
 pub(crate) fn is_short(run: &Run) -> bool {
-    run.config().duration_s < LEAST_DURATION_S && !run.has_faults()
+    run.config().duration_s < MIN_DURATION_S && !run.has_faults()
 }
 
 /// Returns the line of an operation; `None` if its seconds are unknown.

@@ -34,14 +34,14 @@ impl FromStr for Size {
         const BOUNDS: &str = "each side must be from 4 to 40 cm, or from 200 to 6000 px";
         /// A wide picture is laid out at least this high, so that its text does not crowd out the
         /// data.
-        const LEAST_HEIGHT: f64 = 380.0;
+        const MIN_HEIGHT: f64 = 380.0;
         let unit = ["cm", "in"].into_iter().find(|unit| text.ends_with(unit));
         let numbers = text.replace(unit.unwrap_or("px"), "");
         let (width, height) = numbers.split_once(['x', '×']).ok_or(FORM)?;
         let [Ok(width), Ok(height)] = [width, height].map(|side| side.trim().parse::<f64>()) else {
             return Err(FORM);
         };
-        let zoom = (width / WIDTH).min(height / LEAST_HEIGHT);
+        let zoom = (width / WIDTH).min(height / MIN_HEIGHT);
         let (bounds, pixels_per_unit, png_scale) = match unit {
             Some("cm") => (4.0..=40.0, PIXELS_PER_CM, PNG_SCALE),
             Some(_) => (4.0 / 2.54..=40.0 / 2.54, PIXELS_PER_CM * 2.54, PNG_SCALE),

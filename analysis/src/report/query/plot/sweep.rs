@@ -6,9 +6,9 @@ use super::picture::{JsonPoint, Picture, with_unit};
 use crate::lists::join_filled;
 use crate::number::sig3;
 use crate::plots::sweep::{self, Point, PointValue, Quantity, Sweep};
-use crate::plots::{Colour, MOST_LINES, MOST_PANELS, MOST_SERIES, PIXELS_PER_CM, WIDTH};
+use crate::plots::{Colour, MAX_LINES, MAX_PANELS, MAX_SERIES, PIXELS_PER_CM, WIDTH};
 use crate::report::query::dataset::{
-    Annotations, Dimension, Flag, MetricInfo, MetricKind, Reading, Role, Row, partition,
+    Annotations, Dimension, DimensionKind, Flag, MetricInfo, MetricKind, Reading, Row, partition,
 };
 use crate::report::query::selection::Selection;
 use crate::report::query::{Output, QueryError, table};
@@ -46,7 +46,7 @@ pub(crate) fn draw(selection: Selection<'_>, layout: &PlotLayout) -> Result<Outp
     let (input, annotations) = plotter.build()?;
     let mut picture = Picture::new(layout, &plotter.selection, annotations);
     picture.custom.is_x_measured = matches!(plotter.x, XAxis::Metric(_));
-    let needed = sweep::width_for(&input.places);
+    let needed = sweep::width_for(&input.x_labels);
     if input.bars && layout.size.is_none() && needed > WIDTH {
         picture.custom.width = Some(needed);
         picture.messages.push(format!(
@@ -66,9 +66,9 @@ fn json_points(input: &Sweep) -> Vec<JsonPoint<'_>> {
             all.extend(points.iter().map(|point| JsonPoint {
                 panel: &panel.axis,
                 series,
-                x: match input.numbers.get(point.place) {
+                x: match input.numbers.get(point.x_index) {
                     Some(number) => (*number).into(),
-                    None => input.places[point.place].as_str().into(),
+                    None => input.x_labels[point.x_index].as_str().into(),
                 },
                 y: point.estimate().map(|estimate| estimate.value),
                 y_95: point.estimate().and_then(|estimate| estimate.interval),
@@ -106,9 +106,9 @@ impl<'a> Plotter<'a> {
         mut selection: Selection<'a>,
         layout: &'a PlotLayout,
     ) -> Result<Self, QueryError> {
-        if layout.y.len() > MOST_PANELS {
+        if layout.y.len() > MAX_PANELS {
             return Err(QueryError::Conflict(format!(
-                "a plot has at most {MOST_PANELS} panels, but --y names {} metrics",
+                "a plot has at most {MAX_PANELS} panels, but --y names {} metrics",
                 layout.y.len()
             )));
         }
@@ -147,7 +147,7 @@ impl<'a> Plotter<'a> {
 
     /// Adds a dot for each trial, unless the plot shows ratios.
     pub(crate) fn with_trials(mut self) -> Self {
-        self.shows_trials = self.selection.baselines.is_none();
+        self.shows_trials = self.selection.references.is_none();
         self
     }
 
@@ -161,7 +161,7 @@ impl<'a> Plotter<'a> {
                 whole_cm(arranged.least_width())
             )));
         }
-        require_one(&self.readable_parts(MOST_SERIES, width))?;
+        require_one(&self.readable_parts(MAX_SERIES, width))?;
         let mut input = self.input(&arranged);
         self.layout
             .rename_series(input.series.iter_mut().map(|(name, _)| name))?;
@@ -181,7 +181,7 @@ impl<'a> Plotter<'a> {
             let arranged = self.arrange(selection);
             // Bars differ only in colour, and lines in their dashes too.
             let most = if arranged.has_bars() {
-                MOST_LINES
+                MAX_LINES
             } else {
                 most_lines
             };
@@ -240,13 +240,13 @@ impl<'a> Plotter<'a> {
     /// of them: its experiments on other settings.
     fn drop_side_experiments(&mut self) {
         let arranged = self.arrange(&self.selection);
-        if arranged.has_bars() || arranged.lines.rows.len() <= MOST_SERIES {
+        if arranged.has_bars() || arranged.lines.rows.len() <= MAX_SERIES {
             return;
         }
         let mut curves = arranged.lines.rows;
         curves.retain(|line| line.len() > 1);
         if let Some(along) = arranged.lines.along
-            && (1..=MOST_SERIES).contains(&curves.len())
+            && (1..=MAX_SERIES).contains(&curves.len())
         {
             let reason = format!(
                 "measured at only one value of {}; --where selects them",
@@ -268,7 +268,7 @@ impl<'a> Plotter<'a> {
             heading: self.layout.heading(&what),
             what,
             axis: self.layout.x_name(&axis),
-            places: arranged.place_names(),
+            x_labels: arranged.place_names(),
             numbers: numbers.unwrap_or_default(),
             bars: arranged.has_bars(),
             ..Sweep::default()
@@ -278,7 +278,7 @@ impl<'a> Plotter<'a> {
                 .metrics
                 .iter()
                 .all(|metric| metric.kind == MetricKind::Latency)
-            && self.metrics.len() * arranged.lines.rows.len() <= MOST_LINES;
+            && self.metrics.len() * arranged.lines.rows.len() <= MAX_LINES;
         if are_few_latencies {
             self.add_shared_panel(&mut input, arranged);
         } else {
@@ -323,8 +323,8 @@ impl<'a> Plotter<'a> {
 
     fn empty_panel(&self, head: &str, unit: &str) -> Quantity {
         Quantity {
-            axis: match self.selection.baseline_label() {
-                Some(baseline) => format!("{head} relative to {baseline}"),
+            axis: match self.selection.reference_label() {
+                Some(reference) => format!("{head} relative to {reference}"),
                 None => with_unit(head, unit),
             },
             name: head.to_owned(),
@@ -354,7 +354,7 @@ impl<'a> Plotter<'a> {
             trials.clear();
         }
         Some(Point {
-            place: places.iter().position(|place| place.rows.contains(&row))?,
+            x_index: places.iter().position(|place| place.rows.contains(&row))?,
             value: point_value(&reading),
             trials,
         })
@@ -390,7 +390,7 @@ fn swept_load<'a>(selection: &Selection<'a>, series: &[&'a Dimension]) -> Option
     }
     let loads = further
         .into_iter()
-        .filter(|dimension| dimension.role == Role::Load);
+        .filter(|dimension| dimension.kind == DimensionKind::Load);
     loads.max_by_key(|load| load.values(rows).len())
 }
 

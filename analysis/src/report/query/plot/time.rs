@@ -27,7 +27,7 @@ pub(crate) fn draw(
     mut selection: Selection<'_>,
     layout: &PlotLayout,
 ) -> Result<Output, QueryError> {
-    if layout.bars || layout.log.is_some_and(|[x, _]| x) || selection.baselines.is_some() {
+    if layout.bars || layout.log.is_some_and(|[x, _]| x) || selection.references.is_some() {
         return Err(QueryError::Conflict(
             "--x time cannot have --bars, --log x or --relative-to".to_owned(),
         ));

@@ -63,7 +63,7 @@ impl Results<'_> {
         let described = if valid.is_empty() { &invalid } else { &valid };
         Annotations {
             caption: Text::plain((common_subject(&groups) + &extent.terminal()).trim_start()),
-            conditions: Conditions::of(self.context.data, described).line(),
+            conditions: Conditions::from_runs(self.context.data, described).line(),
             notes,
             operation: (!self.split.by_op).then(|| operation(&groups)),
             has_violation: unless_consistent.is_some_and(|review| review.consistent == Some(false)),

@@ -10,7 +10,7 @@ use crate::groups::key::Key;
 use crate::input::run::Run;
 use crate::input::system::delay_by;
 use crate::lists::distinct;
-use crate::report::query::dataset::{Dimension, Level, Role};
+use crate::report::query::dataset::{Dimension, DimensionKind, Level};
 
 impl Results<'_> {
     /// Returns a group's value as `--where` and `--relative-to` take it.
@@ -31,10 +31,10 @@ impl Results<'_> {
     pub(super) fn all_dimensions(&self) -> Vec<Dimension> {
         let mut all: Vec<Dimension> = Key::all().map(|key| self.setting(key)).collect();
         all.extend([
-            self.property(OP, Role::Plain, |entry| {
+            self.property(OP, DimensionKind::Plain, |entry| {
                 Some(Level::word(entry.op.as_str()))
             }),
-            self.property("slo", Role::Plain, |entry| {
+            self.property("slo", DimensionKind::Plain, |entry| {
                 Some(Level::word(&entry.search.as_ref()?.slo()))
             }),
             self.tiebreak(DIRECTORY, |run| self.context.data.source_of(run).to_owned()),
@@ -44,12 +44,12 @@ impl Results<'_> {
             }),
         ]);
         if self.split.by_role {
-            all.push(self.property(ROLE, Role::Plain, |entry| {
+            all.push(self.property(ROLE, DimensionKind::Plain, |entry| {
                 Some(Level::word(&entry.replicas.to_string()))
             }));
         }
         if self.split.by_trial {
-            all.push(self.property(TRIAL, Role::Plain, |entry| entry.trial()));
+            all.push(self.property(TRIAL, DimensionKind::Plain, |entry| entry.trial()));
         }
         all
     }
@@ -59,10 +59,10 @@ impl Results<'_> {
             name: key.name().to_owned(),
             key: key.column_key().to_owned(),
             head: key.head().to_owned(),
-            role: match key {
-                Key::Workload | Key::Of(Setting::System) => Role::Subject,
-                Key::Of(Setting::Clients | Setting::Rate) => Role::Load,
-                Key::Of(_) => Role::Plain,
+            kind: match key {
+                Key::Workload | Key::Of(Setting::System) => DimensionKind::Subject,
+                Key::Of(Setting::Clients | Setting::Rate) => DimensionKind::Load,
+                Key::Of(_) => DimensionKind::Plain,
             },
             setting: key.setting(),
             levels: self.entries.iter().map(|entry| entry.level(key)).collect(),
@@ -73,21 +73,21 @@ impl Results<'_> {
     fn property(
         &self,
         name: &str,
-        role: Role,
+        kind: DimensionKind,
         level: impl Fn(&Entry<'_>) -> Option<Level>,
     ) -> Dimension {
         Dimension {
             name: name.to_owned(),
             key: name.to_owned(),
             head: name.to_owned(),
-            role,
+            kind,
             setting: None,
             levels: self.entries.iter().map(level).collect(),
         }
     }
 
     fn tiebreak(&self, name: &str, word: impl Fn(&Run) -> String) -> Dimension {
-        self.property(name, Role::Tiebreak, |entry| {
+        self.property(name, DimensionKind::Tiebreak, |entry| {
             let words = distinct(entry.group.runs.iter().copied().map(&word));
             Some(Level::word(&words.join("+")))
         })

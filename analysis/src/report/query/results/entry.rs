@@ -89,7 +89,7 @@ impl Split {
         let mut searches = capacities(context.data);
         searches.retain(|search| !search.runs.is_empty());
         entries.extend(searches.into_iter().map(|search| Entry {
-            group: Group::of(search.runs.clone()).into(),
+            group: Group::new(search.runs.clone()).into(),
             op: ALL,
             replicas: Replicas::All,
             search: Some(search),
@@ -117,7 +117,7 @@ impl Split {
         }
         parts
             .into_iter()
-            .map(|runs| Group::of(runs).into())
+            .map(|runs| Group::new(runs).into())
             .collect()
     }
 

@@ -5,7 +5,7 @@ use telegraft_formats::results::ELECTION;
 use super::entry::{Entry, GroupRef};
 use super::{MAX_RATE, Results};
 use crate::groups::group::Group;
-use crate::groups::metric::{Figure, Metric, Replicas, parse_percentile};
+use crate::groups::metric::{Metric, PooledValue, Replicas, parse_percentile};
 use crate::groups::search::Capacity;
 use crate::input::data::Source;
 use crate::input::run::PER_MILLE;
@@ -143,11 +143,11 @@ impl<'a> Entry<'a> {
         let group = self.counted(metric);
         let measured = group.measure(self.op, metric);
         // A configuration without a valid run keeps its row.
-        if measured.figure == Figure::Missing
+        if measured.pooled == PooledValue::Missing
             && group
                 .runs
                 .iter()
-                .all(|run| metric.of(run, self.op).is_none())
+                .all(|run| metric.trial_value(run, self.op).is_none())
         {
             return keeps_row_without(metric, &group).then(Reading::default);
         }
@@ -163,9 +163,9 @@ impl<'a> Entry<'a> {
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;
         let has_errors = depends_on_load && group.valid_runs.len() > self.group.valid_runs.len();
         Some(Reading {
-            estimate: measured.figure.known(),
+            estimate: measured.pooled.known(),
             flags: present([
-                (measured.figure == Figure::BeyondTimeout).then_some(Flag::BeyondTimeout),
+                (measured.pooled == PooledValue::BeyondTimeout).then_some(Flag::BeyondTimeout),
                 measured.is_lower_bound.then_some(Flag::LowerBound),
                 measured.has_few_samples.then_some(Flag::FewSamples),
                 self.failed_audit(),

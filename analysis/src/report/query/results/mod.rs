@@ -84,8 +84,8 @@ impl Dataset for Results<'_> {
         self.entries[row].read(metric)
     }
 
-    fn ratio(&self, row: Row, baseline: Row, metric: &MetricInfo) -> Option<Estimate> {
-        let [own, base] = [row, baseline].map(|row| &self.entries[row]);
+    fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate> {
+        let [own, base] = [row, reference].map(|row| &self.entries[row]);
         if let Some(metric) = own.metric(metric)
             && own.op == base.op
             && own.replicas == base.replicas
@@ -110,12 +110,12 @@ impl Dataset for Results<'_> {
         self.warnings_on(rows)
     }
 
-    fn are_comparable(&self, row: Row, baseline: Row, changed: &Dimension) -> bool {
+    fn are_comparable(&self, row: Row, reference: Row, changed: &Dimension) -> bool {
         // Another workload or directory is expected to bring its own conditions.
         let Some(setting) = changed.setting else {
             return true;
         };
-        let [own, base] = [row, baseline].map(|row| &self.entries[row]);
+        let [own, base] = [row, reference].map(|row| &self.entries[row]);
         let mut changed = vec![setting];
         if own.search.is_some() {
             changed.push(Setting::Rate);
@@ -151,7 +151,7 @@ impl Dataset for Results<'_> {
             None | Some(Metric::Response(_)) => Vec::new(),
             Some(metric) => entry
                 .counted(metric)
-                .per_trial(|run| Some(metric.in_unit(metric.of(run, entry.op)?.known()?))),
+                .per_trial(|run| Some(metric.in_unit(metric.trial_value(run, entry.op)?.known()?))),
         }
     }
 }

@@ -15,7 +15,7 @@ use crate::report::query::{MAX_RATE, PlotLayout, Results, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{heading, warning};
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::capitalised;
+use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "The highest rate that meets the SLO, as the median over searches.";
 
@@ -86,7 +86,7 @@ impl<'a> Searched<'a> {
 
 /// Returns the first run of a search as a group, from which its settings can be read.
 fn first_probe<'a>(capacity: &Capacity<'a>) -> Option<Group<'a>> {
-    Some(Group::of(vec![*capacity.runs.first()?]))
+    Some(Group::new(vec![*capacity.runs.first()?]))
 }
 
 /// Returns 0 if the key's value is not a number.
@@ -118,7 +118,7 @@ fn sentence(name: &str, capacity: &Capacity<'_>) -> String {
         );
     }
     match name {
-        "" => capitalised(&text),
+        "" => capitalized(&text),
         name => format!("For {name}, {text}"),
     }
 }

@@ -157,7 +157,7 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         table.row(vec![
             Cell::text(&group.config().workload),
             cells::system(group),
-            match Audit::of(group) {
+            match Audit::from_group(group) {
                 Audit::Skipped => Audit::Skipped.cell(),
                 _ => Cell::Of(audited as u64, group.runs.len() as u64),
             },

@@ -12,7 +12,7 @@ use crate::input::run::P50;
 use crate::input::system::has_system_file;
 use crate::lists::{evenly, join_filled, span};
 use crate::number::sig3;
-use crate::plots::{self, Colour, MOST_LINES};
+use crate::plots::{self, Colour, MAX_LINES};
 use crate::report::document::{Cell, Column, Figure, Table, TableId};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, heading, ms, numbered};
@@ -273,8 +273,5 @@ pub(crate) fn figures(context: &Context<'_>) -> Vec<Figure> {
         let plot = plots::floor::draw(&heading, series);
         Figure::from_plot(plot, &what).noting(trials::in_caption(&bases))
     };
-    evenly(&series, MOST_LINES)
-        .enumerate()
-        .map(figure)
-        .collect()
+    evenly(&series, MAX_LINES).enumerate().map(figure).collect()
 }

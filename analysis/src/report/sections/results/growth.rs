@@ -17,18 +17,20 @@ const CAPTION: &str = "\
 Send latency during maintenance tasks. p50 and p99 are medians over the 1 s windows in which only that task ran. Ratios are \
 relative to the windows without a task, before the cluster grew.";
 
-const COLUMNS: [Column; 10] = [
-    Column::text("workload", "workload"),
-    Column::text("system", "system"),
-    Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
-    Column::number("entries", "log entries", ""),
-    Column::number("took_s", "duration", "s"),
-    Column::number("p50_ms", "p50", "ms"),
-    Column::number("p99_ms", "p99", "ms"),
-    Column::number("p99_ratio", "p99 ratio", "×"),
-    Column::number("p50_ratio", "p50 ratio", "×"),
-    Column::number("worst_p99_ms", "max per-second p99", "ms"),
-];
+fn columns() -> [Column; 10] {
+    [
+        Column::text("workload", "workload"),
+        Column::text("system", "system"),
+        Column::text("meanwhile", "task").labelled(&[("no additional work", "none")]),
+        Column::number("entries", "log entries", ""),
+        Column::number("took_s", "duration", "s"),
+        Column::number("p50_ms", "p50", "ms"),
+        Column::number("p99_ms", "p99", "ms"),
+        Column::number("p99_ratio", "p99 ratio", "×"),
+        Column::number("p50_ratio", "p50 ratio", "×"),
+        Column::number("worst_p99_ms", "max per-second p99", "ms"),
+    ]
+}
 
 /// Additional work that the cluster does during the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display, strum::EnumIter)]
@@ -167,7 +169,7 @@ fn grown<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, &'a Run)> {
 pub(crate) fn table(context: &Context<'_>) -> Table {
     let all = grown(context);
     let groups: Vec<&Group<'_>> = all.iter().map(|(group, _)| *group).collect();
-    let mut table = context.table(TableId::Growth, CAPTION, &groups, &COLUMNS);
+    let mut table = context.table(TableId::Growth, CAPTION, &groups, &columns());
     for (group, run) in all {
         let without_task = measured(run, None);
         for task in [None].into_iter().chain(Task::iter().map(Some)) {

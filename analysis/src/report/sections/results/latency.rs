@@ -6,12 +6,12 @@ use telegraft_formats::settings::Setting;
 
 use super::delivery;
 use crate::groups::group::Group;
-use crate::groups::metric::{Figure, Metric};
+use crate::groups::metric::{Metric, PooledValue};
 use crate::input::op::ALL;
 use crate::input::run::{P50, P90, P99, P999, Run};
 use crate::lists::listed;
 use crate::number::{Number, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::{self, ms};
 use crate::report::wording::context::{Context, of_first_directory};
 use crate::report::wording::phrases::{self, PER_SECOND, main_op};
@@ -112,9 +112,9 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
     let shown = context.data.percentiles_or(&[P50, P99]);
     let mut columns = NAMES.to_vec();
     for at in &shown {
-        let key = interned(format!("{}_95_ms", at.key()));
+        let key = format!("{}_95_ms", at.key());
         columns.push(Column::percentile("", *at));
-        columns.push(Column::interval(key, "95 % CI", "ms"));
+        columns.push(Column::owned_interval(key, "95 % CI", "ms"));
     }
     columns.push(Column::text("trials", "trials"));
     let groups = context.all();
@@ -138,7 +138,7 @@ pub(crate) fn intervals(context: &Context<'_>) -> Table {
 }
 
 /// Returns a percentile in milliseconds, if it is known.
-pub(crate) fn in_ms(percentile: &Figure) -> Option<Estimate> {
+pub(crate) fn in_ms(percentile: &PooledValue) -> Option<Estimate> {
     Some(percentile.known()?.converted(|us| us / 1e3))
 }
 

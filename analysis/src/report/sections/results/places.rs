@@ -16,7 +16,7 @@ use crate::input::op::SEND;
 use crate::input::run::{P50, Run};
 use crate::lists::{distinct, grouped_by_fit, listed};
 use crate::number::{all_digits, sig3};
-use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells::response_ms;
 use crate::report::wording::context::Context;
 use crate::report::wording::english::place;
@@ -308,7 +308,7 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
     let mut labels = Vec::new();
     for row in &rows {
-        let [id, label] = ["syncs of", "fsync"].map(|disk| interned(row.replicas(site_name, disk)));
+        let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(site_name, disk));
         labels.push((id, label));
         let site = row
             .places
@@ -326,6 +326,6 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
             Cell::number((row.kind == Kind::Send).then(|| to_ms(row.slowest))),
         ]);
     }
-    table.columns[1].labels = labels.leak();
+    table.columns[1].labels = labels;
     table.without_empty_columns()
 }

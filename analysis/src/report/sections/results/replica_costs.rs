@@ -12,7 +12,7 @@ use crate::input::run::P50;
 use crate::input::system::is_default;
 use crate::lists::{distinct, listed, text_if};
 use crate::number::{sig3, signed_percent};
-use crate::report::document::{Cell, Column, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Table, TableId, Text};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::phrases::{ACROSS_DIRECTORIES, main_op, pluralize};
@@ -44,8 +44,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
         .collect();
     let mut columns = vec![Column::text("workload", "workload")];
     for size in &sizes {
-        let [key, head] = [format!("replicas_{size}"), pluralize(*size, "replica")].map(interned);
-        columns.push(Column::text(key, head));
+        let [key, head] = [format!("replicas_{size}"), pluralize(*size, "replica")];
+        columns.push(Column::owned_text(key, head));
     }
     let mut table = context.table(TableId::ReplicaCosts, CAPTION, &rows.concat(), &columns);
     let mut note = NOTE.to_owned();

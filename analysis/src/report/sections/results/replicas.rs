@@ -260,7 +260,7 @@ pub(crate) fn explanation(context: &Context<'_>) -> Option<String> {
 }
 
 fn sentence(clause: &str) -> String {
-    phrases::capitalised(clause) + "."
+    phrases::capitalized(clause) + "."
 }
 
 /// The largest cluster that was measured both with and without CPU limits.

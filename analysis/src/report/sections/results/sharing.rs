@@ -35,7 +35,7 @@ pub(crate) fn leader_us(group: &Group<'_>) -> Option<f64> {
 pub(crate) fn competed(context: &Context<'_>, group: &Group<'_>) -> bool {
     // Busy CPUs prove nothing if the replicas waited for something else.
     let other_limits = group.per_trial(|run| match limit(run)? {
-        Limit::By(Resource::Processor | Resource::Share, _) => None,
+        Limit::By(Resource::Processor | Resource::CpuLimit, _) => None,
         other => Some(other),
     });
     Claim::CpuCost.is_allowed(context, group)
@@ -75,7 +75,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         .collect();
     let sizes: Vec<usize> = sizes.into_iter().collect();
     let point = |group: &Group<'_>, smallest: &Group<'_>| Point {
-        place: sizes.partition_point(|size| *size < group.config().replicas),
+        x_index: sizes.partition_point(|size| *size < group.config().replicas),
         value: match difference(group, smallest, main_op(group), Metric::OkPerS) {
             _ if group == smallest => PointValue::Known(DrawnEstimate {
                 value: 1.0,
@@ -97,7 +97,7 @@ pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
         heading: heading("cost-replicas", "Cost of replication"),
         what: "Relative throughput by number of replicas".to_owned(),
         axis: "replicas".to_owned(),
-        places: sizes.iter().map(usize::to_string).collect(),
+        x_labels: sizes.iter().map(usize::to_string).collect(),
         numbers: sizes.iter().map(|size| *size as f64).collect(),
         series: series.collect(),
         quantities: vec![Quantity {

@@ -56,7 +56,7 @@ pub(crate) fn throughput(context: &Context<'_>) -> Table {
                 share,
                 share_interval,
                 cells::trials(group),
-                Audit::of(group).cell(),
+                Audit::from_group(group).cell(),
                 cells::own_figures(found),
             ]);
         }

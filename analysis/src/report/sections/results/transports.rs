@@ -111,7 +111,7 @@ pub(crate) fn ceilings(context: &Context<'_>) -> Vec<String> {
                 own_figures(share)
             ));
         }
-        Some(phrases::capitalised(&format!(
+        Some(phrases::capitalized(&format!(
             "{}, the ceiling is {}, and the cluster reaches {} of it.",
             over_transport(same[0]),
             listed(&rates, "and"),

@@ -13,7 +13,7 @@ use crate::lists::{distinct, span, text_if};
 use crate::number::{Number, all_digits, sig3};
 use crate::plots::Colour;
 use crate::plots::sweep::{self, Point, Quantity};
-use crate::report::document::{Cell, Column, Figure, Table, TableId, Text, interned};
+use crate::report::document::{Cell, Column, Figure, Table, TableId, Text};
 use crate::report::sections::summary::Summary;
 use crate::report::sections::sweep_figures;
 use crate::report::wording::cells::{self, estimate_in_plot, heading};
@@ -232,7 +232,7 @@ pub(crate) struct Versions<'c, 'a> {
 
 impl<'c, 'a> Versions<'c, 'a> {
     /// Takes the first and the last program of the first directory that has several.
-    pub(crate) fn of(context: &'c Context<'a>) -> Option<Self> {
+    pub(crate) fn find(context: &'c Context<'a>) -> Option<Self> {
         let pairs = (0..context.data.sources.len())
             .map(|directory| pairs_in(context, directory))
             .find(|pairs| !pairs.is_empty())?;
@@ -330,13 +330,8 @@ impl<'c, 'a> Versions<'c, 'a> {
         table
             .notes
             .push(Text::plain(format!("Before: {before}. After: {after}.")));
-        let label = |pair: &Pair<'_, '_>| {
-            (
-                interned(pair.id(self.context)),
-                interned(pair.load(self.context)),
-            )
-        };
-        table.columns[0].labels = Vec::leak(self.pairs.iter().map(label).collect());
+        let label = |pair: &Pair<'_, '_>| (pair.id(self.context), pair.load(self.context));
+        table.columns[0].labels = self.pairs.iter().map(label).collect();
         for pair in &self.pairs {
             for Measure { metric, name, .. } in MEASURES {
                 if pair.has(metric) {
@@ -351,26 +346,26 @@ impl<'c, 'a> Versions<'c, 'a> {
     /// Plots the first load, with a panel for each measure.
     pub(crate) fn figure(&self) -> Figure {
         let pair = &self.pairs[0];
-        let point = |place: usize, group: &Group<'_>, metric: Metric| {
+        let point = |x_index: usize, group: &Group<'_>, metric: Metric| {
             if metric == Metric::OkPerS {
                 let point = sweep_figures::throughput(group);
-                return Point { place, ..point };
+                return Point { x_index, ..point };
             }
-            let trials =
-                group.per_trial(|run| Some(metric.of(run, main_op(group))?.known()? / 1e3));
+            let trials = group
+                .per_trial(|run| Some(metric.trial_value(run, main_op(group))?.known()? / 1e3));
             let value = match pair.difference(metric) {
                 Some(_) => estimate_in_plot(stats::typical(&trials)),
                 None => sweep_figures::percentile(group, metric).value,
             };
             Point {
-                place,
+                x_index,
                 value,
                 trials,
             }
         };
-        let places = ["before", "after"].map(String::from);
+        let x_labels = ["before", "after"].map(String::from);
         let panel = |measure: &Measure| Quantity {
-            across: Some((measure.panel_label.to_owned(), places.to_vec())),
+            x_axis: Some((measure.panel_label.to_owned(), x_labels.to_vec())),
             axis: measure.name.to_owned(),
             name: measure.name.to_owned(),
             points: vec![vec![

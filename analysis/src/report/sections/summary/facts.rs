@@ -69,7 +69,7 @@ const SEEN: &str =
 /// Explains the table, and names the settings that it has no columns for.
 pub(crate) fn facts(context: &Context<'_>, rows: &[Row]) -> Vec<Fact> {
     let mut groups = groups(context);
-    let mut hidden = Hidden::of(context).map(|hidden| format!("{hidden}; see the full report"));
+    let mut hidden = Hidden::find(context).map(|hidden| format!("{hidden}; see the full report"));
     let settings = rows.first().into_iter().flat_map(|row| &row.settings);
     let mut columns: Vec<Setting> = settings.map(|column| column.setting).collect();
     if context.is_sweep() {

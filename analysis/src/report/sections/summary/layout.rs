@@ -153,8 +153,8 @@ fn tables_on(question: Question, context: &Context<'_>) -> Vec<Table> {
         let is_name = |column: &&mut Column| column.kind == ColumnKind::Text;
         for column in table.columns.iter_mut().skip_while(is_name) {
             column.page_only = match shown {
-                Only(keys) => !keys.contains(&column.key),
-                AllBut(keys) => column.page_only || keys.contains(&column.key),
+                Only(keys) => !keys.contains(&column.key.as_ref()),
+                AllBut(keys) => column.page_only || keys.contains(&column.key.as_ref()),
             };
         }
         (!table.is_empty()).then_some(table)

@@ -91,7 +91,7 @@ impl Interrupted {
             return None;
         };
         let is_cut_off =
-            run.line().verdict == RunVerdict::Interrupted && run.whole() && run.audit_fine();
+            run.line().verdict == RunVerdict::Interrupted && run.is_complete() && run.audit_fine();
         if !is_cut_off {
             return None;
         }
@@ -268,7 +268,7 @@ pub(super) fn rows(context: &Context<'_>) -> Vec<Row> {
                 .collect(),
             seen_p50: cells::response(group, &seen(), P50),
             trials: group.valid_runs.len(),
-            audit: Audit::of(group),
+            audit: Audit::from_group(group),
             settings: columns
                 .iter()
                 .map(|setting| row_setting(context, group, *setting))

@@ -55,7 +55,7 @@ fn simulate(
         from: at(warmup),
         to: at(warmup + duration),
     };
-    let mut backlog = Backlog::of(start, window, None);
+    let mut backlog = Backlog::for_load(start, window, None);
     let mut total = ByKind::default();
     let counts = &mut total[Kind::Send.index()];
     for &due_s in dues {

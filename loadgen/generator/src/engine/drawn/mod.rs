@@ -45,7 +45,7 @@ fn report(server: &Server, log: &[Served]) -> Reported {
     let mut recorder = Recorder::new(
         window,
         Stop::default(),
-        Some(Backlog::of(start, window, clients)),
+        Some(Backlog::for_load(start, window, clients)),
     );
     let mut carried: Vec<_> = (0..clients.unwrap_or(0)).map(|_| None).collect();
     let mut total = ByKind::default();

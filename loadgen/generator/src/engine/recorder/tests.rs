@@ -1,7 +1,7 @@
 use super::*;
 
 fn open_loop(window: Window) -> Recorder {
-    let backlog = Backlog::of(window.from, window, None);
+    let backlog = Backlog::for_load(window.from, window, None);
     Recorder::new(window, Stop::default(), Some(backlog))
 }
 

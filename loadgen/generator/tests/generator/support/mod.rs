@@ -42,7 +42,7 @@ pub const NONCE: &str = "0badcafe";
 
 /// A request that the server received.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct ReceivedRequest {
     pub method: String,
     pub path: String,
     pub key: Option<String>,
@@ -66,13 +66,13 @@ pub enum Reply {
 /// A server that answers every request as its script says. It ends when it is dropped.
 pub struct Scripted {
     pub url: String,
-    seen: Arc<Mutex<Vec<Seen>>>,
+    seen: Arc<Mutex<Vec<ReceivedRequest>>>,
     connections: Arc<AtomicUsize>,
     task: tokio::task::JoinHandle<()>,
 }
 
 impl Scripted {
-    pub async fn start(script: impl FnMut(&Seen) -> Reply + Send + 'static) -> Self {
+    pub async fn start(script: impl FnMut(&ReceivedRequest) -> Reply + Send + 'static) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let seen = Arc::new(Mutex::new(Vec::new()));
@@ -109,7 +109,7 @@ impl Scripted {
     }
 
     /// Returns all requests so far.
-    pub fn seen(&self) -> Vec<Seen> {
+    pub fn seen(&self) -> Vec<ReceivedRequest> {
         self.seen.lock().unwrap().clone()
     }
 }
@@ -120,7 +120,10 @@ impl Drop for Scripted {
     }
 }
 
-async fn serve(mut stream: TcpStream, mut reply: impl FnMut(&Seen) -> Reply) -> io::Result<()> {
+async fn serve(
+    mut stream: TcpStream,
+    mut reply: impl FnMut(&ReceivedRequest) -> Reply,
+) -> io::Result<()> {
     let mut bytes = Vec::new();
     loop {
         let head_len = loop {
@@ -147,7 +150,7 @@ async fn serve(mut stream: TcpStream, mut reply: impl FnMut(&Seen) -> Reply) -> 
                 return Ok(());
             }
         }
-        let seen = Seen {
+        let seen = ReceivedRequest {
             method,
             path,
             key: header("idempotency-key"),
@@ -297,7 +300,7 @@ pub async fn set_up_clients(scenario: &Scenario, url: &str) -> Vec<Client> {
 }
 
 /// A load that is still to be run, with its options.
-pub struct Loadable<'a> {
+pub struct TestLoad<'a> {
     scenario: &'a Scenario,
     pub seed: u64,
     pub warmup: Duration,
@@ -312,10 +315,10 @@ pub struct Loadable<'a> {
     pub record: Option<&'a Path>,
 }
 
-impl<'a> Loadable<'a> {
+impl<'a> TestLoad<'a> {
     /// Creates a load without a warm-up, on one thread.
     pub fn new(scenario: &'a Scenario, seed: u64, duration: Duration) -> Self {
-        Loadable {
+        TestLoad {
             scenario,
             seed,
             warmup: Duration::ZERO,

@@ -103,7 +103,7 @@ impl FurtherGenerator {
             (Stage::SetUp(run, clients), Order::Connect(workload, seed)) => {
                 let mut load = run.clone();
                 if *workload != *run.workload() {
-                    load.scenario = Scenario::of(*workload, run.planned.seed, None)?;
+                    load.scenario = Scenario::with_replay(*workload, run.planned.seed, None)?;
                 }
                 load.planned.seed = seed;
                 load.stop = Stop::default();

@@ -121,7 +121,7 @@ impl LatexColumn {
             .iter()
             .map(|text| width(text))
             .fold(min_width, f64::max);
-        let head = head_lines(column.head, content_width);
+        let head = head_lines(&column.head, content_width);
         LatexColumn {
             widest_piece: LatexColumn::widest_piece_of(&head, &shown).max(width(column.unit)),
             unit_width: width(column.unit),

@@ -30,7 +30,7 @@ const NOTE_LINE_HEIGHT: f64 = 9.5;
 const NOTE_SCALE: f64 = 0.85;
 
 /// The number of lines that a part of a table has at least, even if its notes are very long.
-const LEAST_LINES: f64 = 6.0;
+const MIN_LINES: f64 = 6.0;
 
 /// The largest relative error of an estimated width.
 const SLACK: f64 = 1.02;
@@ -184,7 +184,7 @@ impl Layout {
         };
         let largest = self.larger.map_or(self.size, |(_, size)| size);
         let notes = (notes * NOTE_SCALE / width).ceil() * NOTE_LINE_HEIGHT;
-        let room = ((height - FRAME_HEIGHT - notes) / largest.line).max(LEAST_LINES);
+        let room = ((height - FRAME_HEIGHT - notes) / largest.line).max(MIN_LINES);
         let widths: Vec<Option<f64>> = self
             .shares
             .iter()

@@ -191,7 +191,7 @@ struct TableWriter<'a> {
 impl TableWriter<'_> {
     fn file(&self) -> String {
         let mut text = self.packages();
-        let name = macro_name(self.table.name);
+        let name = macro_name(&self.table.name);
         let _ = writeln!(
             text,
             "% To replace the caption or the explanation, define \\{name}Caption or \\{name}Note \
@@ -257,7 +257,7 @@ impl TableWriter<'_> {
     /// Returns the caption with its label. A second table of this name in a document gets
     /// `tab:NAME-2`.
     fn caption(&self) -> String {
-        let name = macro_name(self.table.name);
+        let name = macro_name(&self.table.name);
         format!(
             "\\providecommand{{\\{name}Caption}}{{{}}}\n\\caption{{\\{name}Caption}}\n\
              \\ifcsname c@{name}Uses\\endcsname\\else\\newcounter{{{name}Uses}}\\fi\\stepcounter{{{name}Uses}}%\n\
@@ -269,7 +269,7 @@ impl TableWriter<'_> {
 
     /// Returns the explanation and the notes, which follow the last rows.
     fn notes(&self) -> String {
-        let name = macro_name(self.table.name);
+        let name = macro_name(&self.table.name);
         let mut paragraphs = Vec::new();
         let mut text = String::new();
         if !self.explanation.is_empty() {

@@ -11,7 +11,7 @@ use super::{
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::{Metric, TrialValue};
-use crate::groups::pairing::{Change, Difference, Shared, difference};
+use crate::groups::pairing::{Change, Difference, SharedTrials, difference};
 use crate::lists::{listed, text_if};
 use crate::number::times;
 use crate::plots::Colour;
@@ -183,7 +183,7 @@ impl<'c, 'a> Control<'c, 'a> {
             RunMetric::P99 => of_clients(Metric::P99),
             RunMetric::OfActor(_) => {
                 let sides = [self.with, self.without].map(means);
-                Shared::of([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
+                SharedTrials::new([&sides[0], &sides[1]]).difference(None, Metric::P99, NOISE)
             }
         }
     }
@@ -296,7 +296,7 @@ impl<'c, 'a> Control<'c, 'a> {
         let lead = format!("For {name}, the {outcome}.");
         let clause = self.clause(deciding)?;
         let limits = phrases::limits(self.difference(measure).as_slice());
-        let result = phrases::capitalised(&format!("{change} ({load}), {clause}{limits}."));
+        let result = phrases::capitalized(&format!("{change} ({load}), {clause}{limits}."));
         let elections = text_if(self.choice == DesignChoice::Lanes, self.elections());
         let gain = match (measure, self.difference(measure)) {
             (RunMetric::Throughput, Some(gain)) if gain.is_significant() => {
@@ -384,8 +384,8 @@ fn panel<'c, 'a>(
     axis: &str,
     measure: RunMetric,
 ) -> Quantity {
-    let point = |(place, group): (usize, &Group<'_>)| Point {
-        place,
+    let point = |(x_index, group): (usize, &Group<'_>)| Point {
+        x_index,
         trials: measure.by_trial(group),
         ..match measure {
             RunMetric::P99 => sweep_figures::percentile(group, Metric::P99),
@@ -402,13 +402,13 @@ fn panel<'c, 'a>(
         DesignChoice::SmallMailbox => ("Mailbox size", "size"),
         DesignChoice::Lanes => ("Mailbox order", "order"),
     };
-    let places = [control.without, control.with]
+    let x_labels = [control.without, control.with]
         .map(|group| control.choice.setting().amount(group.config()));
     Quantity {
         title: title.to_owned(),
         axis: axis.to_owned(),
         name: axis.to_owned(),
-        across: Some((name.to_owned(), places.into())),
+        x_axis: Some((name.to_owned(), x_labels.into())),
         points,
         ..Quantity::default()
     }

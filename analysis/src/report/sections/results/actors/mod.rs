@@ -101,7 +101,7 @@ impl RunMetric {
         match self {
             RunMetric::OfActor(read) => read(&run.cluster.as_ref()?.actor),
             RunMetric::Throughput => Some(run.ok_per_s()),
-            RunMetric::P99 => Some(Metric::P99.of(run, main_op(group))?.known()? / 1e3),
+            RunMetric::P99 => Some(Metric::P99.trial_value(run, main_op(group))?.known()? / 1e3),
         }
     }
 }
@@ -111,7 +111,7 @@ fn overall(group: &Group<'_>, measure: RunMetric) -> Option<f64> {
     match measure {
         RunMetric::OfActor(_) => mean(&measure.by_trial(group)),
         RunMetric::Throughput => group.ok_per_s(main_op(group)),
-        RunMetric::P99 => Some(group.figure(main_op(group), Metric::P99).known()?.value / 1e3),
+        RunMetric::P99 => Some(group.pooled(main_op(group), Metric::P99).known()?.value / 1e3),
     }
 }
 

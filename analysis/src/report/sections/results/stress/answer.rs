@@ -14,7 +14,7 @@ use crate::report::document::{Cell, MARK, Text};
 use crate::report::sections::results::situations;
 use crate::report::wording::conditions::Conditions;
 use crate::report::wording::context::Context;
-use crate::report::wording::phrases::{capitalised, pluralize, some_of};
+use crate::report::wording::phrases::{capitalized, pluralize, some_of};
 
 /// The maximum number of runs that are described individually.
 const MAX_DESCRIBED: usize = 20;
@@ -35,7 +35,7 @@ pub(crate) fn conditions(context: &Context<'_>) -> String {
     let runs: Vec<_> = runs
         .filter_map(|stress| context.data.run_of(stress))
         .collect();
-    Conditions::of(context.data, &runs).line()
+    Conditions::from_runs(context.data, &runs).line()
 }
 
 /// Returns the most important findings: the answer, and how old reads were.
@@ -56,7 +56,7 @@ pub(crate) fn main_findings(context: &Context<'_>) -> Vec<Text> {
 pub(crate) fn gaps_in_sentences(context: &Context<'_>) -> Option<String> {
     let sentences = gaps(context)
         .into_iter()
-        .map(|gap| format!(" {}.", capitalised(&gap)));
+        .map(|gap| format!(" {}.", capitalized(&gap)));
     let sentences = sentences.reduce(|all, next| all + &next)?;
     Some(format!("Fault coverage is incomplete.{sentences}"))
 }

@@ -77,7 +77,7 @@ fn curve_effects<'c>(
 /// A value that is unknown or only a bound becomes 0, which has no ratio.
 fn point(group: &Group<'_>, setting: Setting, metric: Metric) -> (String, f64) {
     let measured = group.measure(ALL, metric);
-    let value = match measured.figure.known() {
+    let value = match measured.pooled.known() {
         Some(estimate) if !measured.is_lower_bound => estimate.value,
         _ => 0.0,
     };

@@ -7,7 +7,7 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::input::op::ALL;
 use crate::lists::{distinct, grouped_by_fit};
-use crate::report::document::{Cell, Column, Table, TableId, interned};
+use crate::report::document::{Cell, Column, Table, TableId};
 use crate::report::wording::cells;
 use crate::report::wording::context::Context;
 use crate::report::wording::varied::{Varied, distinguishing, phrase};
@@ -47,7 +47,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
             .replace([' ', '/', '–'], "_");
         let key = format!("{}_at_{}_{id}", metric.key(), setting.names().key);
         let head = phrase(Key::Of(setting), same[0]);
-        columns.push(Column::number(interned(key), interned(head), ""));
+        columns.push(Column::owned_number(key, head, ""));
     }
     let mut table = context.table(
         TableId::Sweep,
@@ -56,7 +56,7 @@ pub(crate) fn table(context: &Context<'_>) -> Option<Table> {
         &columns,
     );
     let title = format!("Grid of {} ({})", metric.head(), metric.unit());
-    table.own_title = Some(interned(title));
+    table.own_title = Some(title);
     let rows = grouped_by_fit(groups, |row, group| {
         share_curve(row[0], group, setting, &context.groups)
             && row.iter().all(|other| value(other) != value(group))

@@ -12,12 +12,12 @@
 //! | `VERIFY` | the client's check of each read's values |
 
 use super::section::YcsbSection;
-use crate::compare::foreign::error::Unreadable;
-use crate::compare::foreign::line::Line;
-use crate::compare::foreign::operation::{Operation, failure_ratio};
-use crate::compare::foreign::run::{ToolRun, check_limit};
-use crate::compare::foreign::tool::Tool;
-use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
+use crate::compare::other_tools::error::Unreadable;
+use crate::compare::other_tools::line::Line;
+use crate::compare::other_tools::operation::{Operation, failure_ratio};
+use crate::compare::other_tools::run::{ToolRun, check_limit};
+use crate::compare::other_tools::tool::Tool;
+use crate::compare::other_tools::warning::{Gap, Warning, counts_agree};
 use crate::input::op::ALL;
 
 const OVERALL: &str = "OVERALL";

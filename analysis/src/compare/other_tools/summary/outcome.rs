@@ -1,11 +1,11 @@
 //! Derives the throughput and the failure ratio from a summary's printed values.
 
 use super::printed::{Responses, ToolSummary, parse_time};
-use crate::compare::foreign::error::{Reason, Unreadable};
-use crate::compare::foreign::operation::{Operation, PrintedLatency, failure_ratio};
-use crate::compare::foreign::run::ToolRun;
-use crate::compare::foreign::tool::Tool;
-use crate::compare::foreign::warning::{Gap, Warning, counts_agree};
+use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::operation::{Operation, PrintedLatency, failure_ratio};
+use crate::compare::other_tools::run::ToolRun;
+use crate::compare::other_tools::tool::Tool;
+use crate::compare::other_tools::warning::{Gap, Warning, counts_agree};
 
 /// hey keeps the statuses and latencies of this many responses (`maxRes` in its `report.go`).
 const HEY_KEEPS: f64 = 1_000_000.0;

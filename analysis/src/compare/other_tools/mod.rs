@@ -188,7 +188,7 @@ impl Output {
                 .collect(),
             ..Trial::default()
         };
-        Configuration::foreign(&name, &name, self.trials.iter().map(trial).collect())
+        Configuration::from_other_tool(&name, &name, self.trials.iter().map(trial).collect())
     }
 }
 

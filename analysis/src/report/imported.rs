@@ -123,7 +123,9 @@ impl ForeignReport {
             .map(Text::terminal)
             .collect();
         let tables = self.document.tables().into_iter();
-        let tables: BTreeMap<_, _> = tables.map(|table| (table.name, table.json())).collect();
+        let tables: BTreeMap<_, _> = tables
+            .map(|table| (table.name.as_str(), table.json()))
+            .collect();
         let all = serde_json::json!({"schema_version": SCHEMA_VERSION, "findings": {"findings": findings}, "tables": tables});
         format!("{all}\n")
     }

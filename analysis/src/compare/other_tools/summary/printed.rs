@@ -1,8 +1,8 @@
 //! Parses the lines of one summary into its printed values.
 
-use crate::compare::foreign::error::{Reason, Unreadable};
-use crate::compare::foreign::line::{Line, number};
-use crate::compare::foreign::operation::PrintedLatency;
+use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::line::{Line, number};
+use crate::compare::other_tools::operation::PrintedLatency;
 
 /// HTTP statuses from this one on are failures. It is an `f64` because [`number`] parses statuses
 /// as such.

@@ -1,21 +1,21 @@
 //! The ratios of `--relative-to`.
 //!
-//! This file only finds each row's baseline. The dataset says whether the two are comparable.
+//! This file only finds each row's reference. The dataset says whether the two are comparable.
 
 use telegraft_formats::settings::Setting;
 
-use super::dataset::{Dimension, Flag, MetricInfo, Reading, Role, Row, label};
+use super::dataset::{Dimension, DimensionKind, Flag, MetricInfo, Reading, Row, label};
 use super::selection::Selection;
 use crate::lists::{distinct, grouped_by};
 
 /// The dimension of `--relative-to`, and the rows that have its value.
 #[derive(Clone)]
-pub(super) struct Baselines<'a> {
+pub(super) struct References<'a> {
     pub(super) dimension: &'a Dimension,
     pub(super) rows: Vec<Row>,
 }
 
-/// How far a candidate baseline is from a row. The fields are compared in this order.
+/// How far a candidate reference is from a row. The fields are compared in this order.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Hash)]
 struct Distance {
     differing_dimensions: usize,
@@ -25,14 +25,14 @@ struct Distance {
 
 impl Selection<'_> {
     /// Names the value of `--relative-to`.
-    pub(super) fn baseline_label(&self) -> Option<String> {
-        let Baselines { dimension, rows } = self.baselines.as_ref()?;
+    pub(super) fn reference_label(&self) -> Option<String> {
+        let References { dimension, rows } = self.references.as_ref()?;
         Some(label(rows[0], &[dimension]))
     }
 
     /// Returns the closest counterpart of a row, unless several are equally close.
-    pub(super) fn baseline(&self, row: Row) -> Option<Row> {
-        let Baselines { dimension, rows } = self.baselines.as_ref()?;
+    pub(super) fn reference(&self, row: Row) -> Option<Row> {
+        let References { dimension, rows } = self.references.as_ref()?;
         let mut candidates = rows.clone();
         candidates.retain(|other| self.is_counterpart(row, *other, dimension));
         let alike = grouped_by(candidates, |other| self.distance(row, *other));
@@ -54,8 +54,10 @@ impl Selection<'_> {
         let is_by_system = changed.setting == Some(Setting::System);
         self.differences(row, other).all(|dimension| {
             let is_lacking = dimension.value(row).and(dimension.value(other)).is_none()
-                && dimension.role != Role::Load;
-            dimension == changed || dimension.role == Role::Tiebreak || is_by_system && is_lacking
+                && dimension.kind != DimensionKind::Load;
+            dimension == changed
+                || dimension.kind == DimensionKind::Tiebreak
+                || is_by_system && is_lacking
         })
     }
 
@@ -72,30 +74,30 @@ impl Selection<'_> {
         }
     }
 
-    /// Like [`Selection::read`], divided by the baseline. Returns `None` without `--relative-to`.
+    /// Like [`Selection::read`], divided by the reference. Returns `None` without `--relative-to`.
     pub(super) fn ratio(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
-        let changed = self.baselines.as_ref()?.dimension;
+        let changed = self.references.as_ref()?.dimension;
         let reading = self
             .read(row, metric)
             .filter(|reading| !reading.is_lacking())?;
         let mut flags = reading.flags;
         let mut estimate = None;
-        if let Some(baseline) = self.baseline(row)
-            && let Some(divisor) = self.read(baseline, metric)
+        if let Some(reference) = self.reference(row)
+            && let Some(divisor) = self.read(reference, metric)
             && !divisor.flags.contains(&Flag::LowerBound)
-            && let Some(mut ratio) = self.dataset.ratio(row, baseline, metric)
+            && let Some(mut ratio) = self.dataset.ratio(row, reference, metric)
         {
-            // An overloaded baseline does not make this row overloaded.
+            // An overloaded reference does not make this row overloaded.
             flags.extend(
                 divisor
                     .flags
                     .iter()
                     .filter(|flag| **flag != Flag::Overloaded),
             );
-            if !self.dataset.are_comparable(row, baseline, changed) {
+            if !self.dataset.are_comparable(row, reference, changed) {
                 flags.push(Flag::NotComparable);
             }
-            if self.without_intervals || row == baseline || flags.contains(&Flag::LowerBound) {
+            if self.without_intervals || row == reference || flags.contains(&Flag::LowerBound) {
                 ratio.interval = None;
             }
             estimate = Some(ratio);

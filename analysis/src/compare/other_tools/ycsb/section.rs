@@ -1,8 +1,8 @@
 //! Collects the values of one section, such as `[READ]`, for every `measurementtype`.
 
-use crate::compare::foreign::error::{Reason, Unreadable};
-use crate::compare::foreign::line::{Line, number};
-use crate::compare::foreign::operation::PrintedLatency;
+use crate::compare::other_tools::error::{Reason, Unreadable};
+use crate::compare::other_tools::line::{Line, number};
+use crate::compare::other_tools::operation::PrintedLatency;
 
 /// The statuses of successful operations; early versions have numbers.
 const SUCCEEDED: [&str; 3] = ["OK", "BATCHED_OK", "0"];
