@@ -28,7 +28,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use error::{Reason, Unreadable};
-use operation::Operation;
 use run::{Content, ToolRun};
 pub(super) use text::unreadable;
 use tool::Tool;

@@ -102,7 +102,7 @@ fn take_common(table: &mut Table) -> Vec<String> {
     // The workload and the system always stay.
     let mut at = 2;
     while at < table.columns.len() {
-        let column = table.columns[at];
+        let column = table.columns[at].clone();
         let mut values = distinct(table.rows.iter().map(|row| row[at].shown()));
         values.retain(|value| value != NOTHING);
         let clients = table.position("clients");

@@ -9,7 +9,7 @@ use telegraft_formats::results::cause::{Cause, DELAYED_ACK, DELAYED_ACK_ADVICE};
 use super::results::systems::SYNCED;
 use crate::groups::group::Group;
 use crate::input::op::SEND;
-use crate::input::run::{P50, Run};
+use crate::input::run::P50;
 use crate::input::system::has_system_file;
 use crate::lists::{listed, span, text_if};
 use crate::number::{all_digits, sig3, spread};

@@ -23,7 +23,7 @@ use super::config;
 use super::plan::Plan;
 use super::verdict::Facts;
 use crate::hosts::lock;
-use crate::jobs::run::all;
+use crate::jobs::run::sum_of_kinds;
 
 /// Returns the kinds of operations that clients do.
 pub(super) fn kinds(plan: &Plan) -> Vec<Kind> {
@@ -108,7 +108,7 @@ pub(super) fn write(
     let rows = kinds(facts.plan)
         .into_iter()
         .map(|kind| facts.row(Operation::Kind(kind), &total[kind.index()], verdict))
-        .chain([facts.row(Operation::All, &all(total), verdict)]);
+        .chain([facts.row(Operation::All, &sum_of_kinds(total), verdict)]);
     let mut measures = Measures::default();
     measures.record(Measurement::PausedMs, Some(paused.as_millis() as f64));
     let lines: Vec<_> = rows

@@ -157,7 +157,7 @@ impl<'a> Entry<'a> {
                 .is_some_and(|pooled| pooled.left_out > 0);
         let omits_failures = metric == Metric::Mean
             && group
-                .figure(self.op, Metric::ErrorRate)
+                .pooled(self.op, Metric::ErrorRate)
                 .known()
                 .is_some_and(|rate| rate.value > 0.0);
         let depends_on_load = metric != Metric::ElectionTime && self.op.as_str() != ELECTION;

@@ -406,7 +406,7 @@ fn effect(context: &Context<'_>, sizes: &[&Group<'_>]) -> Option<(String, Vec<Di
     let mut parts = Vec::new();
     let mut ratios = Vec::new();
     let named = [USUAL_REPLICAS, largest.config().replicas];
-    for more in sizes[1..]
+    for larger in sizes[1..]
         .iter()
         .filter(|cluster| named.contains(&cluster.config().replicas))
     {
