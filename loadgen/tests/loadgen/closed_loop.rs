@@ -14,7 +14,7 @@ use telegraft_loadgen::jobs::run::{Cluster, PlannedRun, Run, RunOptions};
 use tokio::time::Instant;
 
 use crate::support::{
-    Loadable, Reply, Scripted, client, set_up_clients, start_null, total, workload,
+    TestLoad, Reply, Scripted, client, set_up_clients, start_null, total, workload,
 };
 
 fn scenario(workload: Workload) -> Scenario {
@@ -45,7 +45,7 @@ async fn each_operation_in_the_window_is_counted_once() {
     );
     assert_eq!(clients[0].world().users.len(), 6);
 
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_millis(1_200));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_millis(1_200));
     loadable.warmup = Duration::from_millis(100);
     loadable.threads = 2;
     let (loaded, seconds) = loadable.run(clients).await;
@@ -103,7 +103,7 @@ async fn each_operation_in_the_window_is_counted_once() {
 async fn a_stop_ends_a_load_early() {
     let scenario = scenario(workload(2));
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.threads = 2;
     loadable.stop_after_a_second = true;
     let (_, seconds) = loadable.run(clients).await;
@@ -117,7 +117,7 @@ async fn a_stop_ends_a_load_early() {
 async fn after_a_stop_before_the_window_nothing_is_counted() {
     let scenario = scenario(workload(2));
     let clients = set_up_clients(&scenario, &start_null().await).await;
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.warmup = Duration::from_secs(3_600);
     loadable.stop = Stop::default();
     loadable.stop.stop();
@@ -131,7 +131,7 @@ async fn an_open_operation_at_the_end_is_unfinished_and_its_message_unknown() {
     let server = Scripted::start(|_| Reply::Hang).await;
     let scenario = scenario(sends());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.stop_after_a_second = true;
     let (loaded, seconds) = loadable.run(clients).await;
     let [send, ..] = total(&seconds);
@@ -146,7 +146,7 @@ async fn an_operation_that_waits_from_the_warm_up_on_is_counted() {
     let server = Scripted::start(|_| Reply::Hang).await;
     let scenario = scenario(sends());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let mut loadable = Loadable::new(&scenario, 7, Duration::from_secs(3_600));
+    let mut loadable = TestLoad::new(&scenario, 7, Duration::from_secs(3_600));
     loadable.warmup = Duration::from_millis(200);
     loadable.stop_after_a_second = true;
     let (_, seconds) = loadable.run(clients).await;
@@ -173,7 +173,7 @@ async fn failures_are_counted_by_reason() {
     .await;
     let scenario = scenario(sends());
     let clients = vec![client(&[&server.url], scenario.workload(), |_| {})];
-    let loadable = Loadable::new(&scenario, 7, Duration::from_millis(500));
+    let loadable = TestLoad::new(&scenario, 7, Duration::from_millis(500));
     let (_, seconds) = loadable.run(clients).await;
     let [send, ..] = total(&seconds);
     assert!(send.ok > 0 && send.failed > 0);

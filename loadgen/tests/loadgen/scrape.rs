@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, advance};
 
-use crate::support::{Reply, Scripted, Seen};
+use crate::support::{Reply, Scripted, ReceivedRequest};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a replica may take to respond.
@@ -101,7 +101,7 @@ type Responses = Option<(NodeStatus, String)>;
 /// Starts a replica that answers the nth scrape with the result of `respond`.
 async fn replica(respond: impl Fn(u64) -> Responses + Send + 'static) -> Scripted {
     let mut rounds = 0;
-    Scripted::start(move |seen: &Seen| {
+    Scripted::start(move |seen: &ReceivedRequest| {
         let round = rounds;
         let is_metrics = seen.path == "/metrics";
         let responses = respond(round);
@@ -553,7 +553,7 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     assert!(!task.is_finished());
     advance(Duration::from_millis(10)).await;
     let rows = (&mut task).await.unwrap().cluster;
-    assert_eq!(rows.iter().map(rates).collect::<Vec<_>>(), [RATES]);
+    assert_eq!(rows.iter().map(|row| rates(row)).collect::<Vec<_>>(), [RATES]);
     drop(_clock_guard);
 
     let server = start_leader().await;

@@ -86,9 +86,9 @@ impl Comparison {
         let letters = self.all_letters();
         let text = Column::text("", "");
         let number = Column::number("", "", "");
-        let columns = [vec![text; 2], vec![number; shown.len()], vec![text]].concat();
+        let columns = [vec![text.clone(); 2], vec![number; shown.len()], vec![text]].concat();
         let mut table = Table::new("", Text::default(), &columns);
-        // Column headers must be static texts, so the first row holds the real headers.
+        // The first row holds the headers.
         let [a, b] = self.letters;
         let mut headers = vec![Cell::text(""); 2];
         let header = |at: &Option<usize>| Cell::text(at.map_or(LEFT_OUT, |at| letters[at]));

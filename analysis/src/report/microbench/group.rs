@@ -223,7 +223,7 @@ impl Group<'_> {
             let (key_prefix, _) = kind.units();
             let mut rate = units.columns(key_prefix, "throughput", level);
             // The throughput's CI follows from that of the time, so only the data files have it.
-            rate[1] = rate[1].data_only();
+            rate[1] = rate[1].clone().data_only();
             columns.extend(rate);
         }
         columns.push(Column::number("change_percent", "change", "%"));

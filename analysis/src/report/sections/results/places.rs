@@ -309,7 +309,7 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     let mut labels = Vec::new();
     for row in &rows {
         let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(site_name, disk));
-        labels.push((id, label));
+        labels.push((id.clone(), label));
         let site = row
             .places
             .clients()

@@ -166,7 +166,7 @@ fn further_percentiles<S: Serializer>(
     let fields = all
         .iter()
         .map(|(at, us)| (Column::percentile("", *at).key, Milliseconds(*us)));
-    serializer.collect_map(fields.filter(|(key, _)| !["p50_ms", "p99_ms"].contains(key)))
+    serializer.collect_map(fields.filter(|(key, _)| !["p50_ms", "p99_ms"].contains(&key.as_ref())))
 }
 
 /// A latency as JSON has it.
