@@ -14,7 +14,7 @@ use telegraft_loadgen::jobs::run::{Cluster, PlannedRun, Run, RunOptions};
 use tokio::time::Instant;
 
 use crate::support::{
-    TestLoad, Reply, Scripted, client, set_up_clients, start_null, total, workload,
+    Reply, Scripted, TestLoad, client, set_up_clients, start_null, total, workload,
 };
 
 fn scenario(workload: Workload) -> Scenario {

@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, advance};
 
-use crate::support::{Reply, Scripted, ReceivedRequest};
+use crate::support::{ReceivedRequest, Reply, Scripted};
 
 const SECOND: Duration = Duration::from_secs(1);
 /// How long a replica may take to respond.
@@ -553,7 +553,10 @@ async fn the_last_second_of_a_run_is_not_lost_to_rounding() {
     assert!(!task.is_finished());
     advance(Duration::from_millis(10)).await;
     let rows = (&mut task).await.unwrap().cluster;
-    assert_eq!(rows.iter().map(|row| rates(row)).collect::<Vec<_>>(), [RATES]);
+    assert_eq!(
+        rows.iter().map(|row| rates(row)).collect::<Vec<_>>(),
+        [RATES]
+    );
     drop(_clock_guard);
 
     let server = start_leader().await;

@@ -226,7 +226,10 @@ fn table(rows: &[Row]) -> Table {
     let rows: Vec<Row> = rows.iter().map(Row::shown).collect();
     let mut contents = name_columns(&rows);
     contents.extend(result_columns(&rows));
-    let columns: Vec<Column> = contents.iter().map(|content| content.column.clone()).collect();
+    let columns: Vec<Column> = contents
+        .iter()
+        .map(|content| content.column.clone())
+        .collect();
     let mut table = Table::new("summary", Text::default(), &columns);
     for index in 0..rows.len() {
         table.row(

@@ -145,7 +145,10 @@ impl<'t> Builder<'t> {
 
     fn add_means(&mut self, measures: &[Measure<'_>]) {
         for measure in measures {
-            let column = measure.units.columns(&measure.stem, &measure.name, "95").remove(0);
+            let column = measure
+                .units
+                .columns(&measure.stem, &measure.name, "95")
+                .remove(0);
             self.add(column, |rows| {
                 outcome_cell(mean(&measure.column.numbers_in(rows)))
             });

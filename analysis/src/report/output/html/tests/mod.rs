@@ -146,7 +146,7 @@ fn text_from_files_is_escaped() {
     section.table(table);
     section.facts(vec![(HOSTILE.to_owned(), Text::plain(HOSTILE))]);
     section.blocks.push(Block::Links(vec![Link {
-        section: ("speed", HOSTILE.to_owned()),
+        section: ("speed".to_owned(), HOSTILE.to_owned()),
         text: Text::plain(HOSTILE),
     }]));
     section.blocks.push(Block::Code {
