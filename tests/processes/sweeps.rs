@@ -124,7 +124,7 @@ fn draw(kind: Kind, seed: u64, path: &Path) -> [Curve; 2] {
         fails_under_overload: random.random(),
         spoiled: random.random_range(0..RATES.len()),
     });
-    let results = ResultDir::create_at(path).unwrap();
+    let results = ResultDir::create_at(path).expect("the directory can be created");
     for trial in 1..=4 {
         let drift = random.random_range(0.9..1.1);
         for curve in &curves {
@@ -142,7 +142,7 @@ fn draw(kind: Kind, seed: u64, path: &Path) -> [Curve; 2] {
                 if kind == Kind::Elections {
                     results
                         .append_if_any(&[election(&send, 200.0 * scale)])
-                        .unwrap();
+                        .expect("the election can be written");
                     rows.push(RunRow {
                         op: "election".into(),
                         response_p50_us: LatencyUs::Known((200_000.0 * scale) as u64),
@@ -150,7 +150,7 @@ fn draw(kind: Kind, seed: u64, path: &Path) -> [Curve; 2] {
                     });
                 }
                 rows.insert(0, send);
-                results.append_run(&rows).unwrap();
+                results.append_run(&rows).expect("the run can be written");
             }
         }
     }
@@ -159,22 +159,23 @@ fn draw(kind: Kind, seed: u64, path: &Path) -> [Curve; 2] {
 
 /// Runs a command line that begins with `telegraft`, and returns its output.
 fn output(path: &Path, line: &str) -> Vec<u8> {
-    let words = shlex::split(line).unwrap();
+    let words = shlex::split(line).expect("the quotes are balanced");
     let ended = Command::new(BINARY)
         .args(&words[1..])
         .current_dir(path)
         .output()
-        .unwrap();
+        .expect("the binary starts");
     assert!(ended.status.success(), "{line}: {ended:?}");
     ended.stdout
 }
 
 fn json(path: &Path, line: &str) -> Value {
-    serde_json::from_slice(&output(path, &format!("{line} --format json"))).unwrap()
+    serde_json::from_slice(&output(path, &format!("{line} --format json")))
+        .expect("the output is JSON")
 }
 
 fn rows(table: &Value) -> &[Value] {
-    table["rows"].as_array().unwrap()
+    table["rows"].as_array().expect("a table has rows")
 }
 
 /// Finds a curve's row in a table.
@@ -185,7 +186,7 @@ fn row_of<'t>(table: &'t Value, curve: &Curve) -> Option<&'t Value> {
 
 /// Checks a curve's saturation point, and returns the number of rates that it sustains.
 fn check_saturation(table: &Value, curve: &Curve) -> usize {
-    let row = row_of(table, curve).unwrap();
+    let row = row_of(table, curve).expect("the curve has a row");
     let (sustained, overloaded) =
         RATES.split_at(RATES.partition_point(|rate| *rate <= curve.capacity_per_s));
     assert_eq!(row["sustained_per_s"].as_f64(), sustained.last().copied());
@@ -199,14 +200,16 @@ fn check_saturation(table: &Value, curve: &Curve) -> usize {
 
 /// Returns the text of a plot, which lists its values.
 fn description(file: &Path) -> String {
-    let svg = fs::read_to_string(file).unwrap();
-    let svg = roxmltree::Document::parse(&svg).unwrap();
+    let svg = fs::read_to_string(file).expect("the plot exists");
+    let svg = roxmltree::Document::parse(&svg).expect("the plot is XML");
     let text = svg.descendants().find(|node| node.has_tag_name("desc"));
-    text.unwrap().text().unwrap().to_owned()
+    text.and_then(|node| node.text())
+        .expect("the plot has a description")
+        .to_owned()
 }
 
 fn check_commands(path: &Path, tables: &Value) {
-    let page = fs::read_to_string(path.join("report.md")).unwrap();
+    let page = fs::read_to_string(path.join("report.md")).expect("the report exists");
     let mut figure = "";
     let mut plots = 0;
     let mut results = Value::Null;
@@ -234,7 +237,7 @@ fn check_commands(path: &Path, tables: &Value) {
     assert!(plots >= 2, "{page}");
     assert_eq!(rows(&tables["results"]).len(), REPLICAS.len() * RATES.len());
     for (at, row) in rows(&tables["results"]).iter().enumerate() {
-        for (key, value) in row.as_object().unwrap() {
+        for (key, value) in row.as_object().expect("a row is an object") {
             let repeated = &results["rows"][at][key];
             // The report has a marked value as text, with three digits.
             match value
@@ -242,7 +245,7 @@ fn check_commands(path: &Path, tables: &Value) {
                 .map(|text| text.replace(['⚠', ' ', ','], "").parse::<f64>())
             {
                 Some(Ok(marked)) => {
-                    let gap = (repeated.as_f64().unwrap() - marked).abs();
+                    let gap = (repeated.as_f64().expect("the value is a number") - marked).abs();
                     assert!(gap <= marked * 0.005, "{key} in {row}");
                 }
                 Some(Err(_)) => assert!(repeated.is_null(), "{key} in {row}"),
@@ -253,7 +256,7 @@ fn check_commands(path: &Path, tables: &Value) {
     for effect in rows(&tables["effects"]) {
         let mut cells = ratios
             .iter()
-            .flat_map(|row| row.as_object().unwrap().values());
+            .flat_map(|row| row.as_object().expect("a row is an object").values());
         assert!(cells.any(|cell| *cell == effect["ratio"]), "{effect}");
     }
 }
@@ -261,7 +264,7 @@ fn check_commands(path: &Path, tables: &Value) {
 fn check(kind: Kind, metric: &str) {
     for seed in 0..SEEDS {
         println!("seed {seed}");
-        let dir = TempDir::new().unwrap();
+        let dir = TempDir::new().expect("a directory can be created");
         let curves = draw(kind, seed, dir.path());
         let tables = &json(dir.path(), "telegraft report .")["tables"];
         for curve in &curves {
@@ -273,7 +276,8 @@ fn check(kind: Kind, metric: &str) {
             assert_eq!(effect.is_some(), points > 1, "{}", tables["effects"]);
             if let Some(effect) = effect {
                 let planted = curve.step.powf(points as f64 - 1.0);
-                let error = effect["ratio"].as_f64().unwrap() / planted - 1.0;
+                let error =
+                    effect["ratio"].as_f64().expect("the ratio is a number") / planted - 1.0;
                 assert!(error.abs() < 0.03, "{planted} is not {effect}");
                 assert_eq!(
                     [&effect["metric"], &effect["verdict"]],
