@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use telegraft_formats::results::{EventKind, EventRow};
 use telegraft_formats::workload::FaultTarget;
 
+use super::group::Group;
 use crate::input::run::Run;
 
 /// Returns the events that begin a fault. Only these name the role of their replica.
@@ -20,6 +21,11 @@ pub(crate) fn hits_leader(fault: &EventRow) -> bool {
 /// Whether the only fault hit the leader, and left a majority.
 pub(crate) fn is_one_failover(run: &Run) -> bool {
     injected(run).count() == 1 && injected(run).all(hits_leader) && !lost_quorum(run)
+}
+
+/// Whether a valid trial lost its quorum. The schedule of faults then decides the outage.
+pub(crate) fn any_lost_quorum(group: &Group<'_>) -> bool {
+    group.valid_runs.iter().copied().any(lost_quorum)
 }
 
 /// Whether the faults left no majority of the voters at some time.

@@ -7,6 +7,7 @@
 use telegraft_formats::results::Percentile;
 use telegraft_formats::settings::Setting;
 
+use super::faults::any_lost_quorum;
 use super::group::Group;
 use super::metric::Metric;
 use super::pairing::{Change, Difference, difference};
@@ -43,9 +44,9 @@ fn highest_peak<'g>(groups: &[&'g Group<'g>]) -> Option<Peak<'g>> {
 /// Where a curve of rising rates saturates.
 #[derive(Debug)]
 pub(crate) struct Saturation {
-    /// The highest offered rate that the cluster kept up with.
+    /// The highest offered rate that the cluster kept up with, below any that overloaded it.
     pub(crate) sustained_per_s: Option<f64>,
-    /// The lowest rate above it that overloaded the cluster.
+    /// The lowest rate that overloaded the cluster.
     pub(crate) overloaded_per_s: Option<f64>,
     /// The highest throughput at any rate.
     pub(crate) peak_per_s: Option<f64>,
@@ -56,11 +57,14 @@ impl Saturation {
         // Skip rates without a measured throughput, such as those that saturated the generator.
         let mut measured = curve.to_vec();
         measured.retain(|group| achieved_per_s(group).is_some());
-        let last_sustained = measured.iter().rposition(|group| !group.is_overloaded());
+        let sustained = measured
+            .iter()
+            .take_while(|group| !group.is_overloaded())
+            .count();
         let offered = |at: usize| measured.get(at)?.config().target_rate_per_s;
         Saturation {
-            sustained_per_s: last_sustained.and_then(offered),
-            overloaded_per_s: offered(last_sustained.map_or(0, |at| at + 1)),
+            sustained_per_s: sustained.checked_sub(1).and_then(offered),
+            overloaded_per_s: offered(sustained),
             peak_per_s: curve
                 .iter()
                 .copied()
@@ -77,7 +81,8 @@ fn achieved_per_s(group: &Group<'_>) -> Option<f64> {
 }
 
 /// Returns the metrics that show a setting's effect on a curve, each with its points. Under
-/// overload, latency only grows with the run's duration, so throughput takes its place.
+/// overload, latency only grows with the run's duration, so throughput takes its place. An outage
+/// without a quorum says nothing about a setting.
 pub(crate) fn judged_by<'g>(
     curve: &[&'g Group<'g>],
     setting: Setting,
@@ -86,6 +91,9 @@ pub(crate) fn judged_by<'g>(
     let mut points = curve.to_vec();
     if matches!(leading, Metric::Response(_) | Metric::DeliveryLatency) {
         points.retain(|group| !group.is_overloaded());
+    } else if leading == Metric::Outage {
+        points.retain(|group| !any_lost_quorum(group));
+        return vec![(leading, points)];
     }
     // In a sweep of rates, the saturation table already shows the throughput under overload.
     if points.len() == curve.len() || setting == Setting::Rate {
@@ -152,17 +160,13 @@ pub(crate) fn effects<'g>(
     curves: &[Vec<&'g Group<'g>>],
     tail: Percentile,
 ) -> Vec<Effect<'g>> {
-    let leading = curves.iter().map(|curve| match curve[0].leading_metric() {
-        // Throughput comes first, but `points` drops it for an open loop that keeps up.
-        Metric::Response(_) => Metric::AchievedPerS,
-        metric => metric,
-    });
+    let leading = curves.iter().map(|curve| curve[0].leading_metric());
     let usual = [Metric::AchievedPerS, Metric::P50, Metric::Response(tail)];
     let mut by_metric = Vec::new();
     let mut p_values = Vec::new();
     let mut tests = 0;
     for metric in distinct(leading.chain(usual)) {
-        let curves = curves.iter().map(|curve| points(curve, setting, metric));
+        let curves = curves.iter().map(|curve| points(curve, metric));
         let curves: Vec<_> = curves.filter(|curve| curve.len() > 1).collect();
         let mut steps = Vec::new();
         for curve in &curves {
@@ -188,17 +192,16 @@ fn pair_count(count: usize) -> usize {
 
 /// Returns the points of a curve at which a metric is meaningful. An open loop that keeps up has
 /// the throughput that it was offered, and one that falls behind has a latency that grows with the
-/// run's duration. Along the rate, that growth is the finding.
-fn points<'g>(curve: &[&'g Group<'g>], setting: Setting, metric: Metric) -> Vec<&'g Group<'g>> {
-    let by_latency = |group: &Group<'_>| group.keeps_up() || setting == Setting::Rate;
+/// run's duration.
+fn points<'g>(curve: &[&'g Group<'g>], metric: Metric) -> Vec<&'g Group<'g>> {
     let mut points = curve.to_vec();
     if metric == Metric::AchievedPerS {
         let mut valid = curve.iter().filter(|group| !group.valid_runs.is_empty());
-        if valid.all(|group| by_latency(group)) {
+        if valid.all(|group| group.keeps_up()) {
             points.clear();
         }
     } else if let Metric::Response(_) = metric {
-        points.retain(|group| by_latency(group) && !group.measure(ALL, metric).has_few_samples);
+        points.retain(|group| group.keeps_up() && !group.measure(ALL, metric).has_few_samples);
     }
     points.retain(|group| group.pooled(ALL, metric).known().is_some());
     points

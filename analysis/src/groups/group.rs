@@ -85,6 +85,17 @@ impl<'a> Group<'a> {
         self.config().arrival != CLOSED
     }
 
+    /// Returns the trials whose throughput the tables show, or all if there is none.
+    fn measured_runs(&self) -> Vec<&'a Run> {
+        let mut runs = self.runs.clone();
+        runs.retain(|run| run.is_valid_but_for_errors());
+        if runs.is_empty() {
+            self.runs.clone()
+        } else {
+            runs
+        }
+    }
+
     /// Whether it is an open loop that served its offered load in most trials.
     pub(crate) fn keeps_up(&self) -> bool {
         let falls_behind = |run: &&&Run| {
@@ -92,7 +103,8 @@ impl<'a> Group<'a> {
             let served = run.ok_per_s() * run.config().duration_s;
             overload(run.line()).is_some() || served < offered * MIN_SERVED
         };
-        self.is_open() && self.runs.iter().filter(falls_behind).count() * 2 < self.runs.len()
+        let runs = self.measured_runs();
+        self.is_open() && runs.iter().filter(falls_behind).count() * 2 < runs.len()
     }
 
     /// Whether it is an open loop that fell behind or had too many errors in at least half of its
@@ -108,7 +120,7 @@ impl<'a> Group<'a> {
             .runs
             .iter()
             .filter(|run| !run.valid() && run.is_valid_but_for_errors());
-        !self.keeps_up() || with_errors.count() * 2 >= self.runs.len()
+        !self.keeps_up() || with_errors.count() * 2 >= self.measured_runs().len()
     }
 
     /// Returns the index of the first directory that has one of its runs.

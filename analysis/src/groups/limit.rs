@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use telegraft_formats::results::RunVerdict;
 use telegraft_formats::results::cause::{Cause, SCARCE, processors_used};
+use telegraft_formats::results::{RunVerdict, SettingValue};
+use telegraft_formats::settings::Setting;
 use telegraft_formats::systems::Promise;
 
 use crate::groups::settings::CLOSED;
@@ -60,6 +61,7 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
     for cause in run.causes() {
         match cause {
             Cause::Generator(share) => return Some(Limit::By(Resource::Generator, share.min(1.0))),
+            Cause::Connections(..) if is_capped_by_disk(run) => is_behind = true,
             Cause::Connections(..) => return Some(Limit::Connections),
             Cause::OtherPrograms(share) => cpu_bottleneck = (Resource::OtherPrograms, share),
             Cause::Overload(_) | Cause::Backlog(..) => is_behind = true,
@@ -90,6 +92,17 @@ pub(crate) fn limit(run: &Run) -> Option<Limit> {
         return knows_disk.then_some(Limit::Nothing);
     };
     Some(Limit::By(resource, utilization.min(1.0)))
+}
+
+/// Whether the disk was busy with full batches, so that more connections would only queue. Two
+/// batches are in flight: one is synced while the next one fills.
+pub(crate) fn is_capped_by_disk(run: &Run) -> bool {
+    let row = run.config();
+    let Some(SettingValue::Number(batch)) = Setting::Batch.of(row) else {
+        return false;
+    };
+    2.0 * batch <= row.connections as f64
+        && quorum_disk(run).is_some_and(|disk| disk.utilization >= DISK_THRESHOLD)
 }
 
 /// Returns the fraction of its CPU limit that the leader used, or the mean over the replicas of a

@@ -273,3 +273,18 @@ fn the_report_and_the_paper_name_failed_and_repeated_runs() {
     record("absent-t2", FailureKind::Violation);
     assert_eq!(json(dir.path())["summary"]["consistent"], false);
 }
+
+#[test]
+fn an_outage_without_a_quorum_is_neither_compared_nor_in_the_abstract() {
+    for (replicas, has_quorum) in [(2, false), (3, true)] {
+        let dir = with_fault("kill", "leader", &[(replicas, 1, 2_000), (5, 1, 400)]);
+        let summary = json(dir.path())["summary"].to_string();
+        assert_eq!(
+            summary.contains("lowers write outage"),
+            has_quorum,
+            "{summary}"
+        );
+        let text = paper(dir.path())("abstract");
+        assert_eq!(text.contains("are unavailable"), has_quorum, "{text}");
+    }
+}

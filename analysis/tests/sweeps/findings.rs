@@ -209,3 +209,25 @@ fn of_many_comparisons_a_terminal_names_the_extremes() {
     assert!(!text.contains("5 clients"), "{text}");
     assert_has(&draft.report().markdown, &["| 1 → 3 | 5 clients | 0.200 |"]);
 }
+
+#[test]
+fn a_curve_saturates_at_the_first_rate_whose_valid_trials_fall_behind() {
+    let variants = [1_000_u32, 2_000, 3_000].map(|rate| {
+        variant(move |row| {
+            row.arrival = "open".into();
+            row.target_rate_per_s = Some(f64::from(rate));
+            match (rate, row.trial) {
+                (2_000, 1) => row.unfinished = 465,
+                (2_000, _) => row.verdict = "invalid:generator-saturated".into(),
+                _ => {}
+            }
+        })
+    });
+    let dir = tempfile::tempdir().unwrap();
+    sweep(dir.path(), 3, &variants);
+    let report = json(&report::draft(&[dir.path().to_owned()]).unwrap());
+    let row = &report["tables"]["saturation"]["rows"][0];
+    assert_eq!(row["sustained_per_s"].as_f64(), Some(1_000.0), "{row}");
+    assert_eq!(row["overloaded_per_s"].as_f64(), Some(2_000.0), "{row}");
+    assert_eq!(report["effects"][0]["metric"], "p50_ms");
+}

@@ -55,6 +55,9 @@ pub(super) fn paragraphs(
         .flatten()
         .any(|conclusion| !conclusion.caveats.is_empty())
         || !caveats::sentences(context, &covered).is_empty()
+        || covered
+            .iter()
+            .any(|group| group.valid_runs.len() < group.runs.len())
         || caveats::delayed_ack(&context.all()).is_some()
         || versions.is_some_and(|versions| !versions.caveats().is_empty());
     let [consensus, replicas, actor_design] = lessons;

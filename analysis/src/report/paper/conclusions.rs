@@ -340,6 +340,8 @@ fn on_latency(context: &Context<'_>) -> Option<Conclusion> {
 /// Gives the highest lower bound and its median, if the bound explains most of that median.
 fn dominant_delay(context: &Context<'_>) -> Option<String> {
     let mut bounds = floor::measured(context);
+    let unreliable = floor::unreliable_directories(context);
+    bounds.retain(|(group, _)| !unreliable.contains(&group.directory()));
     bounds.retain(|(group, _)| Claim::LatencyCause.is_allowed(context, group));
     let (group, bound_ms) = bounds.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let p50_ms = floor::p50_ms(group)?;

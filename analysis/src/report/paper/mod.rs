@@ -388,7 +388,14 @@ fn answer(part: &PaperSection, data: &Data) -> String {
     };
     let text: String = part.answer.iter().map(paragraph).collect();
     let lack = part.lack.map_or(String::new(), advised);
-    let caveats = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
+    let stated = distinct(part.tables.iter().flat_map(|table| table.caveats.clone()));
+    // A table with more rows may repeat a caveat, and add a sentence to it.
+    let mut caveats = stated.clone();
+    caveats.retain(|caveat| {
+        !stated
+            .iter()
+            .any(|other| other != caveat && other.starts_with(caveat.as_str()))
+    });
     let caveats = match caveats.join(" ").as_str() {
         "" => String::new(),
         all => "\n".to_owned() + &paragraph(&Text::parse("*Caveats.* ").then(Text::plain(all))),

@@ -56,6 +56,7 @@ fn values(setting: Setting, groups: &[&Group<'_>]) -> String {
         _ => listed(&values, "and"),
     };
     let title = match setting {
+        Setting::Rate => "offered rate in ops/s",
         Setting::Rtt => "added RTT",
         Setting::ClientRtt => "added client RTT",
         _ => setting.names().title,
@@ -83,7 +84,8 @@ pub(super) fn show_only_results(
     document: &Document,
     sections: &mut [PaperSection],
 ) {
-    let leading_section = match context.groups.first().map(Group::leading_metric) {
+    let groups = sweep::groups(context);
+    let leading_section = match groups.first().map(|group| group.leading_metric()) {
         Some(Metric::OkPerS | Metric::AchievedPerS) => "speed",
         Some(Metric::ElectionTime) => "elections",
         _ => "latency",
@@ -118,6 +120,10 @@ pub(super) fn show_only_results(
         } else if !section.tables.is_empty() {
             // The references to the tables and figures are the whole answer.
             section.answer.push(Text::default());
+        } else if section.name == "replicas" && !context.curves_of(Setting::Replicas).is_empty() {
+            section
+                .answer
+                .push(Text::plain("The table of results has each cluster size."));
         }
     }
 }

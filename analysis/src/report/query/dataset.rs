@@ -21,6 +21,11 @@ pub(crate) trait Dataset {
     /// Finds a metric by its name. It may be one that [`Dataset::metrics`] does not list, such as a
     /// rare percentile.
     fn metric(&self, name: &str) -> Option<MetricInfo>;
+
+    /// Names the dimension of the query that rules out other metrics than the listed ones.
+    fn metrics_limited_by(&self) -> Option<&'static str> {
+        None
+    }
     /// Returns `None` if the metric does not apply to the row.
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading>;
     fn ratio(&self, row: Row, reference: Row, metric: &MetricInfo) -> Option<Estimate>;
@@ -151,6 +156,8 @@ pub(crate) enum Flag {
     FewSamples,
     #[strum(to_string = "invalid runs left out")]
     InvalidRuns,
+    #[strum(to_string = "the baseline leaves out invalid runs")]
+    InvalidReferenceRuns,
     #[strum(to_string = "invalid runs with errors included")]
     RunsWithErrors,
     #[strum(to_string = "overloaded")]

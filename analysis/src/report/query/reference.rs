@@ -87,13 +87,14 @@ impl Selection<'_> {
             && !divisor.flags.contains(&Flag::LowerBound)
             && let Some(mut ratio) = self.dataset.ratio(row, reference, metric)
         {
-            // An overloaded reference does not make this row overloaded.
-            flags.extend(
-                divisor
-                    .flags
-                    .iter()
-                    .filter(|flag| **flag != Flag::Overloaded),
-            );
+            for flag in divisor.flags {
+                match flag {
+                    // An overloaded reference does not make this row overloaded.
+                    Flag::Overloaded => {}
+                    Flag::InvalidRuns if row != reference => flags.push(Flag::InvalidReferenceRuns),
+                    _ => flags.push(flag),
+                }
+            }
             if !self.dataset.are_comparable(row, reference, changed) {
                 flags.push(Flag::NotComparable);
             }

@@ -183,7 +183,13 @@ impl<'a> Selection<'a> {
     }
 
     pub(super) fn unknown_metric(&self, name: &str) -> QueryError {
-        unknown("metric", name, self.metric_names())
+        match self.dataset.metrics_limited_by() {
+            Some(dimension) => QueryError::Conflict(format!(
+                "{name:?} is not measured by {dimension}. Leave out {dimension}, or choose from: {}",
+                self.metric_names().join(", ")
+            )),
+            None => unknown("metric", name, self.metric_names()),
+        }
     }
 
     /// Finds the metrics with these names, or the default ones. Drops the rows to which none

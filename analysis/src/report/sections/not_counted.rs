@@ -14,7 +14,8 @@ use crate::report::wording::context::Context;
 use crate::report::wording::phrases::capitalized;
 
 const CAPTION: &str = "\
-These results appear only here and in the table of all runs, because they do not measure the system reliably.";
+These runs do not measure the system reliably. Other tables use only their elections and, where marked, the throughput \
+and error rate of runs with errors.";
 
 const COLUMNS: [Column; 6] = [
     Column::text("run", "run"),

@@ -86,6 +86,8 @@ impl Claim {
             Claim::LatencyCause => is_normal && is_closed && group.config().clients == 1,
             Claim::FailoverTime => {
                 !is_overload
+                    && !group.is_overloaded()
+                    && !group.valid_runs.is_empty()
                     && group
                         .valid_runs
                         .iter()

@@ -12,7 +12,7 @@ use crate::report::wording::context::Context;
 
 const RUNS_CAPTION: &str = "\
 The audit compares what every replica holds with what was acknowledged. Runs marked ⚠ are \
-excluded from the other tables.";
+invalid.";
 
 const VALIDITY_CAPTION: &str = "\
 Times are p99. *Schedule lag*: how late operations were issued. *Queue*: the wait for a connection. \

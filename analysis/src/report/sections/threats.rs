@@ -115,7 +115,7 @@ fn generator(runs: &[Run]) -> Option<String> {
 }
 
 /// Reports a disk that stalls even without load, if replicas synced to it.
-pub(super) fn stalling_disk(context: &Context<'_>) -> Option<String> {
+fn stalling_disk(context: &Context<'_>) -> Option<String> {
     let syncs_here = |run: &&Run| is_local(run) && run.config().durability == LogStorage::Fsync;
     let runs = context.data.runs.iter().filter(syncs_here);
     let mut probes = runs.filter_map(|run| context.data.sources[run.source].sync_stalls);

@@ -8,7 +8,7 @@ use super::results::{
     actors, capacity, delivery, efficiency, elections, failover, find_max, floor, growth, latency,
     places, replica_costs, replicas, settings, slos, speed, stages, sweep, systems, transports,
 };
-use super::{figures, original, over_time, runs, sweep_figures, threats, workload_figure};
+use super::{figures, original, over_time, runs, sweep_figures, workload_figure};
 use crate::groups::metric::Metric;
 use crate::lists::distinct;
 use crate::report::document::{Block, Figure, Section, Table, TableId, Text};
@@ -21,6 +21,8 @@ use crate::report::wording::varied::Varied;
 struct Topic {
     anchor: &'static str,
     title: &'static str,
+    /// The table that replaces a long answer in a sweep.
+    table: TableId,
     /// The sentences that begin the section. The summary has them too. The first context is
     /// [`Context::for_answers`]. The second has all results, for ranks and for comparisons that
     /// name each system.
@@ -55,6 +57,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "speed",
         title: "How fast is the cluster?",
+        table: TableId::Results,
         answers: |context, _| speed_answers(context),
         content: |context, section| {
             section.figures(capacity::figures(context));
@@ -74,17 +77,16 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "latency",
         title: "How long does an operation take?",
+        table: TableId::Results,
         answers: |context, _| {
             let rank = subject_if(delivery::is_the_subject(context));
             ranked(rank, Question::Latency, latency::answer(context))
         },
         content: |context, section| {
             section.table(delivery::table(context));
-            let mut findings = latency::findings(context);
-            findings.extend(threats::stalling_disk(context).map(Text::plain));
-            section.list(findings);
+            section.list(latency::findings(context));
             figures::add_to_latency(context, section);
-            section.table(latency::response(context));
+            answer_with(section, latency::response(context));
             section.appendix(latency::intervals(context));
             section.table(latency::open(context));
             section.appendix(latency::service(context));
@@ -96,6 +98,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "replicas",
         title: "What do more replicas change?",
+        table: TableId::Results,
         answers: |context, all| {
             let rank = setting_rank(all, Setting::Replicas);
             if are_replicas_a_setting(context) {
@@ -117,6 +120,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "settings",
         title: "What do the workload and the settings change?",
+        table: TableId::Results,
         answers: settings_answers,
         content: |context, section| {
             section.figures(plots(context, |varied| {
@@ -143,6 +147,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "places",
         title: "What does geo-distribution cost?",
+        table: TableId::Places,
         answers: |context, _| {
             let texts = places::answers(context);
             let rank = match places::is_the_subject(context) {
@@ -154,12 +159,16 @@ const TOPICS: [Topic; 11] = [
         },
         content: |context, section| {
             section.warnings(places::warnings(context));
-            section.table(places::table(context));
+            answer_with(section, places::table(context));
+            if !places::has_sites(context) {
+                section.title = "What does one slow disk cost?".into();
+            }
         },
     },
     Topic {
         anchor: "failover",
         title: "How long do writes fail after a fault?",
+        table: TableId::Failover,
         answers: |context, all| {
             // If systems are compared, this answer compares them too, and follows the one on their
             // speed.
@@ -180,6 +189,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "elections",
         title: "How long does an election take?",
+        table: TableId::Elections,
         answers: |context, _| {
             // A new variant would break the public `Question`, and an election is part of a
             // failover.
@@ -196,6 +206,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "actors",
         title: "How does the actor model serve Raft?",
+        table: TableId::Actors,
         // The experiment varies the settings of the actor.
         answers: |context, _| ranked(Rank::Usual, Question::Sweep, actors::answer(context)),
         content: |context, section| {
@@ -207,6 +218,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "growth",
         title: "What does a large log cost?",
+        table: TableId::Growth,
         answers: |context, _| ranked(Rank::Usual, Question::Latency, growth::answer(context)),
         content: |context, section| {
             section.list(growth::findings(context));
@@ -216,6 +228,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "systems",
         title: "How do other systems compare?",
+        table: TableId::Systems,
         answers: |_, all| {
             let rank = setting_rank(all, Setting::System);
             ranked(rank, Question::Systems, systems::answer(all))
@@ -231,6 +244,7 @@ const TOPICS: [Topic; 11] = [
     Topic {
         anchor: "original",
         title: "How does it compare with the original?",
+        table: TableId::Original,
         answers: |_, _| Vec::new(),
         content: |context, section| section.table(original::table(context)),
     },
@@ -376,9 +390,11 @@ fn by_topic(context: &Context<'_>) -> [Vec<Ranked>; TOPICS.len()] {
         all.iter_mut().for_each(|answers| answers.retain(is_alone));
     }
     if context.is_sweep() {
-        for (_, answer) in all.iter_mut().flatten() {
-            if answer.question != Question::Limit {
-                answer.text = if_short(answer.text.clone()).unwrap_or(pointer(TableId::Results));
+        for (topic, answers) in TOPICS.iter().zip(&mut all) {
+            for (_, answer) in answers {
+                if answer.question != Question::Limit {
+                    answer.text = if_short(answer.text.clone()).unwrap_or(pointer(topic.table));
+                }
             }
         }
     }

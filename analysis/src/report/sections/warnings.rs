@@ -8,6 +8,7 @@ use super::results::{delivery, slos};
 use super::{disturbed, own_program, precision};
 use crate::groups::causes::{mixed_rates, summarise};
 use crate::groups::faults;
+use crate::groups::limit::is_capped_by_disk;
 use crate::input::run::Run;
 use crate::lists::{distinct, listed};
 use crate::report::document::Text;
@@ -131,6 +132,7 @@ pub(super) fn advice(
         {
             String::new()
         }
+        Cause::Connections(..) if context.data.runs.iter().any(is_capped_by_disk) => String::new(),
         _ => audience.advice(cause.advice(arrival)),
     }
 }

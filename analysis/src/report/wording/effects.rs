@@ -27,6 +27,8 @@ const CAPTION: &str = "Each ratio is the metric after the change, divided by the
 const PER_TRIAL: &str =
     "Ratios are computed per trial, so they can differ from the pooled results.";
 
+const LEFT_OUT: &str = "Left out: values that have no ratio, such as zero or an unknown one.";
+
 const BORDERLINE: &str = "Borderline: not significant once corrected for multiple comparisons.";
 
 const COLUMNS: [Column; 7] = [
@@ -255,6 +257,10 @@ fn tabulate(rows: &[(&Comparison, Verdict)]) -> Table {
     }
     if !rows.iter().all(|(row, _)| row.is_quotient_of_rows()) {
         table.notes.push(Text::plain(PER_TRIAL));
+    }
+    let mut points = rows.iter().flat_map(|(row, _)| &row.curve.points);
+    if points.any(|(_, value)| *value <= 0.0) {
+        table.notes.push(Text::plain(LEFT_OUT));
     }
     if rows
         .iter()

@@ -80,6 +80,10 @@ impl Dataset for Results<'_> {
         self.find_metric(name)
     }
 
+    fn metrics_limited_by(&self) -> Option<&'static str> {
+        self.split.by_role.then_some(ROLE)
+    }
+
     fn read(&self, row: Row, metric: &MetricInfo) -> Option<Reading> {
         self.entries[row].read(metric)
     }

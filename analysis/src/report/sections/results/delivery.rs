@@ -65,7 +65,10 @@ pub(crate) fn answer(context: &Context<'_>, directory: usize) -> Option<String> 
             _ => format!("{} ({name})", percentile(P50)?),
         })
     };
-    let medians: Vec<String> = groups.iter().filter_map(median).take(MAX_NAMED).collect();
+    let medians: Vec<String> = groups.iter().filter_map(median).collect();
+    if medians.len() > MAX_NAMED {
+        return Some(format!("See the table “{}”.", TableId::Delivery.title()));
+    }
     let text = format!(
         "Median end-to-end delivery latency is {}.",
         listed(&medians, "and")

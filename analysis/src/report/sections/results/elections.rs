@@ -215,10 +215,13 @@ impl Clause {
 pub(crate) fn answer(context: &Context<'_>) -> Option<String> {
     let all = of_first_directory(measured(context), |elections| elections.group.directory());
     let last = all.last()?.group;
+    if all.len() > MAX_NAMED {
+        return Some(format!("See the table “{}”.", TableId::Elections.title()));
+    }
     let is_shared =
         |setting: Setting| !setting.varies(all.iter().map(|elections| elections.group.config()));
     let mut clauses: Vec<Clause> = Vec::new();
-    for (nth, elections) in all.iter().enumerate().take(MAX_NAMED) {
+    for (nth, elections) in all.iter().enumerate() {
         let time = match percentile(&elections.elected(), 50) {
             ms if ms.is_finite() => sig3(ms),
             _ => format!("more than {}", all_digits(elections.limit_ms())),
@@ -362,6 +365,8 @@ pub(crate) fn table(context: &Context<'_>) -> Table {
     let mut table = Table {
         // The standard caption gives the duration of the load, which is irrelevant to elections.
         caption: Text::parse(&[CAPTION, if has_trials { TRIALS } else { "" }].concat()),
+        // The standard note excludes runs with an invalid load, but their elections count.
+        notes: Vec::new(),
         ..context.table(TableId::Elections, "", &groups, &COLUMNS)
     };
     let time = |ms: f64| match ms {

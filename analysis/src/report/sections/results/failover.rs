@@ -4,7 +4,7 @@ use telegraft_formats::results::{EventKind, EventRow, Measurement, RunRow};
 use telegraft_formats::settings::Setting;
 
 use super::systems::side_by_side;
-use crate::groups::faults::{injected, lost_quorum};
+use crate::groups::faults::{any_lost_quorum, injected, lost_quorum};
 use crate::groups::group::Group;
 use crate::input::run::{JITTER_MS, Run};
 use crate::lists::{distinct, grouped_by, listed, span, text_if};
@@ -267,6 +267,9 @@ pub(crate) fn scenario(context: &Context<'_>, group: &Group<'_>) -> String {
 /// Gives the usual cluster's mean outage, without the details of its load.
 pub(crate) fn outage_for_abstract(context: &Context<'_>) -> Option<String> {
     let group = usual(context)?[0];
+    if any_lost_quorum(group) {
+        return None;
+    }
     let fault = scenario(context, group);
     let ms = rounded(outage_ms(group)?);
     if !is_outage(group) {
@@ -415,6 +418,9 @@ fn new_leader(group: &Group<'_>) -> String {
 /// Returns a further sentence if the clients' time limit may explain an outage. A killed replica
 /// closes its connections, so no client waits for it.
 pub(super) fn client_limit(group: &Group<'_>) -> Option<String> {
+    if any_lost_quorum(group) {
+        return None;
+    }
     let limit = group.config().attempt_limit_ms?;
     let mut events = group.valid_runs.iter().flat_map(|run| &run.events);
     let may_hang =

@@ -27,7 +27,7 @@ the first run, with the log's write pattern (overwrite, then fdatasync). With se
 const ON_HOSTS: &str =
     " On remote hosts, the bound includes the measured RTTs and assumes the best leader placement.";
 
-const UNRELIABLE: &str = "The lower bound is unreliable: a measured median is below it, so the \
+pub(super) const UNRELIABLE: &str = "The lower bound is unreliable: a measured median is below it, so the \
     disk or network was slower when it was timed than during the runs.";
 
 /// The conditions that a series of the plot may differ in, with its name.
@@ -96,7 +96,7 @@ pub(crate) fn measured<'c, 'a>(context: &'c Context<'a>) -> Vec<(&'c Group<'a>, 
 
 /// Returns the directories in which a median is below its bound. All bounds of a directory rest on
 /// one timing of its disk.
-fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
+pub(crate) fn unreliable_directories(context: &Context<'_>) -> Vec<usize> {
     let mut rows = measured(context);
     rows.retain(|(group, floor_ms)| p50_ms(group) < Some(*floor_ms));
     rows.iter().map(|(group, _)| group.directory()).collect()

@@ -304,7 +304,7 @@ fn conditions(context: &Context<'_>, group: &Group<'_>, label: &str) -> Option<S
         let offered = stats::rate(&group.per_trial(due))?.value;
         if rate < offered * (1.0 - stats::NOISE) {
             let [rate, offered] = [rate, offered].map(sig3);
-            format!("{label} at {rate} of the offered {offered}{PER_SECOND}")
+            format!("{label} at {rate} of the scheduled {offered}{PER_SECOND}")
         } else {
             format!("{label} at {}{PER_SECOND}", sig3(rate))
         }

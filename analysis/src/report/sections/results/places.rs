@@ -8,6 +8,7 @@ use telegraft_formats::results::{LogStorage, Operation, OrOther};
 use telegraft_formats::settings::Setting;
 use telegraft_formats::workload::{Kind, Targets};
 
+use super::floor::UNRELIABLE;
 use crate::groups::differences::same_but;
 use crate::groups::group::Group;
 use crate::groups::metric::Metric;
@@ -229,11 +230,19 @@ fn reads(rows: &[Row<'_, '_>]) -> Vec<String> {
     sets.into_iter().filter_map(sentence).collect()
 }
 
+/// Whether a median is below its bound.
+fn is_unreliable(rows: &[Row<'_, '_>]) -> bool {
+    rows.iter().any(|row| row.p50_ms < row.floor_ms)
+}
+
 /// Says how close single clients come to their lower bounds.
 fn closeness(rows: &[Row<'_, '_>]) -> Option<String> {
+    if is_unreliable(rows) {
+        return None;
+    }
     let alone = rows.iter().filter(|row| row.group.config().clients == 1);
     let above = alone.map(|row| row.p50_ms - row.floor_ms);
-    let most = sig3(above.reduce(f64::max)?.max(0.0));
+    let most = sig3(above.reduce(f64::max)?);
     Some(format!(
         "With 1 client, median latency is at most {most} ms above the lower bound set by network and disk."
     ))
@@ -254,6 +263,14 @@ pub(crate) fn answers(context: &Context<'_>) -> Vec<String> {
 pub(crate) fn is_the_subject(context: &Context<'_>) -> bool {
     let mut rows = context.groups.iter().map(Group::config);
     rows.all(|row| row.places().is_some() && row.clients == 1)
+}
+
+pub(crate) fn has_sites(context: &Context<'_>) -> bool {
+    let mut all = context
+        .groups
+        .iter()
+        .filter_map(|group| group.config().places());
+    all.any(|places| places.sites().is_some())
 }
 
 /// Warns of the runs in which another replica than the requested one was the leader.
@@ -306,6 +323,9 @@ pub(crate) fn table_with(context: &Context<'_>, site_name: fn(&str) -> String) -
     }
     let groups: Vec<&Group<'_>> = rows.iter().map(|row| row.group).collect();
     let mut table = context.table(TableId::Places, &caption, &groups, &columns);
+    if is_unreliable(&rows) {
+        table.notes.push(Text::plain(UNRELIABLE));
+    }
     let mut labels = Vec::new();
     for row in &rows {
         let [id, label] = ["syncs of", "fsync"].map(|disk| row.replicas(site_name, disk));

@@ -109,8 +109,7 @@ struct Control<'c, 'a> {
 }
 
 /// Returns a control for each design choice whose setting was varied.
-fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
-    let groups = overloaded(context);
+fn controls<'c, 'a>(groups: &[&'c Group<'a>]) -> Vec<Control<'c, 'a>> {
     let choices = [
         DesignChoice::Batches,
         DesignChoice::SmallMailbox,
@@ -118,7 +117,7 @@ fn controls<'c, 'a>(context: &'c Context<'a>) -> Vec<Control<'c, 'a>> {
     ];
     choices
         .into_iter()
-        .filter_map(|choice| best_control(choice, &groups))
+        .filter_map(|choice| best_control(choice, groups))
         .collect()
 }
 
@@ -369,9 +368,9 @@ impl<'c, 'a> Control<'c, 'a> {
 
 /// Returns the verdict on each design choice that has a control.
 pub(crate) fn verdicts<'c, 'a>(context: &'c Context<'a>) -> Vec<Verdict<'c, 'a>> {
-    let mut controls = controls(context);
-    controls.retain(|control| Claim::ActorDesign.is_allowed(context, control.with));
-    controls
+    let mut groups = overloaded(context);
+    groups.retain(|group| Claim::ActorDesign.is_allowed(context, group));
+    controls(&groups)
         .iter()
         .filter_map(|control| control.verdict(context))
         .collect()
@@ -416,7 +415,7 @@ fn panel<'c, 'a>(
 
 /// Plots throughput and p99, with a column for each control.
 pub(crate) fn figure(context: &Context<'_>) -> Option<Figure> {
-    let controls = controls(context);
+    let controls = controls(&overloaded(context));
     if controls.is_empty() {
         return None;
     }

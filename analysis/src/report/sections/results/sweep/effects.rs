@@ -129,7 +129,15 @@ pub(crate) fn finding(context: &Context<'_>, setting: Setting) -> Option<String>
 /// Returns the finding on a setting, or else names the table that stands for it.
 pub(crate) fn answer(context: &Context<'_>, setting: Setting) -> String {
     if setting_effects(context, setting).is_empty() {
-        return effects::pointer(TableId::Results);
+        let curves = context.curves_of(setting);
+        let table = if context.is_sweep() {
+            TableId::Results
+        } else if curves.iter().any(|curve| curve[0].has(Metric::Outage)) {
+            TableId::Failover
+        } else {
+            TableId::Summary
+        };
+        return effects::pointer(table);
     }
     finding(context, setting).unwrap_or_else(|| effects::pointer(TableId::Effects))
 }

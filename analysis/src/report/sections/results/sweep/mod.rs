@@ -21,10 +21,10 @@ use crate::groups::group::Group;
 use crate::groups::key::Key;
 use crate::groups::metric::Metric;
 use crate::input::run::{P50, P99, missed};
-use crate::lists::{distinct, grouped_by, join_filled, present, text_if};
-use crate::number::sig3;
-use crate::report::document::{ColumnKind, Table, TableId, Text};
-use crate::report::query::{Results, TableLayout, View};
+use crate::lists::{distinct, grouped_by, join_filled, present, span, text_if};
+use crate::number::{all_digits, sig3};
+use crate::report::document::{Cell, Column, ColumnKind, Table, TableId, Text};
+use crate::report::query::{QueryError, Results, TableLayout, View};
 use crate::report::sections::sweep_figures;
 use crate::report::wording::context::Context;
 use crate::report::wording::effects::pointer;
@@ -89,7 +89,10 @@ fn results(context: &Context<'_>) -> Option<Table> {
     };
     let results = Results::new(context);
     let view = View::new(&results, command_paths(context)).covering(&results.rows_of(&groups));
-    let shown = view.table(&layout).ok()?;
+    let shown = match view.table(&layout) {
+        Ok(shown) => shown,
+        Err(error) => return Some(error_table(&error)),
+    };
     let mut table = Table {
         name: TableId::Results.into(),
         own_title: None,
@@ -103,7 +106,38 @@ fn results(context: &Context<'_>) -> Option<Table> {
         }
     }
     table.notes.extend(fault_notes(context, &groups));
+    table.notes.extend(elections_note(&groups));
+    table.notes.extend(leader_note(&groups));
     Some(table)
+}
+
+/// Stands in for the results, so that the rest of the report is still written.
+fn error_table(error: &QueryError) -> Table {
+    let caption = Text::plain("The results could not be tabulated.");
+    let mut table = Table::new(TableId::Results, caption, &[Column::text("error", "error")]);
+    table.row(vec![Cell::text(error.to_string())]);
+    table
+}
+
+fn elections_note(groups: &[&Group<'_>]) -> Option<Text> {
+    let runs = groups.iter().flat_map(|group| &group.runs);
+    let mut counts: Vec<f64> = runs.map(|run| run.elections.len() as f64).collect();
+    counts.retain(|count| *count > 0.0);
+    let range = span(counts, all_digits)?;
+    Some(Text::plain(format!("Elections per trial: {range}.")))
+}
+
+/// Names the leader, because the effect of a slow disk depends on its replica's role.
+fn leader_note(groups: &[&Group<'_>]) -> Option<Text> {
+    let all = groups.iter().filter_map(|group| group.config().places());
+    let with_slow_disk = all.filter(|places| places.slow_disk().is_some());
+    let leaders = distinct(with_slow_disk.map(|places| places.leader()));
+    let [leader] = leaders[..] else {
+        return None;
+    };
+    Some(Text::plain(format!(
+        "Replica {leader} starts as the leader."
+    )))
 }
 
 /// Names the faults behind the outages. If the faults differ between rows, each note names its
