@@ -554,3 +554,49 @@ fn the_cdf_of_a_log_ends_at_the_share_of_successes() {
         .collect();
     assert_eq!(points, [[2.0, 25.0], [4.0, 75.0]]);
 }
+
+#[test]
+fn a_doubtful_reading_is_named() {
+    report("nodes,tps\n3,2000\n5,19", &[]).says("\"tps\" may be cut off");
+    assert!(
+        !report("nodes,tps\n3,2000\n5,1900", &[])
+            .text
+            .contains("cut off")
+    );
+    report("loss,tps\n0.5,90\n0.10,95\n", &[]).says("sorted as names");
+    let options = [
+        "--each-row",
+        "request",
+        "--columns",
+        "latency=value,unit=ms",
+    ];
+    report("name,value\nwaiting,21\nsent,4441\n", &options).says("If \"name\" names metrics");
+}
+
+#[test]
+fn error_numbers_get_their_own_rows() {
+    let log = "rc,latency_ms\n0,21\n0,22\n1,1\n14,1\n";
+    report(log, &["--each-row", "request"]).says("4 requests of 3 conf");
+}
+
+#[test]
+fn a_single_column_may_have_decimal_commas() {
+    let done = report("latency_ms\n10,25\n10,75\n", &["--each-row", "request"]);
+    done.says("add --decimal comma");
+    let table = done.then("table mine.csv --each-row request --decimal comma --metric mean");
+    assert!(table.contains("10.5"), "{table}");
+}
+
+#[test]
+fn an_error_can_be_selected_as_it_was_typed() {
+    let done = report("latency_ms,error\n4,\n9,timeout\n1,refused\n", &[]);
+    for (error, count) in [("timeout", 1), ("yes", 2)] {
+        let table = done.then(&format!(
+            "table mine.csv --each-row request --where error={error}"
+        ));
+        assert!(
+            table.contains(&format!("per configuration: {count}.")),
+            "{table}"
+        );
+    }
+}

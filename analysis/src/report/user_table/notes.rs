@@ -27,6 +27,8 @@ pub(super) fn warnings(table: &RunTable) -> Vec<Text> {
         .chain(marked(doubtful_outcomes(table)))
         .chain(may_be_requests(table))
         .chain(unused_elapsed(table))
+        .chain(may_be_metrics(table))
+        .chain(may_be_cut_off(table))
         .chain(repeated_trials(table))
         .chain(far_apart(table))
         .chain(of_lines)
@@ -71,6 +73,7 @@ pub(super) fn guesses(table: &RunTable, axes: &[Axis<'_>]) -> Vec<Text> {
         .filter_map(|meaning| unknown(table, meaning));
     together
         .chain(guessed)
+        .chain(numbers_read_as_names(table))
         .chain(merged(table))
         .chain(unknown)
         .collect()
@@ -183,6 +186,46 @@ fn unused_elapsed(table: &RunTable) -> Option<Text> {
     Some(cells::warning(format!("{name:?} is not used.")).then(remedy))
 }
 
+/// Warns if some rows of a log may hold other metrics, such as bytes.
+fn may_be_metrics(table: &RunTable) -> Option<Text> {
+    let label = &table.columns[table.requests.as_ref()?.doubtful_label?];
+    let text = cells::warning(format!(
+        "Every value is read as a latency. If {:?} names metrics, select one with --where in table or plot.",
+        label.name
+    ));
+    let remedy = advice(" If not".to_owned(), option(Meaning::Label, &label.name));
+    label.varies().then(|| text.then(remedy))
+}
+
+/// Warns if a file of runs ends within a number that is far below the one above it.
+fn may_be_cut_off(table: &RunTable) -> Option<Text> {
+    let last = table.columns.iter().rfind(|column| !column.is_from_path)?;
+    if table.requests.is_some() || !last.meaning.is_figure() {
+        return None;
+    }
+    let drops = |row: usize| match (last.numbers[row - 1], last.numbers[row]) {
+        (Some(above), Some(number)) => number * RATES_APART < above,
+        _ => false,
+    };
+    let row = (1..table.runs()).find(|row| last.lines[*row].lacks_line_break && drops(*row))?;
+    Some(cells::warning(format!(
+        "Line {} has no line break, so {:?} may be cut off. If so, delete the line.",
+        last.lines[row], last.name
+    )))
+}
+
+fn numbers_read_as_names(table: &RunTable) -> Option<Text> {
+    let mut labels = varied(table);
+    labels.retain(|column| column.has_names);
+    if labels.is_empty() {
+        return None;
+    }
+    Some(Text::plain(format!(
+        "The labels in {} are sorted as names. If they are numbers, write them without extra zeros or exponents.",
+        names(&labels)
+    )))
+}
+
 /// Warns if a trial number repeats within a configuration, because a setting may have been missed.
 fn repeated_trials(table: &RunTable) -> Option<Text> {
     let repeated = table.repeated_trials();
@@ -233,17 +276,11 @@ fn far_apart(table: &RunTable) -> Option<Text> {
     } else {
         "from 0 upwards".to_owned()
     };
-    let mut text = cells::warning(format!(
+    let text = cells::warning(format!(
         "Rows that are averaged as trials differ {how} in {:?}{}.",
         figure.name,
         settings_clause(table, rows)
     ));
-    let mut lines = rows.iter().map(|row| &figure.lines[*row]);
-    if let Some(line) = lines.find(|line| line.lacks_line_break) {
-        text = text.then(Text::plain(format!(
-            " Line {line} has no line break, so it may be cut off."
-        )));
-    }
     if let [rate] = columns(table, |meaning| meaning == Meaning::Rate)[..]
         && rate.spread_in(rows) >= RATES_APART
         && figures.len() > 1

@@ -133,6 +133,13 @@ impl<R: Read> CsvFile<R> {
         self.head.separator
     }
 
+    /// Reads `10,29` as one field if the header has only one, and so shows no separator.
+    pub(crate) fn keep_commas_in_single_column(&mut self) {
+        if self.head.width == 1 {
+            self.records.set_separator(b';');
+        }
+    }
+
     /// Returns the next row that is not blank, with the number of its first line; none at the end.
     /// A bad line does not affect the lines after it.
     ///

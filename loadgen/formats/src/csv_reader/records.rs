@@ -74,6 +74,12 @@ impl<R: Read> Records<R> {
         }
     }
 
+    /// Changes the separator from the next record on.
+    pub(super) fn set_separator(&mut self, separator: u8) {
+        self.separator = separator;
+        self.parser = ReaderBuilder::new().delimiter(separator).build();
+    }
+
     /// Reads the next record and returns the number of its first line; none at the end. After a bad
     /// record, reading continues with the line after its first line.
     pub(super) fn next(&mut self) -> io::Result<Option<(u64, Result<(), Cause>)>> {

@@ -54,7 +54,7 @@ pub struct Column {
     /// If this is the mean of a request log: the latencies behind each row.
     pub latencies: Vec<Arc<Latencies>>,
     /// Whether its labels are names that look like numbers.
-    pub(super) has_names: bool,
+    pub has_names: bool,
     /// Whether the paths of the files have these values.
     pub is_from_path: bool,
     /// The unit of the cells that have none.

@@ -34,6 +34,10 @@ pub(super) enum Refusal {
     DecimalMark(Line, String, String),
     #[error("line {0}: {1}")]
     Line(Line, Cause),
+    #[error("line {0}: {1}. Correct the line, or delete it")]
+    Width(Line, Cause),
+    #[error("line {0}: {1}. If it is one number with a decimal comma, add --decimal comma")]
+    SplitNumber(Line, Cause),
     #[error(
         "line {0}, column {1:?}: {2}. Correct the cell, empty it if the value is missing, or leave the column out with {option}",
         option = option(Meaning::Ignore, .1)
@@ -77,7 +81,7 @@ pub(super) enum Refusal {
     )]
     OtherUnit(String, String),
     #[error(
-        "line {0}: the latency in column {1:?} has no unit. Give it with --columns unit=s (or ms, us, ns), or in the header"
+        "line {0}: the latency in column {1:?} has no unit. Give it with --columns unit=s (or ms, us, ns), or in the header. If another column is the latency, also add --columns latency=NAME"
     )]
     NoUnit(Line, String),
     #[error(

@@ -176,7 +176,10 @@ fn open_file(
     match csv_reader::open_by(Cursor::new(start).chain(input), &|cells| {
         header_score(cells, choices)
     }) {
-        Ok(file) => {
+        Ok(mut file) => {
+            if choices.decimal == Some(',') {
+                file.keep_commas_in_single_column();
+            }
             line.number = file.head().0;
             Ok(file)
         }
@@ -299,11 +302,15 @@ fn trimmed(cell: &str) -> &str {
 impl Skipped {
     /// Skips a last line that is cut off, and refuses any other bad line.
     fn add_if_cut_off(&mut self, line: &Line, cause: Cause) -> Result<(), Refusal> {
-        if cause != Cause::HalfWritten {
-            return Err(Refusal::Line(line.clone(), cause));
+        match cause {
+            Cause::HalfWritten => {
+                self.cut_off.push(line.clone());
+                Ok(())
+            }
+            Cause::Fields { found: 2, named: 1 } => Err(Refusal::SplitNumber(line.clone(), cause)),
+            Cause::Fields { .. } => Err(Refusal::Width(line.clone(), cause)),
+            _ => Err(Refusal::Line(line.clone(), cause)),
         }
-        self.cut_off.push(line.clone());
-        Ok(())
     }
 }
 

@@ -3,7 +3,7 @@
 
 use super::cells::{is_time, is_too_long};
 use super::choices::Choices;
-use super::column::Column;
+use super::column::{Basis, Column};
 use super::error::Refusal;
 use super::files::Source;
 use super::long_form::{METRICS, VALUES};
@@ -112,6 +112,20 @@ impl<'c> MetricRows<'c> {
                 .expect("printable text has no NUL byte"),
         }
     }
+}
+
+/// Returns the position of a guessed label whose words may name metrics, if the latencies are only
+/// called values. Nothing tells `waiting` and `sent` from the operations `put` and `get`.
+pub(super) fn find_doubtful_label(columns: &[Column]) -> Option<usize> {
+    let values = columns
+        .iter()
+        .find(|column| column.meaning == Meaning::Latency)?;
+    if !VALUES.contains(&normal_name(&values.name).as_str()) {
+        return None;
+    }
+    columns.iter().position(|column| {
+        column.basis == Basis::Guessed && column.texts.iter().all(|text| is_identifier(text))
+    })
 }
 
 fn has_metric_names(column: &Column, choices: &Choices) -> bool {

@@ -8,6 +8,7 @@ use super::column::{Basis, Column, means_no};
 use super::names::{Meaning, SHARES, is_missing};
 use super::survey::Tally;
 use super::{MAX_CONFIGURATIONS, MAX_TRIALS, labels};
+use crate::csv_reader::normal_name;
 
 /// Finds the labels among columns that hold their distinct values. Returns the positions of the
 /// pooled columns, the most likely setting first.
@@ -30,7 +31,9 @@ pub(super) fn find(columns: &mut [Column], tallies: &[Tally], choices: &Choices)
             && (0..column.texts.len()).any(|row| column.says_failed(row));
         if has_failures || named.is_some_and(Meaning::is_outcome) && !column.is_from_path {
             // Failed requests are often quick, so they get their own rows.
-            column.is_flag = named == Some(Meaning::Errors) && can_be_flag(column);
+            column.is_flag = named == Some(Meaning::Errors)
+                && can_be_flag(column)
+                && !is_selected_as_typed(column, choices);
             column.meaning = Meaning::Label;
         } else if is_numbered {
             if column.varies() {
@@ -62,6 +65,15 @@ fn can_be_flag(column: &Column) -> bool {
     !would_pool && !column.words().has(SHARES)
 }
 
+/// Whether `--where` asks for a cell that `yes` or `no` would replace.
+fn is_selected_as_typed(column: &Column, choices: &Choices) -> bool {
+    choices.filters.iter().any(|(setting, value)| {
+        normal_name(setting) == normal_name(&column.name)
+            && column.texts.contains(value)
+            && !matches!(value.as_str(), "yes" | "no")
+    })
+}
+
 /// Whether a column has two values or status codes. Pooling them could hide quick failures.
 fn may_be_outcome(column: &Column) -> bool {
     let mut values = column.texts.iter().filter(|text| !is_missing(text));
@@ -74,10 +86,13 @@ fn may_be_outcome(column: &Column) -> bool {
 }
 
 /// Whether a column is 0 or empty, or has a small code, as with gRPC and `errno`. A counter such as
-/// `retries` would have a 1 too.
+/// `retries` would have both 1 and 2.
 fn has_error_numbers(column: &Column) -> bool {
-    let is_code = |text: &str| matches!(text.parse::<i16>(), Ok(-255..0 | 2..=255));
-    column.texts.iter().any(|text| means_no(text))
+    let is_code = |text: &str| matches!(text.parse::<i16>(), Ok(-255..=255));
+    let has = |number: &str| column.texts.iter().any(|text| text == number);
+    let may_be_counter = has("1") && has("2");
+    !may_be_counter
+        && column.texts.iter().any(|text| means_no(text))
         && column
             .texts
             .iter()

@@ -13,7 +13,7 @@ use super::decimal::Evidence;
 use super::error::Refusal;
 use super::files::{Line, Skipped, Source};
 use super::latencies::Latencies;
-use super::metric_rows::MetricRows;
+use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
 use super::survey::Survey;
 use super::{MAX_CONFIGURATIONS, RunTable, meanings, request_labels};
@@ -44,6 +44,8 @@ pub struct Requests {
     pub without_latency: Vec<usize>,
     /// The positions of the columns that vary and are not labels, the most likely setting first.
     pub pooled: Vec<usize>,
+    /// The position of a label that may name metrics, of which only some are latencies.
+    pub doubtful_label: Option<usize>,
     /// Last lines that were read, although their latency may be cut off.
     pub unterminated: Vec<Line>,
 }
@@ -93,6 +95,10 @@ pub(super) fn read(
         columns[metric.position].meaning = Meaning::Label;
     }
     let pooled = request_labels::find(&mut columns, &survey.tallies, choices);
+    let doubtful_label = match survey.metric {
+        Some(_) => None,
+        None => find_doubtful_label(&columns),
+    };
 
     let mut grouping = Grouping::new(columns)?;
     for (source, file) in zip(sources, &survey.files) {
@@ -109,6 +115,7 @@ pub(super) fn read(
         counts: groups.iter().map(|group| group.count).collect(),
         without_latency: groups.iter().map(|group| group.without_latency).collect(),
         pooled,
+        doubtful_label,
         unterminated: survey.unterminated,
     };
     RunTable::new(grouping.reduce()?, survey.cells.skipped, Some(requests))
