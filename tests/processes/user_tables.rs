@@ -600,3 +600,15 @@ fn an_error_can_be_selected_as_it_was_typed() {
         );
     }
 }
+
+#[test]
+fn the_error_rate_of_a_log_covers_all_outcomes() {
+    let command = "table mine.csv --each-row request --metric error-rate";
+    let log = "nodes,status,latency_ms\n3,200,4\n3,200,-1\n3,503,1\n3,503,\n5,200,4\n5,503,1\n";
+    let table = report(log, &[]).then(command);
+    for percent in ["75.0", "50.0"] {
+        assert_eq!(table.matches(percent).count(), 2, "{table}");
+    }
+    let unknown = report("status,latency_ms\nok,4\ntimeout,9\nrefused,1\n", &[]).then(command);
+    assert!(unknown.starts_with("telegraft:"), "{unknown}");
+}

@@ -3,6 +3,7 @@
 use telegraft_formats::results::{Percentile, SettingValue};
 use telegraft_formats::run_table::{Basis, Column, Meaning, RunTable};
 
+use super::error_rates::{ErrorRates, error_rates};
 use super::figures::{
     Measure, columns, head, latency_names, measures, other_measures, outcome_measures, phrase,
     plain_units,
@@ -24,11 +25,15 @@ use crate::stats::{Estimate, Sample};
 pub(super) const REQUESTS: &str = "requests";
 pub(super) const WITHOUT_LATENCY: &str = "without_latency";
 
+/// The key of the error rate, as in Telegraft's own results.
+const ERRORS_PERCENT: &str = "errors_percent";
+
 const MAXIMUM: Percentile = Percentile::per_mille(1000);
 
 pub(crate) struct UserDataset<'t> {
     table: &'t RunTable,
     measures: Vec<(MetricInfo, Measure<'t>)>,
+    error_rates: Option<ErrorRates>,
 }
 
 impl<'t> UserDataset<'t> {
@@ -39,6 +44,7 @@ impl<'t> UserDataset<'t> {
             .chain(other_measures(table));
         UserDataset {
             table,
+            error_rates: error_rates(table),
             measures: all
                 .map(|measure| (measure_info(&measure), measure))
                 .collect(),
@@ -73,6 +79,7 @@ impl<'t> UserDataset<'t> {
         let requests = self.table.requests.as_ref()?;
         match metric.key.as_str() {
             REQUESTS => Some(requests.counts[row] as f64),
+            ERRORS_PERCENT => Some(self.error_rates.as_ref()?.percents[row]),
             WITHOUT_LATENCY => Some(requests.without_latency[row] as f64),
             _ => {
                 let (measure, percentile) = self.percentile(&metric.name)?;
@@ -160,6 +167,19 @@ fn measure_info(measure: &Measure<'_>) -> MetricInfo {
     }
 }
 
+fn error_rate_info(rates: &ErrorRates) -> MetricInfo {
+    let scope = text_if(rates.has_outcome_rows, " over all outcomes");
+    MetricInfo {
+        head: format!("error rate{scope}"),
+        ..info(
+            "error-rate",
+            ERRORS_PERCENT,
+            plain_units("%"),
+            MetricKind::Other,
+        )
+    }
+}
+
 fn percentile_info(measure: &Measure<'_>, percentile: Percentile) -> MetricInfo {
     let (name, stem) = latency_names(measure.column, &percentile.name(), &percentile.key());
     info(&name, &stem, measure.units, MetricKind::Latency)
@@ -186,6 +206,7 @@ impl Dataset for UserDataset<'_> {
                 metrics.push(info(name, name, plain_units(""), MetricKind::Count));
             }
         }
+        metrics.extend(self.error_rates.as_ref().map(error_rate_info));
         metrics
     }
 

@@ -3,6 +3,7 @@
 mod axes;
 mod comparisons;
 mod dataset;
+mod error_rates;
 mod figures;
 mod notes;
 mod plots;
