@@ -244,12 +244,33 @@ impl Source<'_> {
     pub(super) fn for_each_row(
         &self,
         skipped: &mut Skipped,
+        visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        self.read_rows(true, skipped, visit)
+    }
+
+    /// Repeats `for_each_row`. Only a file in which that has `skipped` remarks is searched again.
+    pub(super) fn for_each_row_again(
+        &self,
+        skipped: &Skipped,
+        visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let source = self.header_line.source;
+        let has_remarks = skipped.remarks.iter().any(|line| line.source == source);
+        self.read_rows(has_remarks, &mut Skipped::default(), visit)
+    }
+
+    fn read_rows(
+        &self,
+        may_have_remarks: bool,
+        skipped: &mut Skipped,
         mut visit: impl FnMut(&[&str], &Line) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let mut line = self.header_line.clone();
         let mut file = open_file(self.path, &mut line, self.choices)?;
         let remarks = RemarkFinder::new(self, file.head().1);
         let blank_row: Vec<&str> = self.blank_row.iter().map(String::as_str).collect();
+        let mut buffer: Vec<&'static str> = Vec::new();
         let mut has_rows = false;
         while let Some((number, row)) = file
             .next()
@@ -264,12 +285,14 @@ impl Source<'_> {
                 }
             };
             line.lacks_line_break = row.lacks_line_break();
-            let mut cells = blank_row.clone();
+            let mut cells: Vec<&str> = buffer;
+            cells.extend_from_slice(&blank_row);
             for (at, position) in self.positions.iter().enumerate() {
                 cells[*position] = trimmed(row.text(at));
             }
             let width = row.check_width();
-            if remarks.is_remark(&cells, &width) {
+            // A comment may have been appended since the first pass.
+            if (may_have_remarks || width.is_err()) && remarks.is_remark(&cells, &width) {
                 skipped.remarks.push(line.clone());
                 if skipped.remarks.len() > MAX_SKIPPED {
                     return Err(Refusal::TooManySkipped(MAX_SKIPPED, line));
@@ -280,6 +303,7 @@ impl Source<'_> {
                 visit(&cells, &line)?;
                 has_rows = true;
             }
+            buffer = emptied(cells);
         }
         if has_rows || self.is_alone() {
             Ok(())
@@ -287,6 +311,12 @@ impl Source<'_> {
             Err(Refusal::EmptyFile(self.path.to_owned()))
         }
     }
+}
+
+/// Ends the borrow of a row. `collect` keeps the allocation, so the next row needs none.
+fn emptied(mut cells: Vec<&str>) -> Vec<&'static str> {
+    cells.clear();
+    cells.into_iter().map(|_| "").collect()
 }
 
 /// Like `str::trim`, but decodes no characters in the usual case.

@@ -11,7 +11,7 @@ use super::choices::Choices;
 use super::column::{Basis, Column};
 use super::decimal::Evidence;
 use super::error::Refusal;
-use super::files::{Line, Skipped, Source};
+use super::files::{Line, Source};
 use super::latencies::Latencies;
 use super::metric_rows::{MetricRows, find_doubtful_label};
 use super::names::{Meaning, is_missing};
@@ -103,7 +103,7 @@ pub(super) fn read(
     let mut grouping = Grouping::new(columns)?;
     for (source, file) in zip(sources, &survey.files) {
         grouping.choose_marks(source, &file.evidence);
-        source.for_each_row(&mut Skipped::default(), |row, line| {
+        source.for_each_row_again(&survey.cells.skipped, |row, line| {
             if line.number <= file.last_line && survey.is_selected(row) {
                 grouping.add(row, line)?;
             }
