@@ -13,7 +13,8 @@ use crate::report::query::dataset::same_name;
 use crate::report::wording::context::Context;
 
 /// The dimensions by which a configuration is split into several rows. By default, a row covers all
-/// operations and replicas, and pools equal configurations from several directories.
+/// operations and replicas, and pools equal configurations from several directories, as a report
+/// does.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Split {
     pub(super) by_op: bool,
